@@ -7,7 +7,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/test-support/ports';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { eventually } from '@secagg/test-support/wait';
 import { type Running, TrialFleet } from '../support/trial-fleet';
@@ -119,9 +118,17 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
     await fleet.startCoordinator(plan, config);
     await Promise.all(ids.map((id) => fleet.startNode(id, environment)));
   };
-  const stop = async (): Promise<void> => {
+  /** On PostgreSQL, the new coordinator starts next to the earlier one, as it does in the chart's rolling update. */
+  const upgrade = async (config: object): Promise<void> => {
+    const earlier = fleet.coordinator as Running;
     await Promise.all(ids.map((id) => fleet.node(id).process.stop()));
-    await fleet.coordinator?.process.stop();
+    if (database === 'SQLite') await earlier.process.stop();
+    fleet.program = bundled;
+    await start(config);
+    if (database === 'SQLite') return;
+    for (const path of ['/readyz', `/v1/clusters/${fleet.cluster}/rounds/1/transcript`])
+      await expect(read(earlier, path)).rejects.toThrow(`${path}: 503`);
+    await earlier.process.stop();
   };
   const playRound = async (round: number): Promise<void> => {
     for (const id of ids) await fleet.observe(id, 10 * round);
@@ -134,7 +141,6 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
     'keeps its data and routes after an upgrade, and continues',
     async () => {
       const config = {
-        port: await freePort(),
         loginsFile: 'logins',
         ...(database === 'PostgreSQL' && { databaseUrl: server?.createDatabase(), dataDir: undefined }),
       };
@@ -156,10 +162,8 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       });
       writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
       const routes = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
-      await stop();
 
-      fleet.program = bundled;
-      await start(config);
+      await upgrade(config);
       expect(await seen()).toMatchObject(stored);
       const today = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
       expect(routes.map((each, i) => each.filter((route) => !today[i].includes(route)))).toEqual([[], []]);

@@ -8,7 +8,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
-import { SEPARATE_CONTRIBUTIONS, type JournalEntry } from './store/journal-log';
+import { SEPARATE_CONTRIBUTIONS, TRANSCRIPTS_IN_PARTS, type JournalEntry } from './store/journal-log';
 
 /** Returns the key of an event's round, or undefined for fleet and epoch events, which outlive all rounds. */
 export function getRoundKey(event: CoordinatorEvent): string | undefined {
@@ -93,11 +93,12 @@ export function decodeEntry({ type, roundKey: key, body, contribution }: Journal
   const event = decodeCanonical(body) as
     | CoordinatorEvent
     | { readonly type: typeof SEPARATE_CONTRIBUTIONS }
+    | { readonly type: typeof TRANSCRIPTS_IN_PARTS }
     /** The format of a contribution in journals older than schema version 8. */
     | { readonly type: 'contribution-noted'; readonly key: string; readonly header: Signed };
   if (event.type !== type)
     throw new SecaggError('internal', `corrupt journal: an entry of type ${type} contains a different event type`);
-  if (event.type === SEPARATE_CONTRIBUTIONS) return undefined;
+  if (event.type === SEPARATE_CONTRIBUTIONS || event.type === TRANSCRIPTS_IN_PARTS) return undefined;
   if (event.type === 'contribution-noted')
     return { type: 'contributions-listed', key: event.key, headers: [event.header] };
   if (!Object.hasOwn(known, type))

@@ -122,6 +122,7 @@ const seedByVersion: Record<number, (db: Kysely<Tables>) => Promise<unknown>> = 
     await db.insertInto('transcript_parts').values(part).execute();
   },
   11: async () => undefined,
+  12: async () => undefined,
 };
 const tablesByVersion: Record<number, (keyof Tables)[]> = {
   1: ['journal', 'contributions', 'finished_rounds', 'transcripts', 'operator_nonces', 'snapshots'],
@@ -134,6 +135,7 @@ const tablesByVersion: Record<number, (keyof Tables)[]> = {
   9: ['regression_checkpoints'],
   10: ['transcript_parts'],
   11: [],
+  12: [],
 };
 
 describe.each(databases)('migrations on %s', (_name, open) => {
@@ -166,10 +168,11 @@ describe.each(databases)('migrations on %s', (_name, open) => {
       expect(Object.values(before).every((rows) => (rows as object[]).length === 1)).toBe(true);
       await run(migrations);
       await run(migrations);
-      // Later versions may add columns, and version 8 adds an entry that stops earlier releases.
+      // Later versions may add columns, and versions 8 and 12 each add an entry that stops earlier releases.
       const after = await contents();
-      const isNew = ({ type }: { type?: unknown }) => type === 'contributions-apart';
-      expect(after.journal.filter(isNew)).toHaveLength(opened.types === postgresTypes && version < 8 ? 1 : 0);
+      const isNew = ({ type }: { type?: unknown }) => type === 'contributions-apart' || type === 'transcripts-in-parts';
+      const fences = opened.types === postgresTypes ? [8, 12].filter((fence) => fence > version) : [];
+      expect(after.journal.filter(isNew)).toHaveLength(fences.length);
       expect({ ...after, journal: after.journal.filter((row: { type?: unknown }) => !isNew(row)) }).toMatchObject(
         before,
       );
@@ -205,7 +208,7 @@ describe.each(databases)('migrations on %s', (_name, open) => {
     const rows = await opened.db
       .selectFrom('journal')
       .select('round_key')
-      .where('type', '<>', 'contributions-apart')
+      .where('id', '<=', events.length)
       .orderBy('id')
       .execute();
     expect(rows.map(({ round_key }) => round_key)).toEqual([null, 'epoch/7', 'epoch/7', 'epoch/8']);

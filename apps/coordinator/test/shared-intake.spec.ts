@@ -373,7 +373,9 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     await db.destroy();
     const [one, two] = [await open(), await open()];
     // An older replica does not recognise the latest entry, and responds with 503 from then on.
-    expect(await query('SELECT type FROM journal ORDER BY id DESC LIMIT 1')).toEqual([{ type: 'contributions-apart' }]);
+    expect(await query('SELECT type FROM journal ORDER BY id DESC LIMIT 1')).toEqual([
+      { type: 'transcripts-in-parts' },
+    ]);
     expect(await take(one, key, bodies[0])).toMatchObject({ isNew: false });
     await Promise.all(bodies.slice(4).map((bytes, i) => take([one, two][i % 2], key, bytes)));
     expect(await two.intake.count(key, roundOf(two.journal.state, key))).toBe(9);

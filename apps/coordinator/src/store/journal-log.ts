@@ -231,3 +231,6 @@ export const JOURNAL_LOCK = 0x5ecac66;
  * releases do not recognise it and stop.
  */
 export const SEPARATE_CONTRIBUTIONS = 'contributions-apart';
+
+/** A no-op entry like {@link SEPARATE_CONTRIBUTIONS}, for the point from which transcripts are stored in parts. */
+export const TRANSCRIPTS_IN_PARTS = 'transcripts-in-parts';

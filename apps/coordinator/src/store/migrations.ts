@@ -4,7 +4,7 @@ import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { getEntryKey } from '../journal-entries';
 import { failpoint } from '../failpoint';
-import { SEPARATE_CONTRIBUTIONS, JOURNAL_LOCK } from './journal-log';
+import { SEPARATE_CONTRIBUTIONS, JOURNAL_LOCK, TRANSCRIPTS_IN_PARTS } from './journal-log';
 import { type Tables } from './tables';
 
 /** The names of the two column types that differ between SQLite and PostgreSQL. */
@@ -274,6 +274,22 @@ const historyIndexes: Migration = {
   ]),
 };
 
+/**
+ * Appends an entry that stops the replicas of earlier releases. They still run during a rolling update, and would serve
+ * a transcript that is stored in parts as an empty response.
+ */
+const transcriptFence: Migration = {
+  version: 12,
+  async up(db, types) {
+    if (types.bytes !== 'bytea') return;
+    const type = TRANSCRIPTS_IN_PARTS;
+    await sql`SELECT pg_advisory_xact_lock(${sql.lit(JOURNAL_LOCK)})`.execute(db);
+    await sql`INSERT INTO journal (id, type, body)
+      SELECT max(id) + 1, ${type}, ${encodeCanonical({ type })}::bytea FROM journal
+      HAVING max(id) IS NOT NULL`.execute(db);
+  },
+};
+
 /** All migrations, in version order. */
 export const migrations = [
   journal,
@@ -286,4 +302,5 @@ export const migrations = [
   regressions,
   transcriptParts,
   historyIndexes,
+  transcriptFence,
 ];
