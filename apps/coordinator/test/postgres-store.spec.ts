@@ -263,6 +263,20 @@ const LEASE_MS = 60_000;
     expect(await all(stores[0].contributions('b/1'))).toHaveLength(1);
   });
 
+  it("prunes a large round's contributions in several statements", async () => {
+    await contribute(Array.from({ length: 40 }, (_, i) => contribution(i + 1, `r${i}`)));
+    const counts: number[] = [];
+    const observed = db.withPlugin({
+      transformQuery: ({ node }) => node,
+      transformResult: async ({ result }) => {
+        counts.push(Number(result.numAffectedRows));
+        return result;
+      },
+    });
+    await new ReplicaStore(observed, 'observed', jest.fn()).pruneRound('a/1');
+    expect(counts.filter((count) => count > 0)).toEqual([16, 16, 8]);
+  });
+
   it('returns the routers waiting at other live replicas', async () => {
     const [one, two] = stores;
     const windowMs = 60_000;

@@ -4,72 +4,68 @@ import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';
 import Database from 'libsql';
-import { type JournalLog, type Turn, type UsedNonce } from '../src/store/journal-log';
-import { type RoundStore } from '../src/store/round-store';
+import { type Turn, type UsedNonce } from '../src/store/journal-log';
+import { PRUNE_RECORDS } from '../src/store/round-store';
 import { openSqlite } from '../src/store/sqlite';
-import { type Opened, all, append, bytes, contribution, entry, kinds, onFile, path, replay } from './support/stores';
+import {
+  type Opened,
+  all,
+  append,
+  bytes,
+  contribution,
+  entry,
+  kinds,
+  onFile,
+  path,
+  replay,
+  useDatabase,
+} from './support/stores';
 
 describe.each(kinds)('the store on %s', (name, place, open) => {
-  let at: string;
-  let opened: Opened;
-  let store: RoundStore;
-  let log: JournalLog;
-  const start = async () => {
-    opened = await open(at);
-    ({ store, log } = opened);
-  };
-  beforeEach(() => {
-    at = place();
-    return start();
-  });
-  afterEach(() => opened.close());
-  const reopen = async () => {
-    await opened.close();
-    await start();
-  };
+  const opened = useDatabase(place, open);
 
   it('replaces the record of a round that was decided late', async () => {
     const record = { key: 'a/9', cluster: 'a', round: 9, contributions: 1, finishedAtMs: 1 };
-    await store.finishRound({ ...record, phase: 'undecided' });
+    await opened.store.finishRound({ ...record, phase: 'undecided' });
     const decision = bytes(20);
-    await store.finishRound({ ...record, phase: 'aborted', decision }, { transcript: bytes(1) });
-    expect(await store.finishedRound('a/9')).toEqual({ ...record, phase: 'aborted', decision });
-    await store.finishRound(
+    await opened.store.finishRound({ ...record, phase: 'aborted', decision }, { transcript: bytes(1) });
+    expect(await opened.store.finishedRound('a/9')).toEqual({ ...record, phase: 'aborted', decision });
+    await opened.store.finishRound(
       { ...record, key: 'a/10', round: 10, phase: 'published' },
       { transcript: bytes(1), signal: 'ten' },
     );
-    await store.finishRound(
+    await opened.store.finishRound(
       { ...record, key: 'a/8', round: 8, phase: 'published' },
       { transcript: bytes(1), signal: 'eight' },
     );
-    expect(await store.latestSignal('a')).toBe('ten');
-    expect(await store.latestSignal('b')).toBeUndefined();
-    expect(await store.finishedRound('a/7')).toBeUndefined();
+    expect(await opened.store.latestSignal('a')).toBe('ten');
+    expect(await opened.store.latestSignal('b')).toBeUndefined();
+    expect(await opened.store.finishedRound('a/7')).toBeUndefined();
   });
 
   it('prefers and retains the latest non-empty signal', async () => {
     const finish = (round: number, signal: string, isEmpty: boolean) =>
-      store.finishRound(
+      opened.store.finishRound(
         { key: `a/${round}`, cluster: 'a', round, phase: 'published', contributions: 1, finishedAtMs: round },
         { transcript: bytes(1), signal, isEmpty },
       );
     await finish(1, 'nothing', true);
     await finish(2, 'nothing again', true);
-    expect(await store.latestSignal('a')).toBe('nothing again');
-    expect(await store.latestEmptySignal('a', 0)).toBe('nothing again');
+    expect(await opened.store.latestSignal('a')).toBe('nothing again');
+    expect(await opened.store.latestEmptySignal('a', 0)).toBe('nothing again');
     await finish(3, 'three', false);
     await finish(4, 'nothing once more', true);
-    expect(await store.latestEmptySignal('a', 0)).toBe('nothing once more');
-    expect(await store.latestSignal('a')).toBe('three');
-    expect(await store.pruneRecords(9)).toBe(3);
-    expect(await store.latestSignal('a')).toBe('three');
+    expect(await opened.store.latestEmptySignal('a', 0)).toBe('nothing once more');
+    expect(await opened.store.latestSignal('a')).toBe('three');
+    expect(await opened.store.pruneRecords(9)).toBe(3);
+    expect(await opened.store.latestSignal('a')).toBe('three');
     await finish(5, 'five', false);
-    expect(await store.latestSignal('a')).toBe('five');
+    expect(await opened.store.latestSignal('a')).toBe('five');
   });
 
   it("prunes expired records except each cluster's latest signal", async () => {
     const finish = (cluster: string, round: number, signal?: string) =>
-      store.finishRound(
+      opened.store.finishRound(
         {
           key: `${cluster}/${round}`,
           cluster,
@@ -83,12 +79,26 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     for (let round = 1; round <= 5; round++) await finish('a', round, round === 5 ? undefined : `a${round}`);
     await finish('b', 1);
     await finish('b', 9, 'b9');
-    expect(await store.pruneRecords(6)).toBe(5);
-    expect(await store.latestSignal('a')).toBe('a4');
-    expect(await store.latestSignal('b')).toBe('b9');
-    expect(await store.finishedRound('a/3')).toBeUndefined();
-    expect(await store.finishedRound('a/4')).toMatchObject({ round: 4 });
-    expect(await store.pruneRecords(6)).toBe(0);
+    expect(await opened.store.pruneRecords(6)).toBe(5);
+    expect(await opened.store.latestSignal('a')).toBe('a4');
+    expect(await opened.store.latestSignal('b')).toBe('b9');
+    expect(await opened.store.finishedRound('a/3')).toBeUndefined();
+    expect(await opened.store.finishedRound('a/4')).toMatchObject({ round: 4 });
+    expect(await opened.store.pruneRecords(6)).toBe(0);
+  });
+
+  it('prunes a backlog of records in steps', async () => {
+    const rows = Array.from({ length: 3 * PRUNE_RECORDS }, (_, i) => ({
+      round_key: `a/${i + 1}`,
+      cluster: 'a',
+      round: i + 1,
+      phase: 'aborted' as const,
+      contributions: 0,
+      finished_at_ms: 1,
+    }));
+    await opened.db.insertInto('finished_rounds').values(rows).execute();
+    expect(await opened.store.pruneRecords(2, () => true)).toBe(PRUNE_RECORDS);
+    expect(await opened.store.pruneRecords(2)).toBe(2 * PRUNE_RECORDS);
   });
 
   describe('suspicion scores', () => {
@@ -103,7 +113,7 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
 
     it("stores scores durably with the round's record", async () => {
       const seen: ClusterRecord[] = [];
-      await store.finishRound({ ...record, phase: 'published' }, output, (before) => {
+      await opened.store.finishRound({ ...record, phase: 'published' }, output, (before) => {
         seen.push(before);
         return first;
       });
@@ -115,58 +125,58 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
           constructor: { rounds: 1, flagged: 0, expected: 0 },
         },
       };
-      await store.finishRound({ ...record, key: 'a/7', round: 7, phase: 'published' }, output, (before) => {
+      await opened.store.finishRound({ ...record, key: 'a/7', round: 7, phase: 'published' }, output, (before) => {
         seen.push(before);
         return second;
       });
-      await store.finishRound({ ...record, key: 'b/1', cluster: 'b', phase: 'published' }, output, () => first);
+      await opened.store.finishRound({ ...record, key: 'b/1', cluster: 'b', phase: 'published' }, output, () => first);
       expect(seen).toEqual([{ rounds: 0, latestRound: 0, routers: {} }, first]);
-      await reopen();
-      expect(await store.clusterRecords()).toEqual(
+      await opened.reopen();
+      expect(await opened.store.clusterRecords()).toEqual(
         new Map([
           ['a', second],
           ['b', first],
         ]),
       );
-      expect(await store.clusterRecords('a')).toEqual(new Map([['a', second]]));
-      expect(await store.clusterRecords('c')).toEqual(new Map());
+      expect(await opened.store.clusterRecords('a')).toEqual(new Map([['a', second]]));
+      expect(await opened.store.clusterRecords('c')).toEqual(new Map());
       const unmarked: ClusterRecord = { ...second, routers: { r1: { rounds: 3, flagged: 2, expected: 0.75 } } };
-      await store.finishRound({ ...record, key: 'a/8', round: 8, phase: 'published' }, output, () => unmarked);
-      expect(await store.clusterRecords('a')).toEqual(new Map([['a', unmarked]]));
+      await opened.store.finishRound({ ...record, key: 'a/8', round: 8, phase: 'published' }, output, () => unmarked);
+      expect(await opened.store.clusterRecords('a')).toEqual(new Map([['a', unmarked]]));
     });
 
     it('scores a round once, however often it is written', async () => {
       const once = (before: ClusterRecord): ClusterRecord => ({ ...before, rounds: before.rounds + 1 });
-      const rounds = async () => (await store.clusterRecords('a')).get('a')?.rounds;
-      await store.finishRound({ ...record, phase: 'undecided' });
+      const rounds = async () => (await opened.store.clusterRecords('a')).get('a')?.rounds;
+      await opened.store.finishRound({ ...record, phase: 'undecided' });
       expect(await rounds()).toBeUndefined();
-      await store.finishRound({ ...record, phase: 'published' }, output, once);
-      await store.finishRound({ ...record, phase: 'published' }, output, once);
+      await opened.store.finishRound({ ...record, phase: 'published' }, output, once);
+      await opened.store.finishRound({ ...record, phase: 'published' }, output, once);
       expect(await rounds()).toBe(1);
-      await reopen();
-      await store.finishRound({ ...record, phase: 'published' }, output, once);
+      await opened.reopen();
+      await opened.store.finishRound({ ...record, phase: 'published' }, output, once);
       expect(await rounds()).toBe(1);
     });
 
     it('serialises concurrent score updates', async () => {
       const finish = (round: number) =>
-        store.finishRound({ ...record, key: `a/${round}`, round, phase: 'published' }, output, (before) => ({
+        opened.store.finishRound({ ...record, key: `a/${round}`, round, phase: 'published' }, output, (before) => ({
           ...before,
           rounds: before.rounds + 1,
         }));
       await Promise.all([1, 2, 3, 4].map(finish));
-      expect((await store.clusterRecords('a')).get('a')?.rounds).toBe(4);
+      expect((await opened.store.clusterRecords('a')).get('a')?.rounds).toBe(4);
     });
 
     it('leaves scores unchanged if the record write fails', async () => {
       const lacking = { ...record, key: 'a/2', contributions: null as unknown as number, phase: 'published' as const };
-      await store.finishRound({ ...record, phase: 'published' }, output, () => first);
-      await expect(store.finishRound(lacking, output, () => ({ ...first, rounds: 2 }))).rejects.toThrow(
+      await opened.store.finishRound({ ...record, phase: 'published' }, output, () => first);
+      await expect(opened.store.finishRound(lacking, output, () => ({ ...first, rounds: 2 }))).rejects.toThrow(
         name === 'PostgreSQL' ? 'the database is unavailable' : /NOT NULL/,
       );
-      await reopen();
-      expect(await store.clusterRecords('a')).toEqual(new Map([['a', first]]));
-      expect(await store.finishedRound('a/2')).toBeUndefined();
+      await opened.reopen();
+      expect(await opened.store.clusterRecords('a')).toEqual(new Map([['a', first]]));
+      expect(await opened.store.finishedRound('a/2')).toBeUndefined();
     });
   });
 
@@ -176,41 +186,41 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
       entry(2, 'round-announced', 'a/1'),
       entry(3, 'x', 'a/1', bytes(70_000)),
     ];
-    await Promise.all([append(log, entries.slice(0, 2)), append(log, entries.slice(2))]);
-    await reopen();
+    await Promise.all([append(opened.log, entries.slice(0, 2)), append(opened.log, entries.slice(2))]);
+    await opened.reopen();
     const given = name === 'PostgreSQL' ? entries.map(({ id, type, body }) => ({ id, type, body })) : entries;
-    expect(await replay(log)).toEqual(given);
+    expect(await replay(opened.log)).toEqual(given);
   });
 
   it('commits a turn atomically', async () => {
-    await append(log, [entry(1, 'fleet-updated')]);
-    const twice = log.turn(1, async (turn) => {
+    await append(opened.log, [entry(1, 'fleet-updated')]);
+    const twice = opened.log.turn(1, async (turn) => {
       await turn.append([entry(2, 'x')]);
       await turn.append([entry(1, 'y')]);
     });
     await expect(twice).rejects.toThrow(/unique/i);
-    expect((await replay(log)).map(({ id }) => id)).toEqual([1]);
+    expect((await replay(opened.log)).map(({ id }) => id)).toEqual([1]);
   });
 
   it('deletes entries by round or epoch key and stores the snapshot', async () => {
     const keys = ['a/1', 'epoch/1', 'epoch/2', 'epoch/12', 'a/2'];
     await append(
-      log,
+      opened.log,
       keys.map((key, i) => entry(i + 1, key, key)),
     );
-    await log.turn(0, async (turn) => {
+    await opened.log.turn(0, async (turn) => {
       await turn.removeEntries(['a/1', 'epoch/1', 'epoch/2']);
       await turn.putSnapshot(bytes(5));
     });
-    await reopen();
-    expect((await replay(log)).map(({ type }) => type)).toEqual(['epoch/12', 'a/2']);
-    expect(await log.everything(async (_, snapshot) => snapshot)).toHaveLength(5);
+    await opened.reopen();
+    expect((await replay(opened.log)).map(({ type }) => type)).toEqual(['epoch/12', 'a/2']);
+    expect(await opened.log.everything(async (_, snapshot) => snapshot)).toHaveLength(5);
   });
 
   it('deletes superseded fleet documents that no remaining round needs', async () => {
     const [first, second, ...others] = Array.from({ length: 9 }, () => bytes(5));
     const documents = (id: number, body: Bytes) => entry(id, 'fleet-updated', undefined, body);
-    await append(log, [
+    await append(opened.log, [
       documents(1, first),
       entry(2, 'epoch-started', 'epoch/1'),
       documents(3, second),
@@ -218,49 +228,49 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
       ...others.map((body, i) => documents(i + 5, body)),
     ]);
     const kept = async () => {
-      await log.turn(0, (turn) => turn.removeReplaced([]));
-      const rows = await replay(log);
+      await opened.log.turn(0, (turn) => turn.removeReplaced([]));
+      const rows = await replay(opened.log);
       return rows.flatMap(({ id, type, body }) => (type === 'fleet-updated' ? [[id, body]] : []));
     };
     const last = [8, 9, 10, 11].map((id) => [id, others[id - 5]]);
     // The first entry now holds the documents that the oldest round was announced under.
     expect(await kept()).toEqual([[1, second], [3, second], ...last]);
-    await log.turn(0, (turn) => turn.removeEntries(['a/1']));
+    await opened.log.turn(0, (turn) => turn.removeEntries(['a/1']));
     expect(await kept()).toEqual([[1, others[3]], ...last]);
     expect(await kept()).toEqual([[1, others[3]], ...last]);
   });
 
   it('retains fleet documents that evidence was verified against', async () => {
     const all = Array.from({ length: 7 }, () => bytes(5));
-    await append(log, [
+    await append(opened.log, [
       entry(1, 'fleet-updated', undefined, all[0]),
       entry(2, 'fleet-updated', undefined, all[1]),
       entry(3, 'misbehaviour-proven'),
       ...all.slice(2).map((body, i) => entry(i + 4, 'fleet-updated', undefined, body)),
     ]);
-    await log.turn(0, (turn) => turn.removeReplaced([]));
-    const bodies = (await replay(log)).flatMap(({ type, body }) => (type === 'fleet-updated' ? [body] : []));
+    await opened.log.turn(0, (turn) => turn.removeReplaced([]));
+    const bodies = (await replay(opened.log)).flatMap(({ type, body }) => (type === 'fleet-updated' ? [body] : []));
     expect(bodies).toEqual([all[1], all[1], ...all.slice(3)]);
   });
 
   it('deletes answered certificate requests once replicas have seen them', async () => {
     const [waiting, answered, recent] = [1, 2, 3].map((id) => entry(id, 'enrolment-asked'));
-    await append(log, [waiting, answered, entry(1000, 'x'), { ...recent, id: 1001 }, entry(1003, 'y')]);
-    await log.turn(0, (turn) => turn.removeReplaced([waiting.body]));
-    expect((await replay(log)).map(({ id }) => id)).toEqual([1, 1000, 1001, 1003]);
+    await append(opened.log, [waiting, answered, entry(1000, 'x'), { ...recent, id: 1001 }, entry(1003, 'y')]);
+    await opened.log.turn(0, (turn) => turn.removeReplaced([waiting.body]));
+    expect((await replay(opened.log)).map(({ id }) => id)).toEqual([1, 1000, 1001, 1003]);
   });
 
   it('stores nonces durably and deletes expired ones', async () => {
     const [early, late] = [1000, 2000].map((expiresAtMs) => ({ operator: 'o', nonce: bytes(16), expiresAtMs }));
     const other: UsedNonce = { ...early, operator: 'p' };
     const used = (nonces: UsedNonce[], act: (turn: Turn) => Promise<void> = async () => undefined) =>
-      log.turn(0, async (turn) => {
+      opened.log.turn(0, async (turn) => {
         const found = await turn.used(nonces);
         await act(turn);
         return found;
       });
     await used([], (turn) => turn.useNonces([early], 1000));
-    await reopen();
+    await opened.reopen();
     expect(await used([early, late, other])).toEqual([early]);
     // A temporary clock jump must not make the latest nonces reusable.
     await used([], (turn) => turn.useNonces([late], 1e9));

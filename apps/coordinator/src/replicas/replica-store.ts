@@ -117,9 +117,16 @@ export class ReplicaStore extends RoundStore {
     return this.rows(sql`SELECT group_index AS "group", words FROM partial_sums WHERE round_key = ${roundKey}`);
   }
 
+  /** Deletes in pages, because a gigabyte of contributions could exceed the statement timeout on every attempt. */
   async pruneRound(roundKey: string): Promise<void> {
-    for (const table of ['contributions', 'partial_sums', 'open_rounds'])
-      await this.rows(sql`DELETE FROM ${sql.table(table)} WHERE round_key = ${roundKey}`);
+    for (const name of ['contributions', 'partial_sums', 'open_rounds']) {
+      const table = sql.table(name);
+      const deletePage = sql`DELETE FROM ${table} WHERE ctid = ANY (ARRAY(
+        SELECT ctid FROM ${table} WHERE round_key = ${roundKey} LIMIT ${PAGE})) RETURNING 1`;
+      let deleted: number;
+      do deleted = (await this.rows(deletePage)).length;
+      while (deleted > 0);
+    }
   }
 
   /**

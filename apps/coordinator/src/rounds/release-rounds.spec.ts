@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { type Part } from '@secagg/host';
 import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';
@@ -6,6 +7,9 @@ import { retention, RetentionClock } from './release-rounds';
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
+const times = { finishedRoundRetentionMs: 0, transcriptRetentionMs: 0, recordRetentionMs: 0 };
+
+afterEach(() => jest.useRealTimers());
 
 describe('RetentionClock', () => {
   let aheadMs: number;
@@ -23,7 +27,6 @@ describe('RetentionClock', () => {
     aheadMs = 0;
     clock = new RetentionClock(() => Date.now() + aheadMs);
   });
-  afterEach(() => jest.useRealTimers());
 
   it('trusts the clock after ten consistent minutes', () => {
     expect(check(9)).toBe(0);
@@ -69,10 +72,26 @@ it('retains a round that a late vote decides just before release', async () => {
     pruneTranscripts: async () => 0,
     pruneRecords: async () => 0,
   };
-  const times = { finishedRoundRetentionMs: 0, transcriptRetentionMs: 0, recordRetentionMs: 0 };
   const runtime = { journal, store, now: () => nowMs } as unknown as RuntimeState;
   await retention(runtime, times, (error) => {
     throw error;
   }).release();
   expect([...rounds.keys()]).toEqual(['a/2']);
+});
+
+it.each<[string, (part: Part) => unknown]>([
+  ['at shutdown', (part) => part.stop?.()],
+  ['before the next run', () => jest.advanceTimersByTime(MINUTE_MS - 1)],
+])('stops pruning a backlog %s', async (_, interrupt) => {
+  jest.useFakeTimers();
+  const decisions: boolean[] = [];
+  const prune = async (_beforeMs: number, shouldStop: () => boolean): Promise<void> => {
+    decisions.push(shouldStop());
+    await interrupt(part);
+  };
+  const journal = { state: { rounds: new Map() }, recordIfDue: jest.fn() };
+  const runtime = { journal, store: { pruneTranscripts: prune, pruneRecords: prune }, now: Date.now };
+  const part = retention(runtime as unknown as RuntimeState, times, jest.fn());
+  await part.release();
+  expect(decisions).toEqual([false, true]);
 });

@@ -9,6 +9,9 @@ import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
 import { isFinal } from './live-rounds';
 
+/** Pruning resumes in the next run after this long, so that a backlog does not delay the release of rounds. */
+const MAX_PRUNE_MS = 30_000;
+
 type Retention = Pick<Config, 'finishedRoundRetentionMs' | 'transcriptRetentionMs' | 'recordRetentionMs'>;
 
 /**
@@ -44,6 +47,7 @@ async function releaseFinishedRounds(
   runtime: RuntimeState,
   retention: Retention,
   clock: RetentionClock,
+  isStopped: () => boolean,
 ): Promise<void> {
   const { journal, store } = runtime;
   clock.sample();
@@ -58,8 +62,10 @@ async function releaseFinishedRounds(
     await journal.recordIfDue((state) => (isOver(state) ? [{ type: 'round-released', key }] : []));
   }
   await journal.recordIfDue((state) => releaseEpochs(state).events);
-  await store.pruneTranscripts(clock.before(retention.transcriptRetentionMs));
-  await store.pruneRecords(clock.before(retention.recordRetentionMs));
+  const untilMs = performance.now() + MAX_PRUNE_MS;
+  const shouldStop = (): boolean => isStopped() || performance.now() > untilMs;
+  await store.pruneTranscripts(clock.before(retention.transcriptRetentionMs), shouldStop);
+  await store.pruneRecords(clock.before(retention.recordRetentionMs), shouldStop);
 }
 
 /** Deletes expired data once a minute, or more often if finished rounds are retained for less than a minute. */
@@ -70,6 +76,15 @@ export function retention(
 ): Part & { release(): Promise<unknown> } {
   const everyMs = Math.min(60_000, Math.max(1000, times.finishedRoundRetentionMs));
   const clock = new RetentionClock(runtime.now);
-  const release = () => releaseFinishedRounds(runtime, times, clock).catch(onError);
-  return { ...every(everyMs, release), release };
+  let isStopped = false;
+  const release = () => releaseFinishedRounds(runtime, times, clock, () => isStopped).catch(onError);
+  const timer = every(everyMs, release);
+  return {
+    ...timer,
+    release,
+    stop: () => {
+      isStopped = true;
+      return timer.stop?.();
+    },
+  };
 }

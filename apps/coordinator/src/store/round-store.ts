@@ -1,5 +1,6 @@
 /** Stores round data on either database. Each write is durable when its promise resolves. */
 import { randomBytes } from 'node:crypto';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type ClusterRecord, type KeptRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
@@ -9,7 +10,7 @@ import { type StoredContribution, yieldAfterLargePage } from './journal-log';
 import { SummaryStore } from './summary-store';
 import { type SuspicionRow, type Tables } from './tables';
 import { fillOutline, type TranscriptOutline } from './transcript-parts';
-import { insertTranscript, TranscriptStore } from './transcript-store';
+import { insertTranscript, pruneOldestTranscript, TranscriptStore } from './transcript-store';
 
 export interface FinishedRound {
   readonly key: string;
@@ -37,6 +38,8 @@ export type CountRound = (before: ClusterRecord) => ClusterRecord;
 
 /** The number of contributions per query. Most are a few kilobytes, but each can be up to 17 MB. */
 const PAGE = 16;
+/** The number of records that one transaction deletes. A signal can take megabytes. */
+export const PRUNE_RECORDS = 32;
 
 type Stored = Omit<FinishedRound, 'decision'> & { readonly decision: Bytes | null };
 const toFinishedRound = ({ decision, ...row }: Stored): FinishedRound => ({ ...row, decision: decision ?? undefined });
@@ -176,26 +179,16 @@ export class RoundStore {
    * Deletes the transcripts of rounds that finished before `beforeMs` and returns the count. Records and signals
    * remain.
    */
-  pruneTranscripts(beforeMs: number): Promise<number> {
-    return this.write('prune-transcripts', async (transaction) => {
-      const old = transaction.deleteFrom('transcripts').where('finished_at_ms', '<', beforeMs);
-      return Number((await old.executeTakeFirst()).numDeletedRows);
-    });
+  pruneTranscripts(beforeMs: number, shouldStop?: () => boolean): Promise<number> {
+    return this.prune('prune-transcripts', (transaction) => pruneOldestTranscript(transaction, beforeMs), shouldStop);
   }
 
   /**
    * Deletes the records of rounds that finished before `beforeMs`, except the one with each cluster's served signal.
    * Returns the number deleted.
    */
-  pruneRecords(beforeMs: number): Promise<number> {
-    return this.write('prune-records', async (transaction) => {
-      const { numAffectedRows } = await sql`
-        DELETE FROM finished_rounds WHERE finished_at_ms < ${beforeMs} AND round <> coalesce(
-          (SELECT newest.round FROM finished_rounds AS newest
-            WHERE newest.cluster = finished_rounds.cluster AND newest.signal IS NOT NULL
-            ORDER BY coalesce(newest.is_empty, 0), newest.round DESC LIMIT 1), 0)`.execute(transaction);
-      return Number(numAffectedRows ?? 0);
-    });
+  pruneRecords(beforeMs: number, shouldStop?: () => boolean): Promise<number> {
+    return this.prune('prune-records', (transaction) => pruneOldestRecords(transaction, beforeMs), shouldStop);
   }
 
   /** Throws if the store is unusable. Performs a write, because reads still succeed on a standby or a full disk. */
@@ -208,6 +201,27 @@ export class RoundStore {
         .onConflict((conflict) => conflict.column('name').doUpdateSet({ body }))
         .execute();
     });
+  }
+
+  /**
+   * Deletes in short transactions, because one statement for a whole backlog would block SQLite's thread, or exceed
+   * PostgreSQL's statement timeout on every attempt.
+   * @param step Returns the number of deleted items, or undefined if there was nothing to delete.
+   * @param shouldStop Checked after each step. A later call deletes the remainder.
+   */
+  private async prune(
+    name: string,
+    step: (transaction: Kysely<Tables>) => Promise<number | undefined>,
+    shouldStop?: () => boolean,
+  ): Promise<number> {
+    let total = 0;
+    do {
+      const deleted = await this.write(name, step);
+      if (deleted === undefined) break;
+      total += deleted;
+      await yieldToEventLoop();
+    } while (!shouldStop?.());
+    return total;
   }
 
   private write<T>(name: string, work: (transaction: Kysely<Tables>) => Promise<T>): Promise<T> {
@@ -237,6 +251,17 @@ export class RoundStore {
       .where('cluster', '=', cluster)
       .where('signal', 'is not', null)
       .limit(1);
+}
+
+async function pruneOldestRecords(transaction: Kysely<Tables>, beforeMs: number): Promise<number | undefined> {
+  const { numAffectedRows } = await sql`
+    DELETE FROM finished_rounds WHERE round_key IN (
+      SELECT round_key FROM finished_rounds AS expired WHERE finished_at_ms < ${beforeMs} AND round <> coalesce(
+        (SELECT newest.round FROM finished_rounds AS newest
+          WHERE newest.cluster = expired.cluster AND newest.signal IS NOT NULL
+          ORDER BY coalesce(newest.is_empty, 0), newest.round DESC LIMIT 1), 0)
+      ORDER BY finished_at_ms LIMIT ${sql.lit(PRUNE_RECORDS)})`.execute(transaction);
+  return numAffectedRows ? Number(numAffectedRows) : undefined;
 }
 
 /** Suspicion scores are stored as one row per cluster plus one row per router. */

@@ -12,6 +12,8 @@ import { getPartBytes, joinOutline, PAGE_BYTES, type TranscriptPart } from './tr
 const ROWS_PER_INSERT = 16;
 /** Slices are large because SQLite loads the whole value for each one. */
 const SLICE_BYTES = 16 * 1024 * 1024;
+/** The approximate number of bytes that one transaction deletes. */
+export const PRUNE_BYTES = 4 * 1024 * 1024;
 
 /**
  * Writes a transcript within the transaction that writes its round's record. Does nothing if another replica has
@@ -41,6 +43,43 @@ export async function insertTranscript(
   if (rows.length > 0) await flush();
 }
 
+/**
+ * Deletes the first remaining parts of the oldest expired transcript, and its row once no part remains. Readers treat a
+ * transcript without its first part as absent.
+ * @returns The number of transcripts that this step finished deleting, or undefined if none has expired.
+ */
+export async function pruneOldestTranscript(
+  transaction: Kysely<Tables>,
+  beforeMs: number,
+): Promise<number | undefined> {
+  const oldest = await transaction
+    .selectFrom('transcripts')
+    .select('round_key')
+    .where('finished_at_ms', '<', beforeMs)
+    .orderBy('finished_at_ms')
+    .limit(1)
+    .executeTakeFirst();
+  if (!oldest) return undefined;
+  const key = oldest.round_key;
+  const firstPart = transaction
+    .selectFrom('transcript_parts')
+    .select('start')
+    .where('round_key', '=', key)
+    .orderBy('start')
+    .limit(1);
+  await transaction
+    .deleteFrom('transcript_parts')
+    .where('round_key', '=', key)
+    .where('start', '<', sql<number>`${firstPart} + ${PRUNE_BYTES}`)
+    .execute();
+  if (await firstPart.executeTakeFirst()) return 0;
+  const { numDeletedRows } = await transaction
+    .deleteFrom('transcripts')
+    .where('round_key', '=', key)
+    .executeTakeFirst();
+  return Number(numDeletedRows);
+}
+
 /** A transcript that an earlier release stored as one value. The first download that is admitted loads it. */
 interface SingleValue {
   readonly length: number;
@@ -67,16 +106,20 @@ export class TranscriptStore {
     const sizes = this.selectParts(roundKey).select([
       sql<number>`coalesce(sum(${size}), 0)`.as('length'),
       sql<number>`coalesce(max(${size}), 0)`.as('largest'),
+      sql<number | null>`min(start)`.as('start'),
     ]);
-    const { length, largest } = await this.ask(() => sizes.executeTakeFirstOrThrow());
+    const { length, largest, start } = await this.ask(() => sizes.executeTakeFirstOrThrow());
     if (length === 0) return this.openSingleValue(roundKey);
+    if (start !== 0) return undefined;
     return createDownload(length, PAGE_BYTES + largest, async (from) => {
       const page = this.selectParts(roundKey)
-        .select(['framing', 'ciphertext'])
+        .select(['start', 'framing', 'ciphertext'])
         .where('start', '>=', from)
         .where('start', '<', from + PAGE_BYTES)
         .orderBy('start');
       const rows = await this.ask(() => page.execute());
+      // Pruning may have deleted only the beginning of this page.
+      if (rows[0]?.start !== from) return [];
       return rows.flatMap(({ framing, ciphertext }) => (ciphertext ? [framing, ciphertext] : [framing]));
     });
   }
@@ -96,10 +139,11 @@ export class TranscriptStore {
   /** Like {@link read}, but the ciphertexts are empty unless an earlier release stored the transcript. */
   async readOutline(roundKey: string): Promise<Bytes | undefined> {
     const query = this.selectParts(roundKey)
-      .select(['framing', sql<number | null>`length(ciphertext)`.as('ciphertextBytes')])
+      .select(['start', 'framing', sql<number | null>`length(ciphertext)`.as('ciphertextBytes')])
       .orderBy('start');
     const rows = await this.ask(() => query.execute());
-    return rows.length === 0 ? this.read(roundKey) : joinOutline(rows);
+    if (rows.length === 0) return this.read(roundKey);
+    return rows[0].start === 0 ? joinOutline(rows) : undefined;
   }
 
   private async openSingleValue(roundKey: string): Promise<Download | undefined> {

@@ -47,6 +47,19 @@ export const kinds: Kind[] = [
   ...(server ? [['PostgreSQL', () => server.createDatabase(), onServer] as Kind] : []),
 ];
 
+/** Gives each test of the enclosing block a new database. The result's fields follow the current connection. */
+export function useDatabase(place: Kind[1], open: Kind[2]): Opened & { reopen(): Promise<void> } {
+  let location: string;
+  const current = {} as Opened;
+  const connect = async (): Promise<void> => void Object.assign(current, await open(location));
+  beforeEach(() => {
+    location = place();
+    return connect();
+  });
+  afterEach(() => current.close());
+  return Object.assign(current, { reopen: () => current.close().then(connect) });
+}
+
 export const bytes = (length: number): Bytes => new Uint8Array(randomBytes(length));
 export const all = async <T>(items: AsyncIterable<T>): Promise<T[]> => {
   const list: T[] = [];
