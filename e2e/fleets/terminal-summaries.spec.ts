@@ -82,6 +82,11 @@ describe('on a real pseudo-terminal', () => {
     expect(await paste(readNextCommand(out))).toMatch(/^Issued the certificate[^]*my fleet/);
   });
 
+  it('does not wait for a proof from the keyboard', async () =>
+    expect(await paste(`! secagg decision --authority ${fleet.directory.at('authority.pub')}`)).toContain(
+      'no proof was given',
+    ));
+
   it.each(['--json', '| cat'])('prints JSON with %s', async (suffix) =>
     expect(JSON.parse(await paste(`secagg settings ${suffix}`))).toEqual(await json('settings')),
   );

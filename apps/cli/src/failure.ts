@@ -32,11 +32,29 @@ export function describeFailure(error: unknown): {
     const isMissing = error.code === 'ENOENT';
     const { exitCode } = toHostFault(error);
     const status = isMissing ? NO_INPUT : exitCode === exitCodes.software ? exitCodes.ioError : exitCode;
-    return { code: error.code, message: error.message.replace(`${error.code}: `, ''), status };
+    return { code: error.code, message: describeSystemError(error), status };
   }
   const { exitCode, message } = toHostFault(error);
   const code = error instanceof HostFault ? getStatusName(exitCode) : 'internal';
   return { code, message, status: exitCode };
+}
+
+interface SystemError {
+  readonly code: string;
+  readonly message: string;
+  readonly syscall: string;
+  readonly path?: string;
+  /** The target of a rename or a copy. */
+  readonly dest?: string;
+}
+
+function describeSystemError({ code, message, syscall, path, dest }: SystemError): string {
+  const name = dest ?? path ?? 'an input';
+  if (code === 'EISDIR') return `${name} is a directory; pass the path of a file`;
+  if ((code === 'EEXIST' && syscall === 'mkdir') || (code === 'ENOTDIR' && syscall === 'scandir'))
+    return `${name} is not a directory; pass the path of a directory`;
+  if (code === 'ENOTDIR') return `a part of the path ${name} is a file instead of a directory`;
+  return message.replace(`${code}: `, '');
 }
 
 const getStatusName = (status: number): string =>
@@ -50,5 +68,5 @@ const getStatusName = (status: number): string =>
   })[status] ?? 'internal';
 
 /** Avoids `instanceof`, because tests run in a separate realm. */
-const isSystemError = (error: unknown): error is { readonly code: string; readonly message: string } =>
+const isSystemError = (error: unknown): error is SystemError =>
   typeof error === 'object' && error !== null && 'syscall' in error && 'code' in error;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { readLogins } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { lockedBy } from '@secagg/test-support/lock';
-import { json } from '../test/support/secagg';
+import { json, secagg } from '../test/support/secagg';
 import { partyKey } from './node/party-key';
 import { replaceFile, replaceSecret, writeSecret } from './files';
 
@@ -47,6 +47,34 @@ it('never overwrites an existing secret', () => {
   writeSecret(join(folder, 'a.key'), Buffer.from('a'));
   expect(() => writeSecret(join(folder, 'a.key'), Buffer.from('b'))).toThrow('already exists');
   expect(readFileSync(join(folder, 'a.key'), 'utf8')).toBe('a');
+});
+
+describe('when a path is of the wrong kind', () => {
+  const run = (line: string) => secagg(...line.split(' ').map((word) => word.replace(/^\./, folder)));
+  beforeEach(() => {
+    mkdirSync(join(folder, 'dir'));
+    writeFileSync(join(folder, 'file'), 'text');
+  });
+
+  it.each([
+    ['identity show ./dir', 78, '/dir cannot be read: EISDIR (expected a file'],
+    ['identity next ./dir', 74, '/dir is a directory'],
+    ['restore ./dir ./new', 74, '/dir is a directory'],
+    ['login add bob --file ./dir', 74, '/dir is a directory'],
+    ['audit ./dir --authority ./dir', 74, '/dir is a directory'],
+    ['audit ./file', 74, '/file is not a directory'],
+    ['fleet init trial --cluster eu --dir ./file', 74, '/file is not a directory'],
+    ['restore ./file ./file/data', 74, '/file/data is a file instead of a directory'],
+  ])('explains the failure of %s', async (line, status, text) =>
+    expect(await run(line)).toMatchObject({ status, err: expect.stringContaining(text) }),
+  );
+
+  it("does not rotate the authority's key", async () => {
+    await run('fleet init trial --owners one --models m --nodes a,b,c --dir ./fleet');
+    const before = readFileSync(join(folder, 'fleet/authority.pub'));
+    expect((await run('fleet hand-over --dir ./fleet --out ./dir')).status).toBe(74);
+    expect(readFileSync(join(folder, 'fleet/authority.pub'))).toEqual(before);
+  });
 });
 
 const asRoot = process.getuid?.() === 0 ? it : it.skip;

@@ -30,6 +30,17 @@ import { CommandError } from './output';
 /** Returns true if a file exists and is not empty. An interrupted command or a full disk can leave an empty file. */
 export const isWritten = (path: string): boolean => (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0;
 
+/**
+ * Returns the path unless it is a directory. The file need not exist.
+ * @throws EISDIR with the path, which Node.js omits if a read fails
+ */
+export function checkFilePath(path: string): string {
+  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) return path;
+  throw Object.assign(new Error(`${path} is a directory`), { code: 'EISDIR', syscall: 'stat', path });
+}
+
+export const readBytes = (path: string): Uint8Array => new Uint8Array(readFileSync(checkFilePath(path)));
+
 /** Writes a file that only its owner can read. Never overwrites a non-empty file. */
 export function writeSecret(path: string, bytes: Uint8Array): void {
   if (isWritten(path)) throw new CommandError(`${path} already exists`);
@@ -166,7 +177,7 @@ export const readText = (path: string): string => readWith(decodeTextFile, path)
 
 function readWith<T>(parse: (bytes: Uint8Array) => T, path: string): T {
   try {
-    return parse(readFileSync(path));
+    return parse(readBytes(path));
   } catch (error) {
     throw error instanceof InvalidValueError ? new CommandError(`${path} ${error.message}`) : error;
   }

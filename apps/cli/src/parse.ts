@@ -5,6 +5,7 @@ import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { UsageError } from './output';
+import { checkFilePath } from './files';
 
 export const rejectValue = (what: string): never => {
   throw new InvalidArgumentError(`It must be ${what}.`);
@@ -115,3 +116,6 @@ export const serviceUrl = (text: string): string => {
     throw error;
   }
 };
+
+/** Rejects a directory before the command signs or changes anything. */
+export const parseOutputFile = (text: string): string => checkFilePath(parseText(text));

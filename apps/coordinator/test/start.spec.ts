@@ -76,7 +76,7 @@ const cases: Case[] = [
   [
     'a directory as the key file',
     78,
-    /^identityKeyFile \(.*cannot be read: EISDIR$/m,
+    /^identityKeyFile \(.*cannot be read: EISDIR \(expected a file, got a directory\)$/m,
     () => [{ identityKeyFile: '.' }],
   ],
   [

@@ -61,7 +61,7 @@ const cases: [name: string, status: number, text: RegExp, change: () => Environm
   [
     'a directory as the key file',
     78,
-    /^identityKeyFile \(.*EISDIR$/,
+    /^identityKeyFile \(.*EISDIR \(expected a file, got a directory\)$/,
     () => ({ SECAGG_IDENTITY_KEY_FILE: fleet.folder }),
   ],
   ['a key that is too short', 78, /^identityKeyFile \(/, () => ({ SECAGG_IDENTITY_KEY_FILE: write('k', random(31)) })],

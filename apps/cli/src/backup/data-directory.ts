@@ -6,7 +6,7 @@ import { closeSync, copyFileSync, existsSync, openSync, readSync, statSync } fro
 import { join } from 'node:path';
 import Database from 'libsql';
 import { shellQuote } from '@secagg/host';
-import { copyOwner, makeDurably, makeDirectory } from '../files';
+import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../files';
 import { CommandError, UsageError } from '../output';
 
 type SqliteDatabase = InstanceType<typeof Database>;
@@ -123,7 +123,7 @@ function recordAssumptions(
 export function detectBackupFormat(backup: string): 'sqlite' | 'postgres' | undefined {
   if (!existsSync(backup)) throw new CommandError(`${backup} does not exist`);
   const beginning = Buffer.alloc(16);
-  const file = openSync(backup, 'r');
+  const file = openSync(checkFilePath(backup), 'r');
   try {
     readSync(file, beginning);
   } finally {

@@ -4,7 +4,7 @@
  */
 import { command } from '../command';
 import { authorityOption, cluster } from '../authority/directory/fleet-lookup';
-import { positiveCount, serviceUrl } from '../parse';
+import { positiveCount, serviceUrl, parseOutputFile } from '../parse';
 import { tokenFile } from '../services';
 import { runVerification } from '../verification/verdict';
 import { verifyDecision } from '../verification/decision';
@@ -19,7 +19,7 @@ export const decisionCommand = () =>
     .option(...authorityOption)
     .option('--cluster <name>', "cluster name (default: the one in the URL, or the fleet's only cluster)", cluster)
     .option('--round <n>', 'round number; required if the URL does not include it', positiveCount)
-    .option('--out <file>', 'save the verified proof to this file')
+    .option('--out <file>', 'save the verified proof to this file', parseOutputFile)
     .option('--send <url>', 'send the verified proof to this router-node', serviceUrl)
     .addOption(tokenFile())
     .action((where, options) => runVerification(['verified', 'NOT VERIFIED'], () => verifyDecision(where, options)));

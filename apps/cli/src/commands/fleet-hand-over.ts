@@ -5,6 +5,7 @@
 import { command } from '../command';
 import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
 import { handOver } from '../authority/signing/hand-over';
+import { parseOutputFile } from '../parse';
 
 export const fleetHandOverCommand = () =>
   command(
@@ -15,6 +16,7 @@ export const fleetHandOverCommand = () =>
     .option(
       '--out <file>',
       'for an offline machine: write the signed documents to this file instead of publishing them',
+      parseOutputFile,
     )
     .addOption(fleetDir())
     .action(({ dir: directory, coordinator, out }) => directory.withLock(() => handOver(directory, coordinator, out)));

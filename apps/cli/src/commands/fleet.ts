@@ -10,7 +10,7 @@ import { signRequests } from '../authority/membership/approval-steps';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
 import { addWarnings, UsageError } from '../output';
-import { collectList, list, oneOf, positiveCount, publicKey, serviceUrl, parseText } from '../parse';
+import { collectList, list, oneOf, positiveCount, publicKey, serviceUrl, parseOutputFile } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { tokenFile } from '../services';
 import { fleetHandOverCommand } from './fleet-hand-over';
@@ -73,7 +73,7 @@ export const fleetCommand = () =>
       .argument('[names...]', 'parties to approve; use name=key to require a specific public key')
       .option('--all', 'approve every valid request in the file')
       .option('--days <n>', 'days until the certificates expire', positiveCount, 365)
-      .option('--out <file>', 'file to write the signed documents to', parseText, 'signed.json')
+      .option('--out <file>', 'file to write the signed documents to', parseOutputFile, 'signed.json')
       .addOption(fleetDir())
       .action((file, names, options) => signRequests(file, { ...options, names })),
     command('coordinator', 'set the coordinator URL that invitations and other commands use by default')

@@ -4,7 +4,7 @@
  */
 import { command, group } from '../command';
 import { authorityOption } from '../authority/directory/fleet-lookup';
-import { oneOf, serviceUrl } from '../parse';
+import { oneOf, serviceUrl, parseOutputFile } from '../parse';
 import { tokenFile } from '../services';
 import { runVerification } from '../verification/verdict';
 import { FORMATS, exportPriors } from '../priors/pack-export';
@@ -34,7 +34,7 @@ const exportCommand = () =>
       '--include-own',
       "PRIVATE: include this gateway's own requests, which have no noise; never share the output",
     )
-    .option('--out <file>', 'output file; with --include-own, only its owner can read it')
+    .option('--out <file>', 'output file; with --include-own, only its owner can read it', parseOutputFile)
     .addOption(tokenFile())
     .action(exportPriors);
 

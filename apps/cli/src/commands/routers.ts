@@ -8,7 +8,7 @@ import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
 import { cluster, coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
 import { addWarnings, CommandResult } from '../output';
-import { list, oneOf, positive, positiveCount, parseText } from '../parse';
+import { list, oneOf, positive, positiveCount, parseOutputFile } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { repeatLocation, suggest } from '../terminal/suggestions';
 import { listRouters } from '../authority/membership/router-list';
@@ -31,7 +31,12 @@ export const routersCommand = () =>
       .argument('[names...]', 'names from `secagg routers list`; use name=key to require a specific public key')
       .option('--all', 'approve every valid pending request')
       .option('--days <n>', 'days until the certificates expire', positiveCount, 365)
-      .option('--out <file>', 'file to write the requests to if there is no authority.key', parseText, 'requests.json')
+      .option(
+        '--out <file>',
+        'file to write the requests to if there is no authority.key',
+        parseOutputFile,
+        'requests.json',
+      )
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action((names, { coordinator, ...options }) => approve({ ...options, names }, coordinator)),

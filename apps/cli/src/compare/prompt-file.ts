@@ -10,6 +10,7 @@ import { readJsonRows } from './prompt-json';
 import { type FileRow, readRow } from './prompt-row';
 import { type Prompt, PromptSample } from './prompt-sample';
 import { checkFileSize, peek, readText } from './prompt-text';
+import { checkFilePath } from '../files';
 
 /** The format and the header of a CSV file are detected within this many characters. */
 const HEAD_LENGTH = 256 * 1024;
@@ -34,7 +35,7 @@ export const hashJson = (value: unknown): string => createHash('sha256').update(
 export async function readPromptFile(path: string, named?: readonly string[], baseline?: string): Promise<PromptFile> {
   try {
     checkFileSize(statSync(path).size);
-    const stream = createReadStream(path);
+    const stream = createReadStream(checkFilePath(path));
     return await parsePrompts(stream, named, baseline).finally(() => stream.destroy());
   } catch (error) {
     throw error instanceof InvalidValueError ? new CommandError(`${path} ${error.message}`) : error;

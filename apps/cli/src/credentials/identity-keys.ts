@@ -21,7 +21,7 @@ import {
 } from '@secagg/host';
 import { hex, sameBytes } from '@secagg/protocol';
 import { type PartyId, partyId } from '@secagg/schema';
-import { readSecret, writeSecret } from '../files';
+import { readSecret, writeSecret, checkFilePath } from '../files';
 import { CommandError, UsageError } from '../output';
 
 interface Sealing {
@@ -43,10 +43,11 @@ function parseSealingOptions({ id, storeKey }: Partial<Sealing>): Sealing | unde
   return { id, storeKey };
 }
 
+const isSealed = (file: string): boolean => readKeyFile('private key', file).length === sealedIdentityLength;
+
 /** Seals a key file in place and returns its public key. */
 function sealFile(file: string, options: Sealing): Uint8Array {
-  const isSealed = readKeyFile('<file>', file).length === sealedIdentityLength;
-  const secretKey = isSealed ? open(file, options) : readSecret(file);
+  const secretKey = isSealed(file) ? open(file, options) : readSecret(file);
   replaceKeyFile(file, seal(secretKey, options));
   const publicKey = identityPublicKey(secretKey);
   wipe(secretKey);
@@ -57,7 +58,7 @@ const seal = (secretKey: Uint8Array, sealing: Sealing): Uint8Array =>
   withStoreKey(sealing, (key, id) => sealIdentityKey(key, secretKey, id));
 
 function open(file: string, sealing: Sealing): Uint8Array {
-  const sealed = readKeyFile('<file>', file);
+  const sealed = readKeyFile('private key', file);
   if (sealed.length !== sealedIdentityLength) throw new CommandError(`${file} is not sealed`);
   return withStoreKey(sealing, (key, id) => openIdentityKey(key, sealed, id));
 }
@@ -79,7 +80,7 @@ export function createIdentity(file: string, options: Partial<Sealing>) {
 
 export function createNextIdentity(file: string, options: Partial<Sealing>) {
   const next = nextIdentityFile(file);
-  if (!existsSync(file)) throw new CommandError(`${file} is missing`);
+  if (!existsSync(checkFilePath(file))) throw new CommandError(`${file} is missing`);
   if (existsSync(next)) throw new CommandError(`${next} already exists`);
   return create(next, options, (key) => writeNextIdentity(file, key));
 }
@@ -93,7 +94,7 @@ export function sealIdentity(file: string, options: Sealing) {
 
 export function rotateStoreKey(file: string) {
   const previous = previousStoreKeyFile(file);
-  const present = readStoreKey('<file>', file);
+  const present = readStoreKey('store key', file);
   // If both files contain the same key, an earlier rotation was interrupted and can be resumed.
   if (present.previous && !sameBytes(present.bytes, present.previous.bytes))
     throw new CommandError(
@@ -108,6 +109,7 @@ export function rotateStoreKey(file: string) {
 
 export function showIdentity(file: string, options: Partial<Sealing>) {
   const sealing = parseSealingOptions(options);
+  if (!sealing && isSealed(file)) throw new CommandError(`${file} is sealed; pass --store-key and --id`);
   const secretKey = sealing ? open(file, sealing) : readSecret(file);
   const shown = { public_key: hex(identityPublicKey(secretKey)), sealed: sealing !== undefined };
   wipe(secretKey);

@@ -68,3 +68,10 @@ it('lays out a list of objects as a table', () => {
     '  c    yes',
   ]);
 });
+
+it('names the options that a sealed key needs', async () => {
+  const [key, store] = ['identity.key', 'store.key'].map((name) => join(directory, name));
+  await json('identity', 'create', store);
+  await json('identity', 'create', key, '--store-key', store, '--id', 'a');
+  expect((await onTerminal('identity', 'show', key)).err).toContain('is sealed; pass --store-key and --id');
+});

@@ -1,7 +1,10 @@
 /** Loads proofs from a file, standard input or a service. */
 import { readFileSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { parseServiceUrl } from '@secagg/client';
 import { type ClusterHash } from '@secagg/schema';
+import { readBytes } from '../files';
+import { UsageError } from '../output';
 
 export const isUrl = (where: string): boolean => /^(https?:\/\/|unix:\/)/.test(where);
 
@@ -36,4 +39,8 @@ export function parseRoundUrl(text: string, options: RoundSelector): RoundSelect
 }
 
 /** Reads a file, or standard input if the path is `-` or absent. */
-export const readProof = (where = '-'): Uint8Array => new Uint8Array(readFileSync(where === '-' ? 0 : where));
+export function readProof(where = '-'): Uint8Array {
+  if (where !== '-') return readBytes(where);
+  if (isatty(0)) throw new UsageError('no proof was given; pass its file or URL, or pipe it to standard input');
+  return new Uint8Array(readFileSync(0));
+}

@@ -19,6 +19,7 @@ import {
   toVariableName,
   watchedCertificates,
   writeNextIdentity,
+  describeFileError,
 } from '@secagg/host';
 import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
@@ -86,7 +87,7 @@ export function readAliases(path: string | undefined): AliasRules {
     if (error instanceof SecaggError)
       throw new ConfigError(`${where}: ${error.message} (${String(error.details.path)})`);
     const { code } = error as NodeJS.ErrnoException;
-    if (code !== undefined) throw new ConfigError(`${where}: ${path} cannot be read: ${code}`);
+    if (code !== undefined) throw new ConfigError(`${where}: ${path} cannot be read: ${describeFileError(error)}`);
     throw error;
   }
 }

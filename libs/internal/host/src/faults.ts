@@ -275,3 +275,16 @@ const HANDSHAKE = /^(EPROTO|ERR_SSL_.*|ERR_TLS_.*)$/;
 /** Returns true if a connection error code indicates a TLS problem, which retrying will not fix. */
 export const isTlsCode = (code: string | undefined): boolean =>
   code !== undefined && (CERTIFICATE.test(code) || HANDSHAKE.test(code));
+
+const FILE_ERROR_HINTS: Readonly<Record<string, string | undefined>> = {
+  EISDIR: 'expected a file, got a directory',
+  ENOTDIR: 'a part of the path is a file instead of a directory',
+  EEXIST: 'a file has this name',
+};
+
+/** Returns the code of a file system error, and explains a mix-up of a file and a directory. */
+export function describeFileError(error: unknown): string {
+  const { code = 'unknown error' } = error as NodeJS.ErrnoException;
+  const hint = FILE_ERROR_HINTS[code];
+  return hint ? `${code} (${hint})` : code;
+}

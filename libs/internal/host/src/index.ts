@@ -15,6 +15,7 @@ export {
 export {
   contactProblem,
   type ExitCode,
+  describeFileError,
   exitCodes,
   Faults,
   getErrorMessage,

@@ -1,7 +1,7 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
 import { chmodSync, closeSync, fstatSync, fsyncSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { exitCodes, toHostFault, HostFault } from './faults';
+import { exitCodes, toHostFault, HostFault, describeFileError } from './faults';
 import { shellQuote } from './shell-quote';
 
 /** Mode bits that a key file must not have: owner execute, and any access by the group or others. */
@@ -26,7 +26,7 @@ export function readKeyFile(setting: string, path: string, groupAccess = false):
     return new Uint8Array(readFileSync(file));
   } catch (error) {
     if (error instanceof HostFault) throw error;
-    throw fileFault(setting, path, `cannot be read: ${(error as NodeJS.ErrnoException).code ?? 'unknown error'}`);
+    throw fileFault(setting, path, `cannot be read: ${describeFileError(error)}`);
   } finally {
     if (file !== undefined) closeSync(file);
   }
@@ -120,9 +120,9 @@ export function createDataDirectory(setting: string, path: string): void {
     createDirectoryDurably(path);
   } catch (error) {
     const { exitCode, message } = toHostFault(error);
-    const code = (error as NodeJS.ErrnoException).code ?? 'unknown error';
+    const reason = describeFileError(error);
     throw exitCode === exitCodes.software
-      ? new HostFault(exitCodes.config, `${setting}: cannot create the directory ${path}: ${code}`, { cause: error })
+      ? new HostFault(exitCodes.config, `${setting}: cannot create the directory ${path}: ${reason}`, { cause: error })
       : new HostFault(exitCode, `${setting}: ${message}`, { cause: error });
   }
 }

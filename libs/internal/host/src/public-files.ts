@@ -2,7 +2,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { SecaggError } from '@secagg/schema';
-import { exitCodes, HostFault } from './faults';
+import { exitCodes, HostFault, describeFileError } from './faults';
 import { fileFault, parseKey } from './key-file';
 import { decodeTextFile } from './settings/text-file';
 import { InvalidValueError } from './settings/text-value';
@@ -98,7 +98,7 @@ export function readPublicFile(setting: string, path: string): Uint8Array {
   try {
     return new Uint8Array(readFileSync(path));
   } catch (error) {
-    throw fileFault(setting, path, `cannot be read: ${(error as NodeJS.ErrnoException).code ?? 'unknown error'}`);
+    throw fileFault(setting, path, `cannot be read: ${describeFileError(error)}`);
   }
 }
 

@@ -14,7 +14,7 @@
  * - parties/<id>/: files to give to the party: certificate.cbor, authority.pub, and identity.key unless the party
  *   generated its own
  */
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentityKey, identityPublicKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
@@ -46,6 +46,7 @@ import {
   replaceSecret,
   withFileLock,
   writeSecret,
+  readBytes,
 } from '../../files';
 import { CommandError } from '../../output';
 import { recordPolicy, recordRoster } from './spending-history';
@@ -280,7 +281,7 @@ export class FleetDirectory {
   /** Returns the latest freshness statement, or undefined if there is none. */
   freshness(): FreshnessProof | undefined {
     const path = this.at('freshness.cbor');
-    return existsSync(path) ? freshnessProofMessage.decode(new Uint8Array(readFileSync(path))) : undefined;
+    return existsSync(path) ? freshnessProofMessage.decode(readBytes(path)) : undefined;
   }
 
   writeFreshness(proof: FreshnessProof): string {
@@ -333,7 +334,7 @@ export class FleetDirectory {
   }
 }
 
-const readSigned = (path: string): Signed => signedMessage.decode(new Uint8Array(readFileSync(path)));
+const readSigned = (path: string): Signed => signedMessage.decode(readBytes(path));
 
 export function readCertificate(path: string): { signed: Signed; certificate: Certificate } {
   const signed = readSigned(path);
@@ -343,7 +344,7 @@ export function readCertificate(path: string): { signed: Signed; certificate: Ce
 /** Reads the public key from an `authority.pub` file. */
 export function readAuthorityKey(path: string): Uint8Array {
   try {
-    return decodeAuthorityKey(new Uint8Array(readFileSync(path)));
+    return decodeAuthorityKey(readBytes(path));
   } catch (error) {
     if (error instanceof SecaggError) throw new CommandError(`${path}: ${error.message}`);
     throw error;

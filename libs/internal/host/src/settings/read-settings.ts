@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { withoutNulls } from '@secagg/schema';
 import { type z } from 'zod';
-import { exitCodes, HostFault } from '../faults';
+import { exitCodes, HostFault, describeFileError } from '../faults';
 import { type JsonSchema, toJsonSchema, type Setting, listSettings, toVariableName } from './setting';
 import { parseJsonFile } from './text-file';
 import { formatSuggestion, nearest, InvalidValueError, parseSettingValue } from './text-value';
@@ -279,11 +279,7 @@ function readJsonObject(source: string, file: string): object {
   try {
     value = withoutNulls(parseJsonFile(readFileSync(file)), CONFIG_DEPTH);
   } catch (error) {
-    return reject(
-      error instanceof InvalidValueError
-        ? `it ${error.message}`
-        : ((error as NodeJS.ErrnoException).code ?? 'unknown error'),
-    );
+    return reject(error instanceof InvalidValueError ? `it ${error.message}` : describeFileError(error));
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return reject('it must hold a JSON object');
   return value;
