@@ -92,3 +92,6 @@ export class ExitWithStatus extends Error {
     super(`exit status ${status}`, { cause });
   }
 }
+
+/** Formats a count with a noun whose plural ends in "s". */
+export const pluralise = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

@@ -113,7 +113,7 @@ describe('fleet', () => {
     expect(readFileSync(`${storeKey}.previous`)).toEqual(Buffer.alloc(32, 1));
     expect(readFileSync(storeKey)).not.toEqual(Buffer.alloc(32, 1));
     expect(statSync(storeKey).mode & 0o777).toBe(0o600);
-    expect((await change()).err).toContain('delete the previous key when its log tells you to');
+    expect((await change()).err).toContain('delete the previous key when its log reports that this is safe');
     await json('identity', 'seal', key, '--id', 'router-1', '--store-key', storeKey);
     rmSync(`${storeKey}.previous`);
     expect(await json('identity', 'show', key, '--id', 'router-1', '--store-key', storeKey)).toMatchObject({

@@ -41,7 +41,7 @@ it('keeps an unconfirmed change until the coordinator accepts or rejects it', as
   for (const status of [500, 404]) {
     answer = (response) => response.writeHead(status).end();
     const unknown = await add('b');
-    expect(unknown).toMatchObject({ status: 69, err: expect.stringContaining('cannot tell whether') });
+    expect(unknown).toMatchObject({ status: 69, err: expect.stringContaining('cannot determine whether') });
     expect(models()).toEqual(['a', 'b']);
   }
 

@@ -5,7 +5,7 @@
 import { type SuspicionReport } from '@secagg/schema';
 import { command } from '../command';
 import { clusterName, clusterOption, onlyCluster, urlArgument } from '../authority/directory/fleet-lookup';
-import { alignColumns, CommandResult } from '../output';
+import { alignColumns, CommandResult, pluralise } from '../output';
 import { tokenFile, withCoordinator } from '../services';
 
 export const suspicionCommand = () =>
@@ -25,12 +25,14 @@ function formatReport({ cluster, rounds, suspects, routers, ...report }: Suspici
   const { latest_round, min_rounds, error_probability, quarantine_rounds } = report;
   const named = routers.filter(({ named_in_round }) => named_in_round !== null);
   return [
-    `cluster ${clusterName(cluster)}: ${rounds} rounds ` +
+    `cluster ${clusterName(cluster)}: ${pluralise(rounds, 'round')} ` +
       `counted${rounds > 0 ? `, latest ${latest_round}` : ''}; ${suspects.length} of ${routers.length} ` +
       'routers named as suspects',
     `  routers are scored after ${min_rounds} rounds; the probability of ever suspecting an honest ` +
       `router is at most ${error_probability}`,
-    quarantine_rounds > 0 ? `  quarantine: ${quarantine_rounds} rounds` : '  quarantine: none in the policy',
+    quarantine_rounds > 0
+      ? `  quarantine: ${pluralise(quarantine_rounds, 'round')}`
+      : '  quarantine: none in the policy',
     ...(named.length > 0 ? table([HEADINGS, ...named.map(formatRow)]) : []),
   ];
 }

@@ -18,7 +18,7 @@ import { describeColumns, describeIgnoredText } from './prompt-columns';
 import { describeSampling, type PromptFile, readPromptFile } from './prompt-file';
 import { Replay } from './replay';
 import { makeDirectory, replaceSecret } from '../files';
-import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError } from '../output';
+import { CommandError, CommandResult, ExitWithStatus, type Output, UsageError, pluralise } from '../output';
 
 const PROGRESS_INTERVAL_MS = 3000;
 const INTERRUPTED = 130;
@@ -86,7 +86,7 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
   process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
   try {
     const resumed = calls.spentUsd > 0 ? ` Resuming a run that has spent ${formatDollars(calls.spentUsd)}.` : '';
-    output.err(`Read ${prompts.length} prompts.${resumed}`);
+    output.err(`Read ${pluralise(prompts.length, 'prompt')}.${resumed}`);
     for (const line of [...describeColumns(job.columns), ...listFileNotes(job)]) output.err(line);
     const replay = new Replay({
       ...job,
@@ -99,7 +99,7 @@ async function runJob(job: Job, gateway: GatewayClient, output: Output): Promise
       if (performance.now() - shownAtMs < PROGRESS_INTERVAL_MS) continue;
       shownAtMs = performance.now();
       output.err(
-        `Testing ${model}: ${replay.examples.length} comparisons in all, ${formatDollars(calls.spentUsd)} of ${formatDollars(maxUsd)} spent.`,
+        `Testing ${model}: ${pluralise(replay.examples.length, 'comparison')} in all, ${formatDollars(calls.spentUsd)} of ${formatDollars(maxUsd)} spent.`,
       );
     }
     return publish(job, replay, calls);

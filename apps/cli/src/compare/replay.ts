@@ -32,6 +32,7 @@ import {
 } from '@secagg/comparison';
 import { hashJson } from './prompt-file';
 import { type Prompt } from './prompt-sample';
+import { pluralise } from '../output';
 
 const CONCURRENCY = 4;
 /** A model is abandoned if it prevents this many results in a row. */
@@ -109,7 +110,7 @@ export class Replay {
     );
     if (this.withoutResult.budget) stops.push('The next call could exceed --max-usd. Raise it to continue.');
     const source = this.options.unsampled > 0 ? 'sample of the file' : 'file';
-    const obstacle = stops.join(' ') || `The ${source} has only ${prompts.length} usable prompts.`;
+    const obstacle = stops.join(' ') || `The ${source} has only ${pluralise(prompts.length, 'usable prompt')}.`;
     // The operator has chosen what to spend, so a test need not pay for itself within a week.
     const context = {
       rules,

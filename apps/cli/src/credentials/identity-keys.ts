@@ -99,7 +99,7 @@ export function rotateStoreKey(file: string) {
   if (present.previous && !sameBytes(present.bytes, present.previous.bytes))
     throw new CommandError(
       `${previous} already exists; start the service that uses ${file}, and delete the previous key when ` +
-        'its log tells you to',
+        'its log reports that this is safe',
     );
   replaceKeyFile(previous, present.bytes, file);
   replaceKeyFile(file, systemRandom(32));

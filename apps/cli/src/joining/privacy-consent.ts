@@ -14,6 +14,7 @@ import { describePairs } from '../authority/policy/owners/describe';
 import { positive } from '../parse';
 import { REMAINING_EXPOSURE } from '../authority/policy/signed-terms/describe';
 import { type NodeSettings } from '../node/node-directory';
+import { pluralise } from '../output';
 
 const DEFAULT_DELTA = 1e-6;
 /** The policy does not fix the layout. In any layout, two units are at most twice the sensitivity apart. */
@@ -104,7 +105,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
   const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
   const { units, window, protects } = clusterBudget(policy);
   const round = policy.max_round_rho_units;
-  const span = protects === 'event' || window === 'lifetime' ? 'in total' : `in any ${window.days} days`;
+  const span = protects === 'event' || window === 'lifetime' ? 'in total' : `in any ${pluralise(window.days, 'day')}`;
   const lines = [
     `Noise protects each ${unit}${unit === 'example' ? ' that your trainer clips' : ''} with an epsilon of at most ` +
       `${toEpsilon(round)} per round and ${toEpsilon(units)} ${span}, at delta ${delta}.`,

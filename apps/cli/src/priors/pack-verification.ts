@@ -25,6 +25,7 @@ import { type Verdict } from '../verification/verdict';
 import { readTree } from '../files';
 import { withCoordinator } from '../services';
 import { readPack } from './pack-export';
+import { pluralise } from '../output';
 
 interface VerifyOptions {
   readonly authority?: string;
@@ -100,7 +101,7 @@ function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRou
       `  rounds   ${rounds.length}, ${first} to ${last}, each decided by a quorum of its committee`,
       `  missing  ${missing.length === 0 ? 'none' : formatRanges(missing)}: aborted, not kept, or left out`,
       ...(latest ? [`  latest   ${latest.round} (${latest.phase}), according to the coordinator`] : []),
-      `  numbers  ${isRoundsOnly ? `NOT checked: the ${priors.length} priors` : `all ${priors.length} priors follow from the transcripts`}`,
+      `  numbers  ${isRoundsOnly ? `NOT checked: the ${pluralise(priors.length, 'prior')}` : `${priors.length === 1 ? 'the only prior follows' : `all ${priors.length} priors follow`} from the transcripts`}`,
       `  options  ${Object.entries(options)
         .map(([name, value]) => `${name} ${value}`)
         .join(', ')}`,

@@ -1,5 +1,6 @@
 /** Explains a node's privacy budget to a reader who does not know how epsilons combine. */
 import { type RouterPrivacy } from '@secagg/client';
+import { pluralise } from '../output';
 
 interface Epsilons {
   readonly budget: number;
@@ -15,7 +16,7 @@ export function summariseSpending(privacy: RouterPrivacy, epsilon: Epsilons): st
   const { protects, window_days: days, without_noise: exactRound, sampling } = privacy;
   if (typeof exactRound === 'number')
     return [`Round ${exactRound} had no noise, so the values below do not limit what was revealed.`];
-  const rounds = days ? `All rounds of the last ${days} days` : 'All rounds in the ledger';
+  const rounds = days ? `All rounds of the last ${pluralise(days, 'day')}` : 'All rounds in the ledger';
   const total = `${rounds} together have an epsilon of at most ${format(epsilon.spent)}`;
   const lines =
     protects === 'event'

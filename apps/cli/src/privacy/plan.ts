@@ -22,7 +22,7 @@ import {
   buildSignedFields,
   createSignedLayout,
 } from '@secagg/schema/internal';
-import { UsageError } from '../output';
+import { UsageError, pluralise } from '../output';
 import { HONEST_BY_DEFAULT } from '../authority/policy/colluders';
 
 /** The options of `privacy plan`, whose help describes them. */
@@ -71,7 +71,7 @@ export function planPrivacy(options: PlanOptions) {
   const routers = options.routers ?? minParticipants;
   if (assumedColluders >= minParticipants)
     throw new UsageError(
-      `a group of ${minParticipants} with ${assumedColluders} assumed colluders has no honest router; ` +
+      `a group of ${minParticipants} with ${pluralise(assumedColluders, 'assumed colluder')} has no honest router; ` +
         'adjust --min-participants, --assumed-colluders, --threshold or --separate-committee',
     );
   if (routers < minParticipants)

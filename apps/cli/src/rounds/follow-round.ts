@@ -1,7 +1,7 @@
 /** The waiting that `round start --wait` does before and after the announcement. */
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { type ClusterHash, SecaggError, voteBodyMessage } from '@secagg/schema';
-import { CommandError } from '../output';
+import { CommandError, pluralise } from '../output';
 
 const POLL_INTERVAL_MS = 500;
 const COMMITTEE_WAIT_S = 60;
@@ -38,7 +38,7 @@ export async function followRound(
     if (!status) continue;
     const { phase, contributions, decision } = status;
     if (phase === 'published') return;
-    const count = `${contributions} ${contributions === 1 ? 'contribution' : 'contributions'}`;
+    const count = pluralise(contributions, 'contribution');
     if (phase === 'aborted' || phase === 'undecided') {
       const vote = decision && voteBodyMessage.decode(decision.body);
       const reason = vote?.kind === 'abort' ? ` (${vote.reason})` : '';

@@ -2,7 +2,7 @@
 import { type Overview, type ParentCohorts } from '@secagg/client';
 import { formatContacts, formatMinute, listInvited } from '../authority/membership/contacts';
 import { getDefaultFleet } from '../authority/directory/fleet-lookup';
-import { type CommandResult } from '../output';
+import { type CommandResult, pluralise } from '../output';
 import { formatCluster, listFleetProblems, needsAttention } from '../problems';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { buildReport, formatProblems, formatRegressions } from './report';
@@ -18,7 +18,7 @@ export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =
     cohorts.every(({ problem }) => problem === null),
     { cohorts },
     (state) => [
-      `parent of ${cohorts.length} cohorts: ${state}`,
+      `parent of ${pluralise(cohorts.length, 'cohort')}: ${state}`,
       '',
       ...cohorts.map(({ fleet, round, taken_at: taken, problem }) => {
         const latestRound = taken === null ? 'no round yet' : `round ${round}, received ${formatMinute(taken)}`;
@@ -53,7 +53,7 @@ type ClusterOverview = Overview['clusters'][number];
 function formatRound({ latest, next }: ClusterOverview): string {
   const after = next === null ? '' : `, next ${formatMinute(next)}`;
   return latest
-    ? `round ${latest.round} ${latest.phase}, ${latest.contributions} contributions${after}`
+    ? `round ${latest.round} ${latest.phase}, ${pluralise(latest.contributions, 'contribution')}${after}`
     : `no round yet${after}`;
 }
 

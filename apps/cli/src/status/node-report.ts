@@ -9,7 +9,7 @@ import {
 } from '@secagg/comparison';
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
-import { type CommandResult } from '../output';
+import { type CommandResult, pluralise } from '../output';
 import { listNodeProblems, needsAttention } from '../problems';
 import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
 import { withClient } from '../services';
@@ -34,7 +34,9 @@ export async function fetchNodeReport(url: string, token?: string): Promise<Comm
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
     ...formatRegressions(status.regressions),
     ...(standalone || scores?.routed_requests || scores?.received
-      ? [`last day   ${scores?.routed_requests ?? 0} requests routed, ${scores?.received ?? 0} scores received`]
+      ? [
+          `last day   ${pluralise(scores?.routed_requests ?? 0, 'request')} routed, ${pluralise(scores?.received ?? 0, 'score')} received`,
+        ]
       : []),
     socketPath === undefined ? `page       ${shown}/dashboard/` : `socket     ${socketPath}`,
     ...formatProblems(problems),

@@ -9,7 +9,7 @@ export interface Invocation {
   readonly options: Fields & { readonly dir?: FleetDirectory | string };
 }
 
-/** What to do next. The purpose completes "Next, ...". A step has no command if it happens outside this shell. */
+/** The next step. The purpose completes "Next, ...". A step has no command if it happens outside this shell. */
 export type Step = readonly [purpose: string, command?: string];
 
 export interface Summary {

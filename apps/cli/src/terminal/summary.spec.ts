@@ -75,3 +75,8 @@ it('names the options that a sealed key needs', async () => {
   await json('identity', 'create', key, '--store-key', store, '--id', 'a');
   expect((await onTerminal('identity', 'show', key)).err).toContain('is sealed; pass --store-key and --id');
 });
+
+it('uses the singular for one colluder', async () => {
+  const { colluders } = await json(...'fleet up trial --local --models m --dry-run'.split(' '));
+  expect(colluders).toContain('(1 corrupt committee member and 1 other router)');
+});

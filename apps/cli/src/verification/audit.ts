@@ -14,7 +14,7 @@ import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } 
 import { readTree } from '../files';
 import { readAuthorityKey } from '../authority/directory/fleet-directory';
 import { clusterName, coordinatorUrl, onlyCluster, readTrustedKey } from '../authority/directory/fleet-lookup';
-import { UsageError } from '../output';
+import { UsageError, pluralise } from '../output';
 import { isUrl, parseRoundUrl } from './proof-source';
 import { type Credentials, withCoordinator } from '../services';
 import { describeImplausible } from '../rounds/implausible';
@@ -98,7 +98,7 @@ function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean
   lines.push(`  included   ${participants.length}: ${participants.join(', ')}`);
   if (left_out.length > 0)
     lines.push(`  left out   ${left_out.map(({ router, reason: why }) => `${router} (${why})`).join(', ')}`);
-  const content = vector ? `a vector of ${vector.length} elements` : `${keys} keys`;
+  const content = vector ? `a vector of ${pluralise(vector.length, 'element')}` : pluralise(keys, 'key');
   lines.push(`  signal     ${content}, recomputed from ciphertexts and signed piece sums`);
   for (const group of implausible ?? []) lines.push(`  IMPLAUSIBLE ${describeImplausible(group)}`);
   lines.push(

@@ -4,7 +4,7 @@ import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
 import { SecaggError, type ClusterHash } from '@secagg/schema';
 import { replaceFile } from '../files';
 import { clusterName, onlyCluster, readTrustedKey } from '../authority/directory/fleet-lookup';
-import { UsageError } from '../output';
+import { UsageError, pluralise } from '../output';
 import { serviceUrl } from '../parse';
 import { isUrl, readProof, parseRoundUrl } from './proof-source';
 import { withProofServer, withRouterNode } from '../services';
@@ -45,7 +45,7 @@ function buildVerdict(
   const what =
     body.kind === 'abort'
       ? `aborted, ${body.reason}`
-      : `to be opened, ${contributions} contributions in ${groups.length} ${groups.length === 1 ? 'group' : 'groups'}`;
+      : `to be opened, ${contributions} contributions in ${pluralise(groups.length, 'group')}`;
   const lines = [
     `VERIFIED round ${round} of cluster ${clusterName(cluster)} (fleet ${fleet}): ${what}`,
     `  decided by  ${decidedBy.join(', ')}, of ${verified.epoch.size} members`,

@@ -115,7 +115,7 @@ const isRejection = (error: unknown): boolean =>
 const unknownOutcome = (path: string, error: unknown): SecaggError =>
   new SecaggError(
     'unavailable',
-    `cannot tell whether the coordinator loaded the new clusters: ${describeFailure(error).message}. They are ` +
+    `cannot determine whether the coordinator loaded the new clusters: ${describeFailure(error).message}. They are ` +
       `saved in ${path} and take effect at its next start at the latest. Repeat the command to confirm; ` +
       `the previous configuration is in ${path}.before`,
   );

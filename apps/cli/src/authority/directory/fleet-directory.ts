@@ -104,7 +104,7 @@ type DocumentName = 'policy' | 'roster' | 'freshness-key';
 export const normaliseSerials = (serials: readonly number[]): number[] => [...new Set(serials)].sort((a, b) => a - b);
 
 export class FleetDirectory {
-  /** @param now the authority's clock in Unix milliseconds, which dates what it signs and decides what has expired */
+  /** @param now the authority's clock in Unix milliseconds, for dating documents and checking their expiry */
   constructor(
     readonly path: string,
     readonly now: () => number = () => Date.now(),

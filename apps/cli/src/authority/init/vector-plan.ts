@@ -11,6 +11,7 @@ import {
   warnAboutSuites,
 } from '../policy/vector-advice';
 import { type VectorSettings } from '../policy/vector-options';
+import { pluralise } from '../../output';
 
 /** The default of a node's `maxRoundRho`. */
 const NODE_MAX_ROUND_RHO = 0.1;
@@ -47,7 +48,7 @@ function warnAboutNoise(policy: ClusterPolicy, settings: VectorSettings, options
       `the noise is calibrated for ${minimum} nodes, not ${participants}; --min-participants ${suggested} lowers the ` +
         `standard error of the sum from ${shorten(error)} to ` +
         `${shorten(predictRound(policy, settings, options, suggested).error)} within the same budget, and ` +
-        `tolerates ${participants - suggested} absent nodes`,
+        `tolerates ${pluralise(participants - suggested, 'absent node')}`,
     noiseNorm > l2Bound &&
       `the noise in the mean has an L2 norm of ${shorten(noiseNorm)}, which exceeds any possible mean ` +
         `(${l2Bound}); use ${maxExamples ? 'more examples' : '--unit example'}, more nodes or a larger epsilon`,
@@ -87,7 +88,7 @@ export function addVectorPlan(
       standard_error: { sum: shorten(error), mean: shorten(error / participants) },
       ...(!policy.unsafe_no_noise && {
         calibrated_for: { participants: minimum, colluders: policy.min_assumed_colluders },
-        budget: `epsilon ${toEpsilon(budgetRho)} ${days === 0 ? 'in total; it never refills' : `in any ${days} days`}`,
+        budget: `epsilon ${toEpsilon(budgetRho)} ${days === 0 ? 'in total; it never refills' : `in any ${pluralise(days, 'day')}`}`,
         ...(decay === undefined && { expected_spending: spending }),
       }),
       schedule: describeSchedule(settings),

@@ -4,7 +4,7 @@
  */
 import { type ClusterTerms, corruptCandidates } from '@secagg/protocol';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';
-import { CommandError } from '../../output';
+import { CommandError, pluralise } from '../../output';
 
 export type Committee = Pick<FleetPolicy['committee'], 'candidates' | 'size' | 'threshold'>;
 
@@ -21,7 +21,7 @@ export function withColluders(terms: ClusterTerms, others: number, committee: Co
   const least = terms.min_participants_per_group;
   if (corrupt + others >= least)
     throw new CommandError(
-      `a group of ${least} with ${corrupt} corrupt committee members and ${others} other assumed colluders ` +
+      `a group of ${least} with ${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(others, 'other assumed colluder')} ` +
         'has no honest router; raise --min-participants, lower --assumed-colluders, or choose --members that ' +
         'are not candidates',
     );
@@ -34,10 +34,10 @@ export function describeColluders(committee: Committee, terms: ClusterPolicy): s
   const corrupt = corruptCandidates(committee, terms);
   const which =
     corrupt > 0
-      ? `${corrupt} corrupt committee members that may be routers of the cluster and ${colluders - corrupt} others`
+      ? `${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(colluders - corrupt, 'other router')}`
       : 'no committee candidate is a router of the cluster';
   return (
-    `of at least ${least} routers in a group, ${colluders} are assumed to collude or to add no noise ` +
+    `of at least ${least} routers in a group, ${colluders} ${colluders === 1 ? 'is' : 'are'} assumed to collude or to add no noise ` +
     `(${which}), so privacy relies on the noise of ${least - colluders}`
   );
 }
@@ -51,8 +51,8 @@ export function checkColluders({ clusters, committee }: FleetPolicy): void {
     const corrupt = corruptCandidates(committee, terms);
     if (!terms.unsafe_no_noise && terms.min_assumed_colluders < corrupt)
       throw new CommandError(
-        `cluster ${terms.cluster} assumes ${terms.min_assumed_colluders} colluders in a group, but ` +
-          `${corrupt} corrupt committee candidates may be among its routers, so every party would reject its ` +
+        `cluster ${terms.cluster} assumes ${pluralise(terms.min_assumed_colluders, 'colluder')} in a group, but ` +
+          `${pluralise(corrupt, 'corrupt committee candidate')} may be among its routers, so every party would reject its ` +
           'rounds. Sign a new policy: secagg fleet policy --cluster <id>',
       );
   }

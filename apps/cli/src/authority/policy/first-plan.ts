@@ -5,6 +5,7 @@ import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { createDecayAllocation, predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
+import { pluralise } from '../../output';
 
 /** The largest fleet for which `fleet init` estimates the detectable loss. */
 export const MAX_PARTICIPANTS = 1000;
@@ -77,7 +78,7 @@ export function warnAboutInterval(policy: ClusterPolicy, maxEpsilon: number, eve
   const rounds = Math.floor(unitsToRho(budget) / planSignalCost(policy, { epsilon: maxEpsilon }).rho);
   if (rounds * everySeconds >= days * 86_400) return [];
   return [
-    `the budget pays for only ${rounds} rounds in ${days} days, so the coordinator will space them further apart ` +
+    `the budget pays for only ${pluralise(rounds, 'round')} in ${pluralise(days, 'day')}, so the coordinator will space them further apart ` +
       `than ${everySeconds} s; pass a longer --every-s or a lower --epsilon`,
   ];
 }

@@ -5,7 +5,7 @@ import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, p
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { getModes } from '@secagg/schema/internal';
 import { DAY_MS, HOUR_MS } from '../signing/documents';
-import { UsageError, type Command } from '../../output';
+import { UsageError, type Command, pluralise } from '../../output';
 import { rejectConflicts, warnAboutConflicts } from './signed-terms/conflicts';
 import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
 import {
@@ -231,7 +231,7 @@ const LOOSE_SCORE_LIMIT = 1000;
 export function warnAboutRefill({ privacy_units: privacyUnits, budget_window_days: days }: ClusterPolicy): string[] {
   if (!privacyUnits.includes('example') || days === 0) return [];
   return [
-    `the budget refills after ${days} days, so it does not limit the total cost of an example that is used for ` +
+    `the budget refills after ${pluralise(days, 'day')}, so it does not limit the total cost of an example that is used for ` +
       'longer; the authority can sign a lifetime budget with secagg fleet policy --cluster <id> --budget-days 0',
   ];
 }

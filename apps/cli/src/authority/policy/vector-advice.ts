@@ -4,6 +4,7 @@ import { isCheaperThanPad } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { DAY_MS } from '../signing/documents';
 import { type VectorSettings } from './vector-options';
+import { pluralise } from '../../output';
 
 /** These values are the default of a node's `prepareMs` and its allowance per element. */
 const NODE_PREPARE_MS = 2000;
@@ -47,8 +48,8 @@ export function warnAboutSchedule(
   if (everySeconds === undefined || policy.unsafe_no_noise || maxRounds <= rounds) return [];
   if (days > 0 && rounds * everySeconds * 1000 >= days * DAY_MS) return [];
   return [
-    `at this interval, the budget can run out after ${rounds} rounds (${formatDuration(rounds * everySeconds)}), ` +
-      `whether or not nodes have vectors, and it ${days > 0 ? `refills after ${days} days` : 'never refills'}`,
+    `at this interval, the budget can run out after ${pluralise(rounds, 'round')} (${formatDuration(rounds * everySeconds)}), ` +
+      `whether or not nodes have vectors, and it ${days > 0 ? `refills after ${pluralise(days, 'day')}` : 'never refills'}`,
   ];
 }
 
@@ -56,7 +57,10 @@ export const countRounds = (policy: ClusterPolicy): number =>
   Math.max(1, Math.floor(policy.budget_rho_units / policy.max_round_rho_units));
 
 export function describeSchedule({ trigger, maxRounds }: Pick<VectorSettings, 'trigger' | 'maxRounds'>): string {
-  const limit = maxRounds === undefined ? 'the budget is spent' : `${maxRounds} rounds in total are published`;
+  const limit =
+    maxRounds === undefined
+      ? 'the budget is spent'
+      : `${pluralise(maxRounds, 'round')} in total ${maxRounds === 1 ? 'is' : 'are'} published`;
   if (trigger === undefined || trigger.kind === 'manual')
     return `none; secagg cluster set-vector --every-s <n> starts rounds until ${limit}`;
   const start =

@@ -28,7 +28,7 @@ export const OPERATION_FORMS: TerminalForms = {
   }),
   'identity change-store-key': () => ({
     title: 'Rotated the store key.',
-    next: ['restart the service, and delete the previous key when its log tells you to'],
+    next: ['restart the service, and delete the previous key when its log reports that this is safe'],
   }),
   'identity show': () => ({ title: 'You can share this public key.' }),
   'login add': () => ({

@@ -14,7 +14,7 @@ import {
 import { buildSignedFields, isWatchKey, type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
 import { DAY_MS } from '../../signing/documents';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
-import { UsageError } from '../../../output';
+import { UsageError, pluralise } from '../../../output';
 
 /** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */
 const DISK_TARGET_BYTES = 20e9;
@@ -86,7 +86,7 @@ export function estimateCapacity(terms: SizeTerms, cluster: PairCluster, load: L
   const storable = Math.floor(MAX_CONTRIBUTIONS_BYTES / bytes);
   if (storable < routers)
     throw new UsageError(
-      `a transcript can store ${storable} contributions with ${keys} pairs, but the cluster has ${routers} routers; ` +
+      `a transcript can store ${storable} contributions with ${pluralise(keys, 'pair')}, but the cluster has ${routers} routers; ` +
         'list fewer models or tasks',
     );
   checkWords(terms, cluster, routers);
@@ -112,4 +112,4 @@ const formatBytes = (bytes: number): string =>
 
 export const describeDisk = ({ transcriptBytes, dailyBytes }: Capacity, days = TRANSCRIPT_RETENTION_DAYS): string =>
   `a transcript has about ${formatBytes(transcriptBytes)}, so the coordinator needs about ` +
-  `${formatBytes(dailyBytes * days)} to retain them for ${days} days (transcriptRetentionMs)`;
+  `${formatBytes(dailyBytes * days)} to retain them for ${pluralise(days, 'day')} (transcriptRetentionMs)`;
