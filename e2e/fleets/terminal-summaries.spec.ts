@@ -32,12 +32,20 @@ afterAll(() => {
 it('summarises the guarantee, and names the file with all of it', async () => {
   const line = `join ${fleet.url} @${fleet.directory.at('invitations', 'a.txt')} --dir ${fleet.at('a')}`;
   const out = await show(line);
-  const whole = readFileSync(/^ {2}cat (.*)/m.exec(out)![1], 'utf8');
+  const whole = readFileSync(/guarantee: cat (.*)/.exec(out)![1], 'utf8');
   const [, round, budget] = /epsilon (\S+) per round and a budget of epsilon (\S+),/.exec(whole)!;
   expect(out.replace(/\s+/g, ' ')).toContain(`at most ${round} per round and ${budget} in any 30 days`);
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));
   expect(result).not.toHaveProperty('privacySummary');
+  for (const clause of [result.periods, result.readers, result.signals].flat()) expect(whole).toContain(clause);
+  expect(out.split('\n').length).toBeLessThanOrEqual(20);
+});
+
+it("saves the gateway's lines with the node's current port", async () => {
+  const out = await show(`join ${fleet.url} @${fleet.directory.at('invitations', 'a.txt')} --dir ${fleet.at('a')}`);
+  await show(`join ${fleet.url} @${fleet.at('deleted.txt')} --dir ${fleet.at('a')} --port 8777`);
+  expect(readFileSync(/gateway: cat (.*)/.exec(out)![1], 'utf8')).toContain('ROUTER_NODE_URL=http://127.0.0.1:8777');
 });
 
 it.each([

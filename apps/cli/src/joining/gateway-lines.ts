@@ -1,13 +1,23 @@
 /** The lines that connect a gateway that only contributes. They have no double quotes, which JSON output would escape. */
+import { join } from 'node:path';
 import { type ClusterPolicy } from '@secagg/schema';
+import { replaceFile } from '../files';
 import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
 
+type GatewayLines = Record<string, string[]>;
+
+const HEADINGS: Readonly<Record<string, string>> = {
+  litellm_shell: 'To connect LiteLLM, run this in the directory of its config.yaml:',
+  litellm_config_yaml: 'Then add this to config.yaml:',
+  or_opentelemetry: 'Or, to connect a gateway with OpenTelemetry:',
+  then_check: 'To check that requests arrive:',
+};
+
 /** Returns undefined if the fleet needs more than these lines: exact names, or precomputed signals. */
-export function listGatewayLines(
-  layout: ClusterPolicy['layout'],
-  { port }: NodeSettings,
-): Record<string, string[]> | undefined {
-  if (!layout?.pairs || layout.input === 'signals') return undefined;
+export const listGatewayLines = (layout: ClusterPolicy['layout'], settings: NodeSettings): GatewayLines | undefined =>
+  layout?.pairs && layout.input !== 'signals' ? buildLines(settings) : undefined;
+
+function buildLines({ port }: NodeSettings): GatewayLines {
   const url = `http://127.0.0.1:${Number(port ?? NEW_NODE_SETTINGS.port)}`;
   return {
     litellm_shell: ['secagg litellm init # in the directory of config.yaml', `export ROUTER_NODE_URL=${url}`],
@@ -18,4 +28,16 @@ export function listGatewayLines(
     ],
     then_check: [`secagg names ${url}`],
   };
+}
+
+export const locateGatewayLines = (directory: string): string => join(directory, 'gateway.txt');
+
+/** Drops comments, which an interactive zsh would pass as arguments. */
+const formatLine = (line: string): string => `  ${line.replace(/ # .*/, '').replace(/^secagg/, 'npx secagg')}`;
+
+export function saveGatewayLines(directory: string, settings: NodeSettings): void {
+  const blocks = Object.entries(buildLines(settings)).map(([name, lines]) =>
+    [HEADINGS[name], ...lines.map(formatLine)].join('\n'),
+  );
+  replaceFile(locateGatewayLines(directory), Buffer.from(`${blocks.join('\n\n')}\n`));
 }

@@ -4,7 +4,16 @@ import { replaceFile } from '../files';
 
 export const locateGuarantee = (directory: string): string => join(directory, 'privacy.txt');
 
-export function saveGuarantee(directory: string, policyVersion: number, paragraphs: readonly string[]): void {
+/** @param conditions clauses by subject, each of which becomes a paragraph */
+export function saveGuarantee(
+  directory: string,
+  policyVersion: number,
+  paragraphs: readonly string[],
+  conditions: Readonly<Record<string, string | readonly string[] | undefined>>,
+): void {
   const title = `The privacy guarantee under version ${policyVersion} of the fleet's policy, as secagg join recorded it.`;
-  replaceFile(locateGuarantee(directory), Buffer.from(`${[title, ...paragraphs].join('\n\n')}\n`));
+  const notes = Object.entries(conditions).flatMap(([subject, clauses = []]) =>
+    [clauses].flat().map((clause) => `About ${subject}: ${clause}.`),
+  );
+  replaceFile(locateGuarantee(directory), Buffer.from(`${[title, ...paragraphs, ...notes].join('\n\n')}\n`));
 }

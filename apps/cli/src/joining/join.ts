@@ -14,7 +14,7 @@ import {
 } from '@secagg/schema';
 import { parseWatchKeys, type SignalDeclarations } from '@secagg/schema/internal';
 import { isCertified } from '../authority/membership/approve';
-import { listGatewayLines } from './gateway-lines';
+import { listGatewayLines, locateGatewayLines, saveGatewayLines } from './gateway-lines';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import { chooseDirectory, hasUsed, type JoinSource } from './join-source';
 import { markLostLedger } from './lost-ledger';
@@ -116,6 +116,8 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
   const before = readNodeSettings(directory);
   const settings = { ...before, ...pickLocalSettings(url, options) };
   if (JSON.stringify(settings) !== JSON.stringify(before)) writeNodeSettings(directory, settings);
+  if (settings.port !== before?.port && existsSync(locateGatewayLines(directory)))
+    saveGatewayLines(directory, settings);
   const config = getConfigPath(directory);
   const warning =
     '--signal-measures, --unit, --watch and its options need the invitation and the coordinator, so their settings are unchanged';
@@ -197,7 +199,14 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     if (isMember && hasPredecessor && isNodeRunning(readLocalSetUp(directory)))
       warnings.push('the node is still running; restart it to use its new key');
     const privacy = policy && describeGuarantee(present, policy, settings);
-    if (privacy) saveGuarantee(directory, present.policy.version, privacy);
+    const conditions = {
+      periods: policy && describePeriods(policy),
+      readers: describeReaders(present.policy),
+      signals: describeSignalTerms(settings),
+    };
+    if (privacy) saveGuarantee(directory, present.policy.version, privacy, conditions);
+    const gatewayLines = listGatewayLines(policy?.layout, settings);
+    if (gatewayLines) saveGatewayLines(directory, settings);
     const next = isAdmitted
       ? 'start or restart the router-node; it is already on the roster'
       : 'unless the invitation is preapproved, ask the fleet authority to run secagg routers approve';
@@ -207,16 +216,11 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       public_key: hex(enrolment.public_key),
       folder: directory,
       config,
-      ...(policy && {
-        privacy,
-        privacySummary: summariseGuarantee(present, policy, settings),
-        periods: describePeriods(policy),
-      }),
-      readers: describeReaders(present.policy),
-      signals: describeSignalTerms(settings),
+      ...(policy && { privacy, privacySummary: summariseGuarantee(present, policy, settings) }),
+      ...conditions,
       ...(policy?.layout?.input !== 'signals' && { spending_ceiling: describeCeiling(config) }),
       ...(await describeSharing(directory, watched)),
-      connect_gateway: listGatewayLines(policy?.layout, settings),
+      connect_gateway: gatewayLines,
       next,
       ...(warnings.length > 0 && { warnings }),
     };

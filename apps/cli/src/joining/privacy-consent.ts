@@ -111,6 +111,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
       `${toEpsilon(round)} per round and ${toEpsilon(units)} ${span}, at delta ${delta}.`,
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
     'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
+    `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;
@@ -121,6 +122,8 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
   return [
     ...lines,
     "Sums can still reveal your router's averages, for example if it alone uses a model or the coordinator isolates it.",
+    ...(policy.periods ? [] : ["The fleet has no periods, so an extra round can publish your router's own totals."]),
+    'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ];
 }
 

@@ -16,6 +16,8 @@ type NodeDeclarations = SignalDeclarations & {
   readonly signalMeasures?: readonly string[];
 };
 
+export const ROUTED_TERMS = `in precomputed signals, ${ROUTED_REQUESTS_NOTE.detail}; ${ROUTED_REQUESTS_NOTE.action}`;
+
 const RETRY_TERMS =
   'the node recognises a retry by its Idempotency-Key header, or else by an identical body; a retry with a rebuilt ' +
   'body must have the key of the first attempt, or its requests count twice and have less privacy';
@@ -116,14 +118,13 @@ export const pickDeclarations = (options: NodeDeclarations): NodeDeclarations =>
 export function describeSignalTerms(settings: NodeSettings): string[] | undefined {
   const retries = settings.severalSenders ? [RETRY_TERMS] : undefined;
   if ((settings.privacyUnit ?? 'request') !== 'request') return retries;
-  const condition = `in precomputed signals, ${ROUTED_REQUESTS_NOTE.detail}; ${ROUTED_REQUESTS_NOTE.action}`;
-  if (settings.signalMeasures) return [describeMeasures(settings), condition, ...(retries ?? [])];
-  if (Object.keys(pickDeclarations(settings)).length === 0) return [condition];
+  if (settings.signalMeasures) return [describeMeasures(settings), ROUTED_TERMS, ...(retries ?? [])];
+  if (Object.keys(pickDeclarations(settings)).length === 0) return [ROUTED_TERMS];
   const fields =
     settings.signalRateDecimals === undefined
       ? 'signals contribute counts and success rates; latency, quality and cost also need request_bounds, ' +
         'quality_samples and cost_samples in each signal'
       : 'rounded signals contribute only counts and success rates, and large counts are scaled down; the other ' +
         'fields need unrounded values, request_bounds, quality_samples and cost_samples';
-  return [fields, condition, ...(retries ?? [])];
+  return [fields, ROUTED_TERMS, ...(retries ?? [])];
 }

@@ -4,6 +4,7 @@ import { type Fields } from './form';
 
 const DIGITS = 6;
 const MIN_TEXT_WIDTH = 30;
+const COMMAND = /^(\w+=\S+ )+secagg /;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d:\d\d)(?:\.\d+)?Z$/;
 
 const isRecord = (value: unknown): value is Fields =>
@@ -13,8 +14,9 @@ const isTable = (value: unknown): value is Fields[] =>
 const listEntries = (fields: Fields) => Object.entries(fields).filter(([, value]) => value !== undefined);
 const formatLabel = (name: string): string => (/^\w+$/.test(name) ? name.replaceAll('_', ' ') : name);
 
-/** Breaks the text at spaces, so that paths, keys and URLs stay whole. */
+/** Breaks the text at spaces, so that paths, keys and URLs stay whole. A command with variables is never broken. */
 export function wrap(text: string, width: number): string[] {
+  if (COMMAND.test(text)) return [text];
   return text.match(new RegExp(`\\S.{0,${Math.max(width, MIN_TEXT_WIDTH) - 1}}(?= |$)|\\S+`, 'gm')) ?? [''];
 }
 

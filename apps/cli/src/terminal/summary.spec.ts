@@ -80,3 +80,8 @@ it('uses the singular for one colluder', async () => {
   const { colluders } = await json(...'fleet up trial --local --models m --dry-run'.split(' '));
   expect(colluders).toContain('(1 corrupt committee member and 1 other router)');
 });
+
+it('does not wrap a command that the user must copy', () => {
+  const command = 'KEY=secret secagg watch large,small --gateway URL --judge MODEL';
+  expect(formatFields({ run: command }, 40)).toEqual([`run  ${command}`]);
+});

@@ -1,41 +1,42 @@
 /** The terminal forms of the commands that a node's owner runs. */
 import { existsSync } from 'node:fs';
+import { relative } from 'node:path';
 import { shellQuote } from '@secagg/host';
+import { locateGatewayLines } from '../../joining/gateway-lines';
 import { locateGuarantee } from '../../joining/guarantee';
-import { hide, ownText, type TerminalForm, type TerminalForms } from '../form';
-import { getExecutable, suggestForService, suggestService } from '../suggestions';
+import { ROUTED_TERMS } from '../../joining/signal-declarations';
+import { hide, ownText, type TerminalForm, type TerminalForms, type Fields } from '../form';
+import { suggestForService, suggestService } from '../suggestions';
 
-const GATEWAY_HEADINGS: Readonly<Record<string, string>> = {
-  litellm_shell: 'To connect LiteLLM, run this in the directory of its config.yaml:',
-  litellm_config_yaml: 'Then add this to config.yaml:',
-  or_opentelemetry: 'Or, to connect a gateway with OpenTelemetry:',
-  then_check: 'To check that requests arrive:',
-};
+const toLines = (lines: unknown): string[] => (lines ?? []) as string[];
+const joinLines = (lines: unknown): string => toLines(lines).join('\n');
+const omitIfEmpty = (lines: readonly string[]): readonly string[] | undefined => (lines.length > 0 ? lines : undefined);
+const suggestReading = (purpose: string, file: string): string[] =>
+  existsSync(file) ? [`${purpose}: cat ${shellQuote(relative('.', file))}`] : [];
 
-/** Drops comments, which an interactive zsh would pass as arguments. */
-const formatGatewayLine = (line: string): string =>
-  `  ${line.replace(/ # .*/, '').replace(/^secagg/, getExecutable())}`;
-
-const joinLines = (lines: unknown): string => ((lines ?? []) as string[]).join('\n');
+/** Replaces the fields that the summary of the guarantee covers. The owner's own declarations are still shown. */
+const shortenGuarantee = ({ privacySummary, signals }: Fields): Fields => ({
+  ...hide('privacySummary', 'periods', 'readers'),
+  privacy: toLines(privacySummary).join(' '),
+  signals: omitIfEmpty(toLines(signals).filter((line) => line !== ROUTED_TERMS)),
+});
 
 const joined: TerminalForm = (result, { options }) => {
-  const guarantee = locateGuarantee(String(result.folder));
-  const gateway = Object.entries((result.connect_gateway ?? {}) as Record<string, string[]>).flatMap(
-    ([name, lines]) => [GATEWAY_HEADINGS[name], ...lines.map(formatGatewayLine)],
-  );
-  const paragraphs = [
-    existsSync(guarantee) ? `To read the whole guarantee:\n  cat ${shellQuote(guarantee)}` : '',
-    joinLines(gateway),
-    joinLines(result.litellm),
-  ];
+  const { id, fleet, folder, spending_ceiling: ceiling } = result as Record<string, string | undefined>;
+  const directory = String(folder);
   return {
-    title: `Set up the node ${String(result.id)} in the directory ${String(result.folder)}.`,
+    title: `Set up the node ${id}${fleet ? ` of the fleet ${fleet}` : ''} in the directory ${directory}.`,
     fields: {
-      ...hide('id', 'folder', 'config', 'privacySummary', 'connect_gateway', 'litellm', 'next', 'start'),
-      privacy: result.privacySummary,
+      ...hide('id', 'fleet', 'folder', 'config', 'spending_ceiling', 'connect_gateway', 'litellm', 'next', 'start'),
+      ...(result.privacySummary !== undefined && shortenGuarantee(result)),
+      cost_limit: ceiling,
       admission: result.next,
     },
-    verbatim: paragraphs.filter(Boolean).join('\n\n'),
+    verbatim: joinLines([
+      ...suggestReading('To read the whole guarantee', locateGuarantee(directory)),
+      ...(result.connect_gateway ? suggestReading('To connect your gateway', locateGatewayLines(directory)) : []),
+      ...(result.litellm ? ['', ...toLines(result.litellm)] : []),
+    ]),
     next: options.start ? undefined : ['start the node', suggestService('router-node', result.config)],
   };
 };
