@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { onTerminal } from '../../apps/cli/test/support/secagg';
 
 const CLI = resolve(__dirname, '../../dist/tools/cli/main.js');
 const WAIT_MS = 180_000;
@@ -53,7 +54,7 @@ const failure = (status: number, text: string): object => ({ status, err: expect
 jest.setTimeout(2 * WAIT_MS);
 beforeAll(async () => {
   port = await findFreePorts(4);
-  up = `fleet up trial --local --owners several --nodes a,b,c --models m --coordinator http://127.0.0.1:${port} --json`;
+  up = `fleet up trial --local --owners several --nodes a,b,c --models m --input signals --coordinator http://127.0.0.1:${port} --json`;
 });
 afterAll(async () => {
   for (const { child } of runs) child.kill();
@@ -93,6 +94,31 @@ it.each([1, 2])('prints only the JSON of round %i to a pipe', async (round) => {
   const { out, err } = await run('round start --wait').result;
   expect(err).toBe('');
   expect(JSON.parse(out)).toMatchObject({ signal: { aggregation_round: round, participant_count: 3 } });
+});
+
+it('suggests the example that sends signals', () => fleet.waitFor('reward-signal.py m:general; done'));
+
+describe('on a terminal', () => {
+  beforeAll(() => void (process.env.SECAGG_FLEET_DIR = join(cwd, 'fleet')));
+  afterAll(() => void delete process.env.SECAGG_FLEET_DIR);
+
+  it.each([
+    ['status', /round start --cluster default\)/],
+    ['status', /-> unless this is a trial/],
+    ['doctor', /^Next, /m],
+    ['round result', /^Next, report more traffic/m],
+    ['audit', /secagg evidence list$/],
+  ])('ends %s with advice that matches %s', async (line, advice) =>
+    expect((await onTerminal(...line.split(' '))).out).toMatch(advice),
+  );
+
+  it("follows a node's status with its budget", async () =>
+    expect((await onTerminal('status', `http://127.0.0.1:${port + 1}`)).out).toContain('secagg budget show http'));
+
+  it('explains how to start again with other options', async () =>
+    expect(await onTerminal('fleet', 'up', 'trial', '--models', 'n')).toMatchObject(
+      failure(1, 'delete its directory'),
+    ));
 });
 
 it('restarts a node that dies', async () => {

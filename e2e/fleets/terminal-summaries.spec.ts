@@ -53,6 +53,7 @@ it.each([
   ['routers list', /^ +a +committee, router +valid/m],
   ['routers revoke d e f', /^Warning: /m],
   ['cluster add-model x', /^models +m, x$/m],
+  ['fleet policy --cluster default', /^cluster +default$/m],
   ['fleet issue alice --roles operator', /secagg fleet roster$/],
   ['fleet roster', /secagg fleet publish$/],
   ['fleet renew', /: accepted$/m],

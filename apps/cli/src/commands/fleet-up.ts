@@ -84,7 +84,7 @@ async function startLocalFleet(
   const exists = directory.isInitialised();
   if (exists && !isLocalFleet(directory))
     throw new CommandError(
-      `the fleet in ${directory.path} was not created with --local; pass another --dir for a trial`,
+      `the fleet in the directory ${directory.path} was not created with --local; pass another --dir for a trial`,
     );
   if (exists)
     checkSameOptions(name, Object.keys(listGivenOptions(given)).length > 0 ? options : given, new Map(), output);
@@ -127,7 +127,7 @@ function checkSameOptions(
   const { path } = options.dir;
   const { fleet, init_options: recorded } = options.dir.record();
   if (fleet !== name)
-    throw new CommandError(`${path} contains the fleet ${fleet}; pass another --dir to create ${name}`);
+    throw new CommandError(`the directory ${path} contains the fleet ${fleet}; pass another --dir to create ${name}`);
   if (Object.keys(listGivenOptions(options)).length === 0) return;
   if (!recorded) throw new CommandError(`${path} already contains ${fleet}; omit the options to start it as it is`);
   const given = listGivenOptions({ ...LOCAL_DEFAULTS, ...options });
@@ -137,8 +137,9 @@ function checkSameOptions(
   );
   if (changed.length > 0)
     throw new CommandError(
-      `the fleet in ${path} was created with different options (${changed.join(', ')}); repeat the original options ` +
-        'or omit them all, and change the fleet with secagg fleet upgrade, secagg fleet policy, secagg cluster or secagg routers',
+      `the fleet in the directory ${path} was created with different options (${changed.join(', ')}); repeat the original options ` +
+        'or omit them all, and change the fleet with secagg fleet upgrade, secagg fleet policy, secagg cluster or secagg routers' +
+        (isLocalFleet(options.dir) ? '; to start a new trial instead, stop the fleet and delete its directory' : ''),
     );
   for (const flag of different) {
     const [used, all] = [recorded[flag], given[flag]].map((text) => JSON.parse(text) as string[]);

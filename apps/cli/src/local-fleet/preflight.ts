@@ -11,7 +11,10 @@ import { type LocalLayout } from './options';
 export async function checkCanStart(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): Promise<void> {
   const lock = directory.at('nodes', '.lock');
   if (existsSync(lock) && isLocked(lock))
-    throw new HostFault(exitCodes.inUse, `the fleet in ${directory.path} is already running; use it, or stop it first`);
+    throw new HostFault(
+      exitCodes.inUse,
+      `the fleet in the directory ${directory.path} is already running; use it, or stop it first`,
+    );
   const alternative = directory.isInitialised() ? 'create another fleet with --dir and' : 'select other ports with';
   for (const { id, port } of [coordinator, ...nodes])
     if (await isPortInUse(port))

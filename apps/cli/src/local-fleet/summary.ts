@@ -44,14 +44,22 @@ export async function formatLocalFleet(
   ].join('\n');
 }
 
+const locateExample = (name: string): string =>
+  relative('.', join(dirname(locateProgram('router-node')), '../../../examples', name));
+
 function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): string[] {
   const { layout } = directory.policy().clusters[0];
-  if (layout?.input !== 'requests' || !layout.pairs) return [];
-  const script = relative('.', join(dirname(locateProgram('router-node')), '../../../examples/traffic.mjs'));
+  if (!layout?.pairs) return [];
+  if (layout.input === 'signals') {
+    const pair = `${layout.pairs.models[0]}:${layout.pairs.tasks[0]}`;
+    const send = `python3 ${shellQuote(locateExample('reward-signal.py'))} ${shellQuote(pair)}`;
+    const ports = nodes.map(({ port }) => port).join(' ');
+    return [`for port in ${ports}; do ROUTER_NODE_URL=http://127.0.0.1:$port ${send}; done`];
+  }
   const models = [...layout.pairs.models].sort().join();
   const hasDefaultPorts = formatLocalUrl(coordinator) === LOCAL_DEFAULTS.coordinator && nodes.length === EXAMPLE.nodes;
   const words = [
-    script,
+    locateExample('traffic.mjs'),
     '--local',
     ...(models === EXAMPLE.models ? [] : ['--models', models]),
     ...(hasDefaultPorts ? [] : nodes.map(({ port }) => String(port))),

@@ -1,7 +1,7 @@
 /** Builds commands that the user can paste into the same shell. */
 import { shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
-import { getDefaultFleet } from '../authority/directory/fleet-lookup';
+import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
 import { type Invocation } from './form';
 
 /** Returns the command with which the user runs the CLI, because only a global installation puts it on the PATH. */
@@ -41,3 +41,7 @@ export const suggestForService = (invocation: Invocation, command: string, ...ar
 
 export const suggestService = (service: 'coordinator' | 'router-node', config: unknown): string =>
   `SECAGG_CONFIG=${shellQuote(String(config))} ${getExecutable()} ${service}`;
+
+/** Shortens the commands that a service suggests, because a service knows only the hash of a cluster. */
+export const nameClusterOptions = (text: string): string =>
+  text.replace(/(?<=--cluster )[0-9a-f]{64}\b/g, (hash) => shellQuote(clusterName(hash)));

@@ -7,7 +7,8 @@ import { getFullName } from '../command';
 import { createProgram } from '../program';
 import { programs } from '../programs';
 import { formatFields } from './layout';
-import { TERMINAL_FORMS } from './summary';
+import { TERMINAL_FORMS, formatSummary } from './summary';
+import { CommandResult } from '../output';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-summary-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -85,3 +86,11 @@ it('does not wrap a command that the user must copy', () => {
   const command = 'KEY=secret secagg watch large,small --gateway URL --judge MODEL';
   expect(formatFields({ run: command }, 40)).toEqual([`run  ${command}`]);
 });
+
+it.each(['status', 'doctor', 'audit', 'decision', 'total', 'evidence check', 'priors verify'])(
+  'ends %s with a next step',
+  (name) =>
+    expect(formatSummary(name, new CommandResult({}, 'report'), { args: [], options: {} }, 80)).toMatch(
+      /^report\n\nNext, /,
+    ),
+);

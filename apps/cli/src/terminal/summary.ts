@@ -1,15 +1,18 @@
 /** Formats a command's result for a terminal. */
 import { type CommandResult, type WithWarnings } from '../output';
 import { type Fields, hide, type Invocation, type Step, type TerminalForms } from './form';
+import { DIAGNOSIS_FORMS } from './forms/diagnosis';
 import { FLEET_FORMS } from './forms/fleet';
 import { NODE_FORMS } from './forms/node';
 import { OPERATION_FORMS } from './forms/operations';
 import { PRIVACY_FORMS } from './forms/privacy';
 import { ROUND_FORMS } from './forms/rounds';
 import { formatFields, wrap } from './layout';
+import { nameClusterOptions } from './suggestions';
 
 /** Every command needs an entry, which summary.spec.ts checks against the command tree. */
 export const TERMINAL_FORMS: TerminalForms = {
+  ...DIAGNOSIS_FORMS,
   ...FLEET_FORMS,
   ...NODE_FORMS,
   ...OPERATION_FORMS,
@@ -26,13 +29,14 @@ export function formatSummary(
   columns: number,
 ): string {
   // A script or a CSV file has no JSON form, and must stay as it is.
-  if (text !== undefined && (json === undefined || failure)) return text;
+  if (text !== undefined && json === undefined) return text;
+  if (text !== undefined && failure) return nameClusterOptions(text);
   const width = Math.min(columns, MAX_WIDTH);
   const result = (Array.isArray(json) ? { entries: json } : json) as Fields & WithWarnings;
   const { title = '', fields, verbatim = '', next } = TERMINAL_FORMS[name](result, invocation);
   const blocks =
     text && !fields
-      ? [[text]]
+      ? [[nameClusterOptions(text)]]
       : [
           failure ? [] : wrap(title, width),
           formatFields({ ...result, ...fields, ...hide('warnings') }, width),

@@ -1,5 +1,6 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
 import { type FleetDirectory } from '../../authority/directory/fleet-directory';
+import { clusterName } from '../../authority/directory/fleet-lookup';
 import { describeContact } from '../../authority/membership/contacts';
 import { type Overview, STATE_LABELS } from '../../authority/membership/overview';
 import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
@@ -42,7 +43,13 @@ const changed =
       ? dryRun(result, invocation)
       : {
           title,
-          fields: { ...hide('statement', 'next'), ...describePublication(result) },
+          fields: {
+            ...hide('statement', 'next'),
+            ...describePublication(result),
+            ...(typeof result.cluster === 'string' && {
+              cluster: clusterName(result.cluster, getDirectory(invocation)),
+            }),
+          },
           next: result.published ? checkFleet(invocation) : chooseNext(invocation),
         };
 

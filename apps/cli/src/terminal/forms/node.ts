@@ -61,7 +61,7 @@ const exported: TerminalForm = ({ file, kind }, invocation) => {
     title: `Exported the priors.${isPrivate ? ' Never share the file, because it includes your own requests.' : ''}`,
     next:
       invocation.options.format === 'json'
-        ? ["verify the pack with `secagg priors verify` and the fleet's authority.pub"]
+        ? ["verify the pack with `secagg priors verify FILE --coordinator URL` and the fleet's authority.pub"]
         : ["add the file's contents to your gateway's configuration"],
   };
 };
@@ -75,5 +75,9 @@ export const NODE_FORMS: TerminalForms = {
   unwatch: reconfigured,
   names: (_, invocation) => ({ next: ['check the node', suggestForService(invocation, 'status')] }),
   'priors export': exported,
-  'priors verify': ownText,
+  'priors verify': (_, { options }) => ({
+    next: options.roundsOnly
+      ? ['check the numbers too, by replacing --rounds-only with --coordinator or --transcripts']
+      : ['convert the pack for your gateway with `secagg priors export FILE --format FORMAT`'],
+  }),
 };

@@ -1,10 +1,8 @@
-/** The terminal forms of the commands for keys, logins, backups and diagnosis. */
+/** The terminal forms of the commands for keys, logins, backups and settings. */
 import { type Fields, hide, ownText, type TerminalForms } from '../form';
 import { repeatOptions, suggest } from '../suggestions';
 
 export const OPERATION_FORMS: TerminalForms = {
-  status: ownText,
-  doctor: ownText,
   completion: ownText,
   settings: ({ entries }, invocation) => ({
     fields: hide('entries'),
@@ -30,12 +28,19 @@ export const OPERATION_FORMS: TerminalForms = {
     title: 'Rotated the store key.',
     next: ['restart the service, and delete the previous key when its log reports that this is safe'],
   }),
-  'identity show': () => ({ title: 'You can share this public key.' }),
+  'identity show': () => ({
+    title: 'You can share this public key.',
+    next: ["send it to the fleet's authority if it needs a certificate"],
+  }),
   'login add': () => ({
     title: 'Created the login. Its token is secret, and is shown only once.',
     next: ["log in to the coordinator's dashboard with the token"],
   }),
-  'login remove': () => ({ title: 'Removed the login.', fields: hide('removed') }),
+  'login remove': () => ({
+    title: 'Removed the login.',
+    fields: hide('removed'),
+    next: ['create a replacement with `secagg login add`, if you need one'],
+  }),
   'login link': ({ link }) => ({
     fields: hide('link'),
     verbatim: String(link),

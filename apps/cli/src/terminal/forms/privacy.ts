@@ -2,8 +2,7 @@
 import { roundUpCost } from '../../privacy/round-up';
 import { type Fields, hide, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';
-
-const HASH_DIGITS = 16;
+import { formatCluster } from '../../problems';
 
 const roundCosts = (result: Fields): Fields =>
   Object.fromEntries(
@@ -51,7 +50,7 @@ export const PRIVACY_FORMS: TerminalForms = {
       ...hide('protects', 'next_before'),
       entries: (entries as Fields[]).map((entry) => ({
         ...entry,
-        cluster: String(entry.cluster).slice(0, HASH_DIGITS),
+        cluster: formatCluster(String(entry.cluster)),
       })),
     },
     next: before

@@ -1,7 +1,8 @@
 /** The terminal forms of the commands that run and verify rounds. */
 import { type ClusterHash } from '@secagg/schema';
 import { clusterName } from '../../authority/directory/fleet-lookup';
-import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
+import { isUrl, parseRoundUrl } from '../../verification/proof-source';
+import { type Fields, hide, type Invocation, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggestForService } from '../suggestions';
 
 const SPARE_WAIT_S = 120;
@@ -31,13 +32,28 @@ function followRound({ round, phase }: Fields, invocation: Invocation): Step {
     : ['check it again later', suggestForRound(invocation, 'round status', '--round', round)];
 }
 
+function listEvidence(invocation: Invocation): Step {
+  const source = invocation.args[0] as string | undefined;
+  const purpose = 'check for evidence of misbehaviour';
+  if (source !== undefined && !isUrl(source)) return [`${purpose} with \`secagg evidence list\``];
+  const coordinator = { ...invocation, args: [source && parseRoundUrl(source, {}).url] };
+  return [purpose, suggestForService(coordinator, 'evidence list', ...repeatOptions(invocation, 'authority'))];
+}
+
+function isEmpty({ vector, signal }: Fields): boolean {
+  const pairs = (signal as { reward_signals?: Fields } | undefined)?.reward_signals;
+  return vector === undefined && pairs !== undefined && Object.keys(pairs).length === 0;
+}
+
 /** A vector round has no table, so it shows its fields. */
 const verified: TerminalForm = (result, invocation) => ({
   ...(result.vector !== undefined && {
     title: `Round ${String((result.signal as Fields).aggregation_round)}, verified:`,
     fields: hide('signal', 'details', 'withheld'),
   }),
-  next: auditRound(result, invocation),
+  next: isEmpty(result)
+    ? ['report more traffic before the next round, because each request counts in only one round']
+    : auditRound(result, invocation),
 });
 
 export const ROUND_FORMS: TerminalForms = {
@@ -59,8 +75,8 @@ export const ROUND_FORMS: TerminalForms = {
   'epoch show': (_, invocation) => ({ next: checkFleet(invocation) }),
   'evidence list': (_, invocation) => ({ next: checkFleet(invocation) }),
   suspicion: (_, invocation) => ({ next: checkFleet(invocation) }),
-  audit: ownText,
-  decision: ownText,
-  total: ownText,
-  'evidence check': ownText,
+  audit: (_, invocation) => ({ next: listEvidence(invocation) }),
+  decision: ({ round }) => ({ next: [`verify the whole transcript with \`secagg audit --round ${String(round)}\``] }),
+  total: () => ({ next: ["verify a cohort's round by passing its coordinator's URL to `secagg audit`"] }),
+  'evidence check': () => ({ next: ["send the evidence to the fleet's authority, which can revoke the certificate"] }),
 };

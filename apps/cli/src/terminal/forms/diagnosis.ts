@@ -1,0 +1,34 @@
+/** The terminal forms of `status` and `doctor`. If either command fails, its report already lists the fixes. */
+import { type Overview } from '@secagg/client';
+import { clusterName } from '../../authority/directory/fleet-lookup';
+import { type Fields, type Invocation, type Step, type TerminalForms } from '../form';
+import { suggestForService } from '../suggestions';
+
+function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): Step {
+  const published = clusters.find(({ latest }) => latest?.phase === 'published');
+  if (!published)
+    return due.some(({ reason }) => reason === 'ready_for_round')
+      ? ['report traffic to the nodes, and run `secagg round start --wait`']
+      : ['check again after the next round', suggestForService(invocation, 'status')];
+  const name = clusterName(published.cluster);
+  if (name === published.cluster) return ["read the result with `secagg round result` and the fleet's authority.pub"];
+  const selection = clusters.length > 1 ? ['--cluster', name] : [];
+  return ['see the latest result', suggestForService(invocation, 'round result', ...selection)];
+}
+
+function chooseStep(status: Fields, invocation: Invocation): Step {
+  if (status.cohorts) return ["verify the parent's totals with `secagg total`"];
+  if (status.clusters) return chooseFleetStep(status as unknown as Overview, invocation);
+  return status.standalone || invocation.args[0] === undefined
+    ? ['send traffic through your gateway, and check again']
+    : ["see the node's privacy budget", suggestForService(invocation, 'budget show')];
+}
+
+export const DIAGNOSIS_FORMS: TerminalForms = {
+  status: (status, invocation) => ({ next: chooseStep(status, invocation) }),
+  doctor: ({ well }) => ({
+    next: well
+      ? ['monitor the running service with `secagg status`']
+      : ['resolve the warnings above, and repeat this command'],
+  }),
+};
