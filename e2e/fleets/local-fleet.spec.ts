@@ -116,9 +116,7 @@ describe('on a terminal', () => {
     expect((await onTerminal('status', `http://127.0.0.1:${port + 1}`)).out).toContain('secagg budget show http'));
 
   it('explains how to start again with other options', async () =>
-    expect(await onTerminal('fleet', 'up', 'trial', '--models', 'n')).toMatchObject(
-      failure(1, 'delete its directory'),
-    ));
+    expect(await onTerminal('fleet', 'up', 'trial', '--models', 'n')).toMatchObject(failure(1, 'start a new trial')));
 });
 
 it('restarts a node that dies', async () => {

@@ -139,7 +139,7 @@ function checkSameOptions(
     throw new CommandError(
       `the fleet in the directory ${path} was created with different options (${changed.join(', ')}); repeat the original options ` +
         'or omit them all, and change the fleet with secagg fleet upgrade, secagg fleet policy, secagg cluster or secagg routers' +
-        (isLocalFleet(options.dir) ? '; to start a new trial instead, stop the fleet and delete its directory' : ''),
+        (isLocalFleet(options.dir) ? '; to start a new trial instead, stop this fleet and pass another --dir' : ''),
     );
   for (const flag of different) {
     const [used, all] = [recorded[flag], given[flag]].map((text) => JSON.parse(text) as string[]);

@@ -1,4 +1,4 @@
-/** Tells a node's owner what shared comparisons send and cost. */
+/** Describes the data and the cost of shared comparisons for a node's owner. */
 import { ALL_TRAFFIC, computeCost, formatDollars, sumBy } from '@secagg/comparison';
 import { GatewayClient, KEY_VARIABLE, readPriceFile } from '@secagg/gateway-client';
 import { isSharing, type SharingSettings } from '@secagg/node-comparison/settings';

@@ -22,14 +22,13 @@ const shortenGuarantee = ({ privacySummary, signals }: Fields): Fields => ({
 });
 
 const joined: TerminalForm = (result, { options }) => {
-  const { id, fleet, folder, spending_ceiling: ceiling } = result as Record<string, string | undefined>;
+  const { id, fleet, folder } = result as Record<string, string | undefined>;
   const directory = String(folder);
   return {
     title: `Set up the node ${id}${fleet ? ` of the fleet ${fleet}` : ''} in the directory ${directory}.`,
     fields: {
-      ...hide('id', 'fleet', 'folder', 'config', 'spending_ceiling', 'connect_gateway', 'litellm', 'next', 'start'),
+      ...hide('id', 'fleet', 'folder', 'config', 'connect_gateway', 'litellm', 'next', 'start'),
       ...(result.privacySummary !== undefined && shortenGuarantee(result)),
-      cost_limit: ceiling,
       admission: result.next,
     },
     verbatim: joinLines([
