@@ -7,6 +7,9 @@ import { join, resolve } from 'node:path';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { onTerminal } from '../../apps/cli/test/support/secagg';
+import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
+import { planLayout } from '../../apps/cli/src/local-fleet/options';
+import { runLocalFleet } from '../../apps/cli/src/local-fleet/run-fleet';
 
 const CLI = resolve(__dirname, '../../dist/tools/cli/main.js');
 const WAIT_MS = 180_000;
@@ -88,6 +91,14 @@ it('resumes, and rejects a second copy', async () => {
   fleet = run(up);
   await fleet.waitFor(`{"id":"c","url":"http://127.0.0.1:${port + 3}"}`);
   expect(await run(up).result).toMatchObject(failure(75, 'already running'));
+});
+
+it('rejects a second copy that has passed the preflight checks', async () => {
+  const layout = planLayout({ '--coordinator': `http://127.0.0.1:${port}` });
+  const output = { out: jest.fn(), err: jest.fn() };
+  await expect(runLocalFleet(new FleetDirectory(join(cwd, 'fleet')), layout, output, jest.fn())).rejects.toThrow(
+    'already running',
+  );
 });
 
 it.each([1, 2])('prints only the JSON of round %i to a pipe', async (round) => {

@@ -120,11 +120,24 @@ export function ignoreSecretsInGit(directory: string, otherSecrets: readonly str
 const LOCK_TIMEOUT_MS = 60_000;
 const LOCK_POLL_MS = 50;
 
+interface LockOptions {
+  readonly timeoutMs?: number;
+  /** The error's message if the lock is still held after the timeout. */
+  readonly busyMessage?: string;
+}
+
 /**
  * Runs `act` while holding an exclusive lock on a directory, or on a file's directory, and waits if another command
  * holds it. The lock is an SQLite lock on an empty file, so the operating system releases it if the process is killed.
  */
-export async function withFileLock<T>(path: string, act: () => T | Promise<T>): Promise<T> {
+export async function withFileLock<T>(
+  path: string,
+  act: () => T | Promise<T>,
+  {
+    timeoutMs = LOCK_TIMEOUT_MS,
+    busyMessage = `another command is changing ${path}; try again when it has finished`,
+  }: LockOptions = {},
+): Promise<T> {
   const directory = statSync(path, { throwIfNoEntry: false })?.isDirectory() ? path : dirname(path);
   const lockFile = join(directory, '.lock');
   if (!existsSync(lockFile)) {
@@ -136,8 +149,7 @@ export async function withFileLock<T>(path: string, act: () => T | Promise<T>): 
   const lock = new Database(lockFile, { timeout: 0 });
   try {
     for (const sinceMs = performance.now(); !tryLock(lock); await pause(LOCK_POLL_MS))
-      if (performance.now() - sinceMs > LOCK_TIMEOUT_MS)
-        throw new HostFault(exitCodes.inUse, `another command is changing ${path}; try again when it has finished`);
+      if (performance.now() - sinceMs > timeoutMs) throw new HostFault(exitCodes.inUse, busyMessage);
     return await act();
   } finally {
     if (lock.inTransaction) lock.exec('ROLLBACK');

@@ -7,14 +7,13 @@ import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { isLocked } from '../files';
 import { type LocalLayout } from './options';
 
+export const describeRunningFleet = (directory: FleetDirectory): string =>
+  `the fleet in the directory ${directory.path} is already running; use it, or stop it first`;
+
 /** @throws HostFault if the fleet is already running, or one of its ports is in use */
 export async function checkCanStart(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): Promise<void> {
   const lock = directory.at('nodes', '.lock');
-  if (existsSync(lock) && isLocked(lock))
-    throw new HostFault(
-      exitCodes.inUse,
-      `the fleet in the directory ${directory.path} is already running; use it, or stop it first`,
-    );
+  if (existsSync(lock) && isLocked(lock)) throw new HostFault(exitCodes.inUse, describeRunningFleet(directory));
   const alternative = directory.isInitialised() ? 'create another fleet with --dir and' : 'select other ports with';
   for (const { id, port } of [coordinator, ...nodes])
     if (await isPortInUse(port))

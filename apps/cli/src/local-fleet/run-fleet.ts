@@ -11,9 +11,12 @@ import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { CommandError, type Output } from '../output';
 import { withCoordinator } from '../services';
 import { formatLocalUrl, type LocalLayout, type LocalParty, ROWS_PER_LOCAL_NODE } from './options';
+import { describeRunningFleet } from './preflight';
 import { Supervisor } from './supervisor';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+/** Outlasts another command's preflight check, which briefly acquires the lock. */
+const LOCK_TIMEOUT_MS = 1000;
 
 /**
  * Resolves after a signal has stopped the fleet.
@@ -26,7 +29,7 @@ export async function runLocalFleet(
   onStarted: () => Promise<void>,
 ): Promise<void> {
   for (const name of ['nodes', 'logs']) makeDirectory(directory.at(name));
-  await withFileLock(directory.at('nodes'), async () => {
+  const run = async (): Promise<void> => {
     const stopping = new AbortController();
     let supervisor: Supervisor | undefined;
     try {
@@ -43,6 +46,11 @@ export async function runLocalFleet(
       stopping.abort();
       await supervisor?.stop();
     }
+  };
+  // Two concurrent commands can both pass the preflight checks.
+  await withFileLock(directory.at('nodes'), run, {
+    timeoutMs: LOCK_TIMEOUT_MS,
+    busyMessage: describeRunningFleet(directory),
   });
 }
 
