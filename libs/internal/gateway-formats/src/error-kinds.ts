@@ -62,9 +62,10 @@ const POLICY_ERROR =
   /guardrail|blocked_?pii|content_?(?:policy|filter)|budget_?exceeded|invalid_prompt|content management policy/i;
 /** Anthropic reports an empty account, and Google an invalid key, with status 400. OpenAI uses 429. */
 const ACCOUNT_ERROR =
-  /credit balance is too low|insufficient[_ ](quota|balance|credits)|exceeded your current quota|api key not valid/i;
+  /credit balance is too low|insufficient[_ ](quota|balance|credits)|credits are depleted|api key not valid/i;
 const BILLING_ERROR = /billing[_ ](?:error|not[_ ]active|hard[_ ]limit)|account is not active/i;
 /** Google words an ordinary rate limit like OpenAI's unpaid bill. */
+const QUOTA_ERROR = /exceeded your current quota/i;
 const GOOGLE_RATE_LIMIT = /resource_?exhausted|gemini-api\/docs\/rate-limits/i;
 const RETIRED_MODEL_ERROR = /notfound|model_not_found|model_decommissioned|has been (decommissioned|deprecated)/i;
 
@@ -79,16 +80,19 @@ export function classifyError(
   if (status === CLIENT_GONE) return { skip: 'client_gone' };
   if (OVERFLOW_ERRORS.some((pattern) => pattern.test(text))) return { skip: 'caller_failure' };
   // The status is missing from some spans, and a gateway may replace it if the error arrives inside a stream.
-  const isAccountError = (ACCOUNT_ERROR.test(text) || BILLING_ERROR.test(text)) && !GOOGLE_RATE_LIMIT.test(text);
-  if (isAccountError && !POLICY_ERROR.test(text)) return { skip: 'caller_failure', cause: 'account' };
+  if (isAccountError(text) && !POLICY_ERROR.test(text)) return { skip: 'caller_failure', cause: 'account' };
   // Timeouts and conflicts are the provider's failures.
   if (status === undefined || status >= 500 || status === 408 || status === 409) return { cause: 'error' };
   const skip = status !== RATE_LIMIT ? 'caller_failure' : countRateLimits ? undefined : 'rate_limit';
   return POLICY_ERROR.test(text) ? { skip } : { skip, cause: findRejectionCause(status, text) };
 }
 
+function isAccountError(text: string): boolean {
+  if (ACCOUNT_ERROR.test(text) || BILLING_ERROR.test(text)) return true;
+  return QUOTA_ERROR.test(text) && !GOOGLE_RATE_LIMIT.test(text);
+}
+
 function findRejectionCause(status: number, text: string): FailureCause {
-  if (ACCOUNT_ERROR.test(text)) return 'account';
   if (status === 404 || status === 410 || RETIRED_MODEL_ERROR.test(text)) return 'not_found';
   if (status === 401 || status === 402 || status === 403) return 'account';
   return status === RATE_LIMIT ? 'rate_limit' : 'request';
