@@ -15,9 +15,12 @@ const CONVERTIBLE_NAMES = [
   /^(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*[-\d ,./]+$/i,
 ];
 
+/** A spreadsheet that splits on another separator ignores the quotes, and can start a formula inside a name. */
+const SEPARATOR_BEFORE_FORMULA = /[;\t\r\n](?=[\s"]*[-+=@])/g;
+
 function quoteName(name: string): string {
   const prefix = CONVERTIBLE_NAMES.some((pattern) => pattern.test(name)) ? "'" : '';
-  return `"${prefix}${name.replaceAll('"', '""')}"`;
+  return `"${prefix}${name.replace(SEPARATOR_BEFORE_FORMULA, "$&'").replaceAll('"', '""')}"`;
 }
 
 const formatNumber = (value: number): string => String(Number(value.toFixed(MAX_DECIMALS)));

@@ -113,6 +113,9 @@ describe('with two pooled rounds of histograms', () => {
 it.each([
   ['=1+1', `"'=1+1"`],
   ['@cf/llama', `"'@cf/llama"`],
+  ['a;=1', `"a;'=1"`],
+  ['a; @b;"+1', `"a;' @b;'""+1"`],
+  ['a;b-1', '"a;b-1"'],
   ['1e5', `"'1e5"`],
   ['mar-1', `"'mar-1"`],
   ['TRUE', `"'TRUE"`],
