@@ -20,6 +20,18 @@ afterAll(() => {
   rmSync(directory, { recursive: true });
 });
 
+it('reports an unwritable store in the metrics until it recovers', async () => {
+  const operation = createOperations(identity, store, [], createParentMetrics()).find(
+    ({ path }) => path === '/metrics',
+  )!;
+  const scrape = async (): Promise<string> => String((await operation.handle({ headers: {} } as Call)).body);
+  jest.spyOn(store, 'check').mockImplementationOnce(() => {
+    throw new Error('the disk is full');
+  });
+  expect(await scrape()).toContain('secure_agg_not_ready{reason="store_unwritable"} 1');
+  expect(await scrape()).toContain('secure_agg_not_ready{reason="store_unwritable"} 0');
+});
+
 describe('when two cohorts have problems', () => {
   const cohorts = ['acme', 'globex'].map((fleet) => ({ config: { fleet }, problem: 'router-7 is revoked' }) as Cohort);
 

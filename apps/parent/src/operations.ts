@@ -105,7 +105,7 @@ export function createOperations(
     getStoreReadiness('Check that rounds can be stored', 'The store is not writable', () => storeProblems(store)),
     getMetrics(metrics, () => {
       for (const { config, newest } of cohorts) if (newest) metrics.lastRound(config.cluster, newest.takenMs);
-      metrics.notReady(new Set(notReady(cohorts).map(({ reason }) => reason)));
+      metrics.notReady(new Set(listProblems(store, cohorts).map(({ reason }) => reason)));
     }),
   ];
   return [...operations, getOpenApi('Secagg parent', operations)];
