@@ -2,7 +2,7 @@
  * Tests plans that violate the fleet policy, both at process startup and when a running coordinator receives a new
  * policy.
  */
-import { type coordinatorReasons } from '@secagg/schema';
+import { type ClusterPolicy, type coordinatorReasons, createClusterHash, partyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';
@@ -130,6 +130,48 @@ it('becomes unready while a new policy conflicts with the plan', async () => {
   } finally {
     await running.stop();
   }
+});
+
+describe.each<[string, Partial<ClusterPolicy>]>([
+  ['plan_conflict', { min_participants_per_group: 3 }],
+  ['members_unknown', { members: ['absent', 'router-0', 'router-1'].map((id) => partyId.parse(id)) }],
+  ['cluster_unknown', { cluster: createClusterHash('renamed', 'a-salt-for-tests-only') }],
+])('when one of two clusters has the problem %s', (reason, change) => {
+  it('reports only that cluster as blocked', async () => {
+    const other = createClusterHash('other', 'a-salt-for-tests-only');
+    const fleet = new CoordinatorFleet({ ...options, otherClusters: [other] });
+    const { cluster } = fleet;
+    const [plan] = fleet.config().clusters as object[];
+    const running = await InProcessCoordinator.start(
+      fleet,
+      fleet.config({ clusters: [plan, { ...plan, cluster: other }] }),
+    );
+    try {
+      running.startCommittee(1);
+      await running.waitForEpoch();
+      const { committee, clusters } = fleet.view.policy;
+      const changed = clusters
+        .map((terms) => (terms.cluster === other ? { ...terms, ...change } : terms))
+        .sort((a, b) => a.cluster.localeCompare(b.cluster));
+      await running.client.putFleet(fleet.signDocuments({ committee, clusters: changed }));
+      await running.client.startRound(
+        cluster,
+        operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster }),
+      );
+      const metrics = await (await fetch(`${running.origin}/metrics`)).text();
+      expect(
+        metrics
+          .split('\n')
+          .filter((line) => /^(federation_results_blocked|secure_agg_not_ready).* 1$/.test(line))
+          .sort(),
+      ).toEqual([
+        `federation_results_blocked{cluster="${change.cluster ?? other}"} 1`,
+        `secure_agg_not_ready{reason="${reason}"} 1`,
+      ]);
+    } finally {
+      await running.stop();
+    }
+  });
 });
 
 it('becomes unready if its own certificate is revoked', async () => {

@@ -50,16 +50,35 @@ export function assessHealth(state: CoordinatorState, sources: Sources, withPart
     freshness: freshnessOf(state, nowMs),
   };
   const due = listFleetActions({ ...facts, view, epoch, committee, nowMs }, withParties);
-  const context = { withParties, isFleetBlocked: due.some(isBroken), nowMs };
-  const clusters = view.policy.clusters.map((policy) => assessCluster(state, sources, policy, context));
+  const clusters = view.policy.clusters.map((policy) => {
+    const isBlockedByFleet = due.some(
+      (problem) => isBroken(problem) && affectsCluster(state, sources, problem, policy),
+    );
+    return assessCluster(state, sources, policy, { withParties, isBlockedByFleet, nowMs });
+  });
   return { committee, epoch, due, clusters };
+}
+
+/** Some readiness problems concern only certain clusters, and the others continue to run rounds. */
+function affectsCluster({ view }: CoordinatorState, sources: Sources, { reason }: Due, policy: ClusterPolicy): boolean {
+  switch (reason) {
+    case 'plan_conflict':
+      return Boolean(sources.readiness.getPlanProblems(view).get(policy.cluster)?.length);
+    case 'members_unknown':
+      return policy.members.some((id) => !view.certificates.has(id));
+    case 'cluster_unknown':
+      // The unknown cluster's plan was probably meant for a cluster that has none.
+      return sources.clusters.get(policy.cluster) === undefined;
+    default:
+      return true;
+  }
 }
 
 function assessCluster(
   state: CoordinatorState,
   sources: Sources,
   policy: ClusterPolicy,
-  { withParties, isFleetBlocked, nowMs }: { withParties: boolean; isFleetBlocked: boolean; nowMs: number },
+  { withParties, isBlockedByFleet, nowMs }: { withParties: boolean; isBlockedByFleet: boolean; nowMs: number },
 ): ClusterHealth {
   const { cluster } = policy;
   const planned = sources.clusters.get(cluster);
@@ -84,9 +103,9 @@ function assessCluster(
     const routers = Math.max(countRouters(state.view, policy), attendance.connected);
     found.push(...checkParticipantLimit(state.view, planned.plan, routers));
     // A known cause has a better remedy than its symptom.
-    if (!isFleetBlocked && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
+    if (!isBlockedByFleet && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
   }
-  const isBlocked = isFleetBlocked || found.some(isBroken);
+  const isBlocked = isBlockedByFleet || found.some(isBroken);
   // Omit the advice to start a round, which would fail or repeat the remedy.
   const superseded = isBlocked ? ['ready_for_round', next?.deferral?.reason] : [];
   const due = found

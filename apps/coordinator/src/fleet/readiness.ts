@@ -30,8 +30,8 @@ export class Readiness extends Watch {
   private readonly log: ReadinessLog;
   private isWritable = true;
   private storeCheck: { readonly atMs: number; readonly done: Promise<void> } | undefined;
-  /** The cached problems with the plans, and the fleet documents that they were checked against. */
-  private planCache: { readonly view: FleetView; readonly problems: readonly Problem[] } | undefined;
+  /** The cached problems with each cluster's plan, and the fleet documents that they were checked against. */
+  private planCache: { readonly view: FleetView; readonly problems: ReadonlyMap<string, Problem[]> } | undefined;
 
   constructor(
     private readonly runtime: RuntimeState,
@@ -62,7 +62,7 @@ export class Readiness extends Watch {
       ...this.getServiceProblems(),
       ...documentProblems(state.view, freshnessOf(state, now()), now()),
       ...(certificate ? [certificate] : []),
-      ...this.getPlanProblems(state.view),
+      ...[...this.getPlanProblems(state.view).values()].flat(),
       ...this.getNameProblems(state.view),
     ];
   }
@@ -88,9 +88,13 @@ export class Readiness extends Watch {
     this.planCache = undefined;
   }
 
-  private getPlanProblems(view: FleetView): readonly Problem[] {
+  /** Returns the problems with the plan of each configured cluster. */
+  getPlanProblems(view: FleetView): ReadonlyMap<string, Problem[]> {
     if (this.planCache?.view !== view)
-      this.planCache = { view, problems: this.clusters.flatMap(({ plan }) => checkPlan(view, plan)) };
+      this.planCache = {
+        view,
+        problems: new Map(this.clusters.map(({ plan }) => [plan.cluster, checkPlan(view, plan)])),
+      };
     return this.planCache.problems;
   }
 
