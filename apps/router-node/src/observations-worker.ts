@@ -24,6 +24,6 @@ if (options.ownsProcess) {
   enableFailpoints(process.env);
   void collectRegularly(collectGarbage);
 }
-void serveStore(parentPort as MessagePort, () =>
-  ObservationService.open(options, options.withoutFeatures ? undefined : openFeatures),
+void serveStore(parentPort as MessagePort, (onProgress) =>
+  ObservationService.open({ ...options, onProgress }, options.withoutFeatures ? undefined : openFeatures),
 );

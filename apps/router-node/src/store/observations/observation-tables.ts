@@ -11,7 +11,7 @@ import { Claims, type Release } from './claims';
 import { ContributedPairs } from './contributed-pairs';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
-import { migrateSomeNames } from './name-migration';
+import { migrateNames } from './name-migration';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 import { ObservationTable, type PairName } from './observations';
 import { PairBuckets } from './pair-buckets';
@@ -46,6 +46,7 @@ interface TablesOptions {
   readonly drawRules?: DrawRules | undefined;
   readonly now?: () => number;
   readonly groupAccess?: boolean;
+  readonly onProgress?: ((text: string) => void) | undefined;
 }
 
 /** @throws HostFault if the database is sealed under another key */
@@ -53,7 +54,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
   const database = Database.open(join(dataDir, OBSERVATIONS_FILE), observationMigrations, { groupAccess });
   try {
     const sealed = openRowSeal(database, options.sealing);
-    for (let isMigrated = false; !isMigrated;) isMigrated = migrateSomeNames(database);
+    migrateNames(database, options.onProgress);
     const observations = new ObservationTable(database, hash, sealed, options.draw);
     const periods = new PeriodTable(database, options.now);
     const buckets = new PairBuckets(database);

@@ -110,6 +110,8 @@ export interface ObservationStoreOptions {
   readonly ownsProcess?: boolean;
   readonly aliases: AliasRules;
   readonly withoutFeatures?: boolean;
+  /** Logs the progress of an upgrade. The worker thread sets it, because a message cannot contain a function. */
+  readonly onProgress?: (text: string) => void;
 }
 
 /** Returns the maximum number of requests that this router contributes to a round. */

@@ -19,6 +19,7 @@ export function openTables(options: ObservationStoreOptions, now: () => number):
     sealing,
     drawRules: toDrawRules(config, createAliases(options.aliases).model),
     now,
+    onProgress: options.onProgress,
   });
   wipe(options.previousStoreKey);
   return tables;

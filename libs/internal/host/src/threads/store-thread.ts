@@ -25,11 +25,19 @@ interface Call {
 
 type Reply = { readonly id: number } & ({ readonly value: unknown } | { readonly error: SerializedError });
 
+/** A line for the service's log, which only the main thread can write. */
+interface Progress {
+  readonly progress: string;
+}
+
 /** The id of the first reply, which lists the methods of the opened store. */
 const OPEN = 0;
 
 /** Runs in the worker thread. Opens the store and handles calls until the store is closed. */
-export async function serveStore(port: MessagePort, open: () => Promise<Store>): Promise<void> {
+export async function serveStore(
+  port: MessagePort,
+  open: (onProgress: (text: string) => void) => Promise<Store>,
+): Promise<void> {
   const answer = async (id: number, act: () => Promise<unknown>): Promise<void> => {
     let reply: Reply;
     try {
@@ -40,7 +48,7 @@ export async function serveStore(port: MessagePort, open: () => Promise<Store>):
     port.postMessage(reply);
   };
   await answer(OPEN, async () => {
-    const store = await open();
+    const store = await open((progress) => port.postMessage({ progress } satisfies Progress));
     port.on('message', ({ id, name, argument }: Call) => {
       void answer(id, () => (store as unknown as Methods<Promise<unknown>>)[name](argument)).then(() => {
         if (name === 'close') port.close();
@@ -50,7 +58,7 @@ export async function serveStore(port: MessagePort, open: () => Promise<Store>):
   });
 }
 
-export type ThreadHost = Pick<ServiceContext<unknown>, 'onFailure' | 'failed' | 'ownsProcess'>;
+export type ThreadHost = Pick<ServiceContext<unknown>, 'logger' | 'onFailure' | 'failed' | 'ownsProcess'>;
 
 /**
  * Starts the worker thread and returns a proxy for the store. Throws if the store cannot be opened. If the thread exits
@@ -83,7 +91,8 @@ export async function startStoreThread<S extends Store>(
   };
   const reply = (id: number): Promise<unknown> =>
     new Promise((resolve, reject) => waiting.set(id, { resolve, reject }));
-  worker.on('message', (message: Reply) => {
+  worker.on('message', (message: Reply | Progress) => {
+    if ('progress' in message) return host.logger.info(message.progress);
     const caller = waiting.get(message.id);
     waiting.delete(message.id);
     if ('error' in message) caller?.reject(deserializeError(message.error));
