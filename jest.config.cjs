@@ -11,6 +11,7 @@ const hasFreeSpace = (directory) =>
 const directory = mkdtempSync(join(hasFreeSpace(memory) ? memory : tmpdir(), 'secagg-tests-'));
 chmodSync(directory, 0o755);
 process.env.TMPDIR = directory;
+process.env.TEST_PORT_CLAIMS = mkdtempSync(join(directory, 'ports-'));
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 
 module.exports = {

@@ -1,6 +1,8 @@
 /** Helpers for local TCP ports. */
 import { randomInt } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
+import { join } from 'node:path';
 
 /**
  * Starts a server on a free loopback port.
@@ -26,9 +28,33 @@ export const freePort = (): Promise<number> => findFreePorts(1);
 /** Finds consecutive ports that are currently free, and returns the first. */
 export async function findFreePorts(count: number): Promise<number> {
   for (;;) {
-    const first = randomInt(LOWEST, HIGHEST);
+    const first = claimPorts(count);
     const results = await Promise.all(Array.from({ length: count }, (_, index) => isPortFree(first + index)));
     if (results.every(Boolean)) return first;
+  }
+}
+
+/**
+ * Chooses consecutive ports that no worker of this Jest run has chosen before, and returns the first. Probing a port is
+ * not enough, because it appears free until its service has started, and again while the service restarts.
+ */
+export function claimPorts(count: number): number {
+  for (;;) {
+    const first = randomInt(LOWEST, HIGHEST);
+    if (Array.from({ length: count }, (_, index) => first + index).every(claimPort)) return first;
+  }
+}
+
+function claimPort(port: number): boolean {
+  // jest.config.cjs creates this directory, and removes it after the run.
+  const directory = process.env.TEST_PORT_CLAIMS;
+  if (directory === undefined) return true;
+  try {
+    writeFileSync(join(directory, String(port)), '', { flag: 'wx' });
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    throw error;
   }
 }
 

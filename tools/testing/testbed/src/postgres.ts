@@ -1,10 +1,10 @@
 /** Runs a private PostgreSQL server using the locally installed binaries. */
 import { spawnSync } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { chmodSync, chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listChildren, getCpuSeconds } from '@secagg/sandbox/processes';
+import { claimPorts } from '@secagg/test-support/ports';
 
 const needed = ['initdb', 'pg_ctl', 'createdb', 'psql', 'postgres'];
 
@@ -61,7 +61,7 @@ export class TestPostgres {
     // Stop the server even if a test fails before its cleanup.
     process.once('exit', () => server.stop());
     for (let attempt = 1; ; attempt++) {
-      server.port = randomInt(20_000, 32_000);
+      server.port = claimPorts(1);
       try {
         server.startAgain();
         return server;
