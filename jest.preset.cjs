@@ -9,7 +9,10 @@ const aliases = Object.entries(compilerOptions.paths).map(([name, [path]]) => [
 
 module.exports = {
   testEnvironment: join(__dirname, 'tools/testing/jest-environment.cjs'),
-  setupFilesAfterEnv: [join(__dirname, 'tools/testing/typed-array-equality.cjs')],
+  setupFilesAfterEnv: [
+    join(__dirname, 'tools/testing/typed-array-equality.cjs'),
+    join(__dirname, 'tools/testing/property-seed.cjs'),
+  ],
   testMatch: ['**/{src,test,e2e}/**/*.spec.ts'],
   coveragePathIgnorePatterns: ['/node_modules/', '/test/', '/e2e/', '/tools/testing/', '\\.generated\\.ts$'],
   moduleFileExtensions: ['ts', 'js', 'mjs', 'json'],
