@@ -89,7 +89,10 @@ it('joins the spans of all parties into one trace per round', async () => {
   expect(await fleet.outcome(round)).toMatchObject({ phase: 'published' });
 
   const named = (name: string) => spans.filter((span) => span.name === name);
-  await eventually('the round and settlement spans', () => named('round').length > 0 && named('settle').length > 1);
+  const nodeSteps = ['contribute', 'settle', 'vote'];
+  await eventually("the round's span", () => named('round').length > 0);
+  for (const step of nodeSteps) await eventually(`the ${step} spans`, () => named(step).length >= others.length);
+  await eventually('an export in each encoding', () => types.size >= 2);
   const [whole] = named('round');
   expect(whole.parentSpanId ?? '').toBe('');
   for (const span of spans.filter((each) => each !== whole))
@@ -99,8 +102,7 @@ it('joins the spans of all parties into one trace per round', async () => {
     expect(BigInt(named(phase)[0].startTimeUnixNano)).toBeGreaterThanOrEqual(BigInt(whole.startTimeUnixNano));
     expect(BigInt(named(phase)[0].endTimeUnixNano)).toBeLessThanOrEqual(BigInt(whole.endTimeUnixNano));
   }
-  for (const step of ['contribute', 'settle', 'vote'])
-    expect(new Set(named(step).map(({ party }) => party))).toEqual(new Set(others));
+  for (const step of nodeSteps) expect(new Set(named(step).map(({ party }) => party))).toEqual(new Set(others));
   // A node with no protocol configured uses the standard's default, protobuf.
   expect([...types].sort()).toEqual(['POST /v1/traces application/json', 'POST /v1/traces application/x-protobuf']);
 

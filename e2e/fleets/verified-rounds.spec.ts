@@ -135,6 +135,7 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
       avg_latency: 2,
       quality_score: 1,
     });
+    await eventually('the second evidence', async () => (await listConvictions(coordinators[0])).length > 1);
     for (const coordinator of coordinators)
       expect(await listConvictions(coordinator)).toEqual(['invalid-input router-4', 'invalid-input router-5']);
     const metrics = await (await fetch(`${coordinators[0].origin}/metrics`)).text();

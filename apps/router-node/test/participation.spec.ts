@@ -55,11 +55,19 @@ const noisy = {
   durationMs: 3000,
 };
 const plain = { minParticipantsPerGroup: 1, durationMs: 3000 };
+/** A full round closes immediately, so its deadline can allow for a slow machine. */
+const untilFull = { durationMs: 60_000 };
+
+/** Keeps rounds open past their deadline, until the returned function is called. */
+function holdRounds(): () => void {
+  const tick = jest.spyOn(coordinator.local, 'tick').mockImplementation();
+  return () => tick.mockRestore();
+}
 
 it('charges its ledger and skips unaffordable rounds, but verifies their results', async () => {
   const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' });
   await node.client.postObservations([row, row]);
-  await ended(coordinator.startRound(noisy));
+  await ended(coordinator.startRound({ ...noisy, ...untilFull }));
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
   const { privacy } = await node.client.status();
   expect(privacy).toMatchObject({
@@ -100,7 +108,7 @@ it('exceeds the window budget if policy and node protect single events', async (
   );
   for (let round = 1; round <= 3; round++) {
     await node.client.postObservations([row, row]);
-    await ended(coordinator.startRound(noisy));
+    await ended(coordinator.startRound({ ...noisy, ...untilFull }));
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     await eventually('this round', async () => (await participation(node))?.round === round);
   }
@@ -135,8 +143,9 @@ it('reports the limit behind a rejection until it joins a round', async () => {
   const listDeclines = () => polls.map((poll) => poll.get('declines'));
   await ended(coordinator.startRound(plain));
   await eventually('its reason', () => listDeclines().at(-1) === 'limits.noise');
-  coordinator.startRound(noisy);
+  coordinator.startRound({ ...noisy, ...untilFull });
   await eventually('the round', async () => (await participation(node))?.round === 2);
+  await eventually('the next poll', () => polls.some((poll) => poll.get('after') === '2'));
   const joined = polls.filter((poll) => poll.get('after') === '2');
   expect(joined.length).toBeGreaterThan(0);
   expect(joined.map((poll) => poll.get('declines'))).toEqual(joined.map(() => null));
@@ -156,7 +165,7 @@ it('does not settle on an invalid transcript', async () => {
     response.writeHead(200).end(transcriptMessage.encode(transcript));
     return true;
   };
-  const key = coordinator.startRound(plain);
+  const key = coordinator.startRound({ ...plain, ...untilFull });
   await ended(key);
   await eventually('attempts', () => forged >= 4);
   expect(await participation(node)).toMatchObject({ state: 'sent', observations: 1 });
@@ -200,7 +209,10 @@ it('retains the receipt and observations of an omitted contribution', async () =
     return true;
   };
   const key = coordinator.startRound(plain);
+  const release = holdRounds();
   await eventually('the receipt', async () => (await participation(node))?.state === 'sent');
+  await eventually('the other contribution', () => coordinator.round(key).accepted.size === 1);
+  release();
   await ended(key);
   await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
   const status = await node.client.status();
@@ -224,7 +236,7 @@ it('fetches the result of a round that closed before it started', async () => {
     response.writeHead(503).end();
     return true;
   };
-  const key = coordinator.startRound(plain);
+  const key = coordinator.startRound({ ...plain, ...untilFull, maxParticipants: 1 });
   await eventually('a vote', () => votes > 0);
   const again = await LocalNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
   nodes.push(again);
@@ -249,7 +261,7 @@ it('fetches the result of a round that it missed while disconnected', async () =
     'the loss of contact',
     async () => (await node.client.status()).coordinator.last_problem?.startsWith('unavailable') === true,
   );
-  const key = coordinator.startRound(plain);
+  const key = coordinator.startRound({ ...plain, ...untilFull, maxParticipants: 1 });
   await ended(key);
   isAway = false;
   await eventually('the result', async () => (await node.client.signal())?.signal.aggregation_round === 1);
@@ -268,7 +280,7 @@ it('settles a round after a long outage of the transcript endpoint', async () =>
     response.writeHead(503).end();
     return true;
   };
-  await ended(coordinator.startRound(plain));
+  await ended(coordinator.startRound({ ...plain, ...untilFull }));
   await eventually('settlement', async () => (await participation(node))?.state === 'included', 50_000);
   expect(failed).toBe(140);
 });
@@ -278,7 +290,7 @@ it('fetches newer fleet documents that an announcement names', async () => {
   const documents = fleet.sign();
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
   // The committee's epoch was created under the older documents and remains valid.
-  const key = coordinator.startRound(plain);
+  const key = coordinator.startRound({ ...plain, ...untilFull });
   expect(roundConfigMessage.decode(coordinator.round(key).verified.announcement.body).policy_version).toBe(2);
   await eventually('both contributions', () => coordinator.round(key).accepted.size === 2);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
@@ -286,7 +298,7 @@ it('fetches newer fleet documents that an announcement names', async () => {
 
 it('does not warn about a round from before its admission', async () => {
   await begin();
-  await ended(coordinator.startRound({ ...plain, maxParticipants: 2 }));
+  await ended(coordinator.startRound({ ...plain, ...untilFull }));
   fleet.writeStoreKey(fleet.enrol('newcomer', ['router']).id);
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents: fleet.sign() }], reply: undefined });
   const node = await LocalNode.start(fleet.environment('newcomer', coordinator.port));
@@ -361,10 +373,13 @@ describe('a router in quarantine', () => {
 
     // The node learns of the quarantine when its contribution is rejected. The charge stays open until the round ends.
     const first = coordinator.startRound(noisy);
+    const release = holdRounds();
     await eventually('the rejection', async () => (await node.client.status()).quarantine?.until_round === 3);
     expect(refusedThere()).toBe(1);
     expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 2 });
     expect((await node.client.status()).privacy?.open_rho).toBeGreaterThan(0);
+    await eventually('the other contribution', () => coordinator.round(first).accepted.size === 1);
+    release();
     await ended(first);
     await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
     expect(await node.client.status()).toMatchObject({
@@ -396,7 +411,7 @@ describe('a router in quarantine', () => {
     expect((await node.client.status()).privacy).toMatchObject({ spent_rho: 0, open_rho: 0 });
 
     untilRound = undefined;
-    const fourth = coordinator.startRound(noisy);
+    const fourth = coordinator.startRound({ ...noisy, ...untilFull });
     await ended(fourth);
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     expect(await joined(node)).toEqual([4, 1]);
@@ -419,7 +434,7 @@ describe('a router in quarantine', () => {
     await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
     expect((await node.client.status()).quarantine).toBeNull();
     untilRound = undefined;
-    await ended(coordinator.startRound(plain));
+    await ended(coordinator.startRound({ ...plain, ...untilFull }));
     await eventually('the second round', async () => (await joined(node)).includes(2));
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
   });

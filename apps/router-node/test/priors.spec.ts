@@ -39,7 +39,7 @@ const rows = (count: number, successes: number, model = 'm1') =>
   Array.from({ length: count }, (_, i) => ({ model, task: 't1', success: i < successes, latency_s: 2 }));
 
 async function runRound(plan: { keys?: string[] } = {}): Promise<number> {
-  const key = coordinator.startRound({ durationMs: 4000, maxRequestsPerRouter: 1000, ...plan });
+  const key = coordinator.startRound({ durationMs: 60_000, maxRequestsPerRouter: 1000, ...plan });
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   for (const node of nodes)
     await eventually('the node has settled', async () =>

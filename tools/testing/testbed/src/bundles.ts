@@ -93,6 +93,9 @@ export function toFunction(code: string): string {
 }
 
 function removeOld(directory: string): void {
-  for (const path of readdirSync(directory).map((name) => join(directory, name)))
-    if (Date.now() - statSync(path).mtimeMs > RETENTION_MS) rmSync(path, { recursive: true, force: true });
+  for (const path of readdirSync(directory).map((name) => join(directory, name))) {
+    // Another worker may have renamed or removed the entry since the listing.
+    const status = statSync(path, { throwIfNoEntry: false });
+    if (status && Date.now() - status.mtimeMs > RETENTION_MS) rmSync(path, { recursive: true, force: true });
+  }
 }

@@ -52,7 +52,7 @@ export class Terminal {
   }
 
   /** Presses Ctrl-C, and hangs up if the command is still running after `graceMs`. Services ignore a hang-up. */
-  async close(graceMs = 5000): Promise<void> {
+  async close(graceMs = 30_000): Promise<void> {
     this.interrupt();
     const timer = setTimeout(() => this.relay.kill(), graceMs);
     await this.exited.finally(() => clearTimeout(timer));
