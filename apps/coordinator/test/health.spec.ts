@@ -1,4 +1,5 @@
 /** Stops a fleet in several ways, checks that the overview and the paging metric agree, and follows each remedy. */
+import { isDeepStrictEqual } from 'node:util';
 import { type Overview } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
@@ -138,10 +139,14 @@ describe('if two of four routers stop', () => {
   await pass(0, 2);
   await storeContacts();
   const { contacts, due } = await readOverview();
+  expect(contacts?.[1].in_contact).toBe(true);
   const replica = await InProcessCoordinator.start(fleet, config);
   try {
-    await until(async () => (await readOverview(operator, replica)).contacts?.[1].in_contact === true);
-    expect(await readOverview(operator, replica)).toMatchObject({ contacts, due });
+    // The routers' contacts and the members' polls reach the replica separately.
+    await until(async () => {
+      const shared = await readOverview(operator, replica);
+      return isDeepStrictEqual([shared.contacts, shared.due], [contacts, due]);
+    });
     expect((await sync.mock.calls[1][0].read()).map(([party]) => party)).toEqual(['router-0', 'router-1']);
   } finally {
     await replica.stop();
