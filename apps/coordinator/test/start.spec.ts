@@ -252,6 +252,7 @@ it.each(['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', '57P03', '53300', '08006', '
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the startup tests on it');
+afterAll(() => server?.stop());
 
 describe.each(server ? ['SQLite', 'PostgreSQL'] : ['SQLite'])('after a restore on %s', (database) => {
   it.each([
@@ -274,11 +275,7 @@ describe.each(server ? ['SQLite', 'PostgreSQL'] : ['SQLite'])('after a restore o
 });
 
 (server ? describe : describe.skip)('on PostgreSQL', () => {
-  const { createDatabase, stop } = {
-    createDatabase: () => (server as TestPostgres).createDatabase(),
-    stop: () => server?.stop(),
-  };
-  afterAll(stop);
+  const createDatabase = () => (server as TestPostgres).createDatabase();
 
   const refused: [name: string, text: RegExp, change: (url: URL) => unknown][] = [
     ['a missing database', /the database does not exist/, (url) => (url.pathname = '/nowhere')],
