@@ -32,7 +32,7 @@ coordinator:
   database: { secret: secagg-database, key: url, port: 5432 }
   # Contents of the configuration file. See docs/reference/configuration.md, "Configuration".
   config: { clusters: [] }
-  resources: { requests: { cpu: 250m, memory: 256Mi }, limits: { memory: 1Gi } }
+  resources: { requests: { cpu: 250m, memory: 320Mi }, limits: { memory: 1Gi } }
   # Additional volumes for the pod, and additional mounts for the coordinator's container.
   extraVolumes: []
   extraVolumeMounts: []

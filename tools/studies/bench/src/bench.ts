@@ -1,10 +1,10 @@
 /** Runs the measurements. Benchmarks that need the same simulation share a single run. */
 import { type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { HttpCluster } from './http/cluster';
 import { type EncryptionTimes } from './original-classes';
 import { replicaRatio } from './postgres/replicas';
+import { withPostgres } from './postgres/server';
 import { getProfilingOptions } from './profile';
 import { type RecordMetric, type Scripts } from './services';
 import { measureInSubprocess, type SimulatorFigures } from './subprocess';
@@ -104,15 +104,12 @@ export class Bench {
   }
 
   /** Measures the ingest rate of three coordinators that share a PostgreSQL database, relative to one coordinator. */
-  async replicaRatio(n: number): Promise<number> {
-    const server = TestPostgres.start('on-disk');
-    if (!server) throw new Error('PostgreSQL is not installed');
-    try {
-      const cluster = new HttpCluster(n, this.scripts, false, server.createDatabase());
-      return await cluster.use(() => replicaRatio(server, cluster, this.note));
-    } finally {
-      server.stop();
-    }
+  replicaRatio(n: number): Promise<number> {
+    return withPostgres((server) =>
+      new HttpCluster(n, this.scripts, false, server.createDatabase()).use((cluster) =>
+        replicaRatio(server, cluster, this.note),
+      ),
+    );
   }
 
   /** Runs a measurement on one real node, with a real coordinator and committee. The other routers are simulated. */

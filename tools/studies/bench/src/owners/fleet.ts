@@ -8,7 +8,6 @@ import { GENERAL_TASK } from '@secagg/schema/internal';
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
 
-export const ROUTERS = 300;
 const COMMITTEE = { size: 7, threshold: 3 } as const;
 const TASKS = ['chat', 'code', GENERAL_TASK, 'math'];
 /** Rounds can follow each other without a pause. */
@@ -22,17 +21,27 @@ const TIMINGS = {
   undecidedTimeoutMs: 300_000,
 };
 
+export interface FleetOptions {
+  /** The number of model–task pairs, which must be a multiple of four. */
+  readonly pairs: number;
+  readonly routers?: number;
+  /** Whether `maxParticipants` and all deadlines have their defaults. A busy machine can then miss the deadline. */
+  readonly followsRoster?: boolean;
+  /** A PostgreSQL database for the coordinator, which otherwise uses SQLite. */
+  readonly databaseUrl?: string;
+}
+
 export class OwnersFleet extends BenchFleet {
-  readonly routers = Array.from({ length: ROUTERS }, (_, i) => this.certify(`router-${i}`, ['router']));
+  readonly routers: readonly Identity[];
   members: readonly ServiceProcess[] = [];
   private readonly createdAtMs = Date.now();
 
-  /** @param pairs The number of model–task pairs, which must be a multiple of four. */
   constructor(
     scripts: Scripts,
-    private readonly pairs: number,
+    private readonly options: FleetOptions,
   ) {
     super(scripts);
+    this.routers = Array.from({ length: options.routers ?? 300 }, (_, i) => this.certify(`router-${i}`, ['router']));
   }
 
   /** Polls once as each router, because a round with a period starts only if enough routers are connected. */
@@ -45,10 +54,11 @@ export class OwnersFleet extends BenchFleet {
   }
 
   protected async startProcesses(): Promise<void> {
+    const { pairs, followsRoster, databaseUrl } = this.options;
     const candidates = Array.from({ length: COMMITTEE.size }, (_, i) => this.enrol(`member-${i}`, ['committee']).id);
     for (const id of candidates) this.writeStoreKey(id);
-    const models = Array.from({ length: this.pairs / TASKS.length }, (_, i) => `model-${i}`);
-    const minimum = 0.75 * ROUTERS;
+    const models = Array.from({ length: pairs / TASKS.length }, (_, i) => `model-${i}`);
+    const minimum = 0.75 * this.routers.length;
     const terms = clusterTerms(this.cluster, {
       ...createRecommendedTerms({ models, tasks: TASKS }, PERIOD_MS),
       min_participants_per_group: minimum,
@@ -61,11 +71,14 @@ export class OwnersFleet extends BenchFleet {
       cluster: this.cluster,
       keys: models.flatMap((model) => TASKS.map((task) => `${model}:${task}`)).sort(),
       minParticipantsPerGroup: minimum,
-      maxParticipants: ROUTERS,
       privacy: { epsilon: DEFAULT_ROUND_PLAN.epsilon },
-      durationMs: DURATION_MS,
+      ...(!followsRoster && { durationMs: DURATION_MS, maxParticipants: this.routers.length }),
     };
-    await this.startCoordinator({ clusters: [plan], timings: TIMINGS });
+    await this.startCoordinator({
+      clusters: [plan],
+      ...(!followsRoster && { timings: TIMINGS }),
+      ...(databaseUrl && { databaseUrl, dataDir: undefined }),
+    });
     await this.api.close();
     this.api = await this.connectAs(this.operator);
     this.members = await Promise.all(candidates.map((id) => this.startNode(id)));

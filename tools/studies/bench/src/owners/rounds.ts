@@ -4,7 +4,7 @@ import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import { transcriptMessage } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { prepareContributions } from '../http/contributions';
-import { type OwnersFleet, ROUTERS } from './fleet';
+import { type OwnersFleet } from './fleet';
 
 const TIMEOUT_MS = 300_000;
 const MIB = 1024 * 1024;
@@ -36,11 +36,11 @@ export async function measureRounds(fleet: OwnersFleet, count: number): Promise<
 }
 
 async function measureRound(fleet: OwnersFleet): Promise<RoundCost> {
-  const { api, cluster } = fleet;
+  const { api, cluster, routers } = fleet;
   const readCpuSeconds = () => [fleet.coordinator, ...fleet.members].map(({ pid }) => getCpuSeconds(pid));
   await fleet.connectRouters();
   const { round, ...open } = await fleet.startRound({ force: true });
-  const { bodies, sum } = prepareContributions(fleet.view, open, fleet.routers);
+  const { bodies, sum } = prepareContributions(fleet.view, open, routers);
   // Exclude the wait for the proofs, which the routers of a real fleet build concurrently.
   const before = readCpuSeconds();
   await Promise.all(bodies.map((body) => api.contribute(cluster, round, body, { timeoutMs: TIMEOUT_MS })));
@@ -52,8 +52,8 @@ async function measureRound(fleet: OwnersFleet): Promise<RoundCost> {
 
   const transcript = await api.transcript(cluster, round);
   const audited = auditTranscript(fleet.authority.publicKey, transcript);
-  if (audited.kind !== 'opened' || audited.sums[0].size !== ROUTERS || !audited.round.proofs())
-    throw new Error(`expected round ${round} to open the sum of ${ROUTERS} contributions with proofs`);
+  if (audited.kind !== 'opened' || audited.sums[0].size !== routers.length || !audited.round.proofs())
+    throw new Error(`expected round ${round} to open the sum of ${routers.length} contributions with proofs`);
   if (sum.some((value, i) => value !== audited.sums[0].values[i]))
     throw new Error('the published sum is not the sum of the vectors and noise that were sent');
   return {
