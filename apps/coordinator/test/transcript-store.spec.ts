@@ -43,6 +43,12 @@ describe.each(kinds)('transcripts on %s', (_name, place, open) => {
       expect((await readParts()).filter(({ ciphertext }) => ciphertext)).toHaveLength(contributions.length);
     });
 
+    it('sends the stored values without copying them into pages', async () => {
+      await opened.store.finishRound(record, outline);
+      const chunks = await all((await openDownload()).chunks);
+      expect(chunks).toHaveLength((await readParts()).length + contributions.length);
+    });
+
     it('reads the outline without the ciphertexts', async () => {
       await opened.store.finishRound(record, outline);
       expect(Buffer.compare((await opened.store.transcripts.readOutline(key))!, outline.transcript)).toBe(0);
@@ -68,10 +74,10 @@ describe.each(kinds)('transcripts on %s', (_name, place, open) => {
 
     it('fails a download whose transcript is pruned', async () => {
       await opened.store.finishRound(record, outline);
-      const chunks = (await openDownload()).chunks[Symbol.asyncIterator]();
-      await chunks.next();
+      const { chunks } = await openDownload();
+      await chunks[Symbol.asyncIterator]().next();
       expect(await opened.store.pruneTranscripts(record.finishedAtMs + 1)).toBe(1);
-      await expect(chunks.next()).rejects.toMatchObject({ code: 'not_found' });
+      await expect(all(chunks)).rejects.toMatchObject({ code: 'not_found' });
       expect(await readParts()).toHaveLength(0);
     });
   });

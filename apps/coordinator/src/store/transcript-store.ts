@@ -190,10 +190,13 @@ function createDownload(length: number, pageBytes: number, readPage: (from: numb
     for (let from = 0; from < length;) {
       // SQLite is synchronous, so a fast reader would otherwise block every other request.
       if (from > 0) await yieldToEventLoop();
-      const page = Buffer.concat(await readPage(from));
-      if (page.length === 0) throw new SecaggError('not_found', 'the transcript expired while it was being read');
-      from += page.length;
-      yield page;
+      const page = await readPage(from);
+      if (!page[0]?.length) throw new SecaggError('not_found', 'the transcript expired while it was being read');
+      // Joining the values would double the garbage, which the allocator retains after a committee's downloads.
+      for (const value of page) {
+        from += value.length;
+        yield value;
+      }
     }
   }
   return { length, bufferBytes: Math.min(length, pageBytes), chunks: readChunks() };
