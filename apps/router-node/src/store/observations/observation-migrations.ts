@@ -307,9 +307,11 @@ export const observationMigrations: readonly Migration[] = [
       END;
 
       -- A ranking id authenticates its time, so the time and the nonce identify it just as the nonce alone does.
+      -- OR FAIL, and DELETE before DROP, avoid statement journals, which would hold a copy of the table in memory.
       ALTER TABLE trial_ticket RENAME TO old_trial_ticket;
       CREATE TABLE trial_ticket (nonce BLOB NOT NULL, ranked_at_ms INTEGER NOT NULL, PRIMARY KEY (ranked_at_ms, nonce)) WITHOUT ROWID;
-      INSERT INTO trial_ticket SELECT nonce, ranked_at_ms FROM old_trial_ticket ORDER BY ranked_at_ms;
+      INSERT OR FAIL INTO trial_ticket SELECT nonce, ranked_at_ms FROM old_trial_ticket ORDER BY ranked_at_ms;
+      DELETE FROM old_trial_ticket;
       DROP TABLE old_trial_ticket;
 
       ALTER TABLE compared_request RENAME TO old_compared_request;
@@ -318,7 +320,8 @@ export const observationMigrations: readonly Migration[] = [
         UNIQUE (ranked_at_ms, nonce)
       );
       UPDATE sqlite_sequence SET name = 'compared_request' WHERE name = 'old_compared_request';
-      INSERT INTO compared_request SELECT * FROM old_compared_request;
+      INSERT OR FAIL INTO compared_request SELECT * FROM old_compared_request;
+      DELETE FROM old_compared_request;
       DROP TABLE old_compared_request;
       CREATE INDEX compared_request_by_observation ON compared_request (observation);
     `,
