@@ -80,6 +80,7 @@ describe('with a budget allocated over two rounds', () => {
   it('spreads the budget and rejects a third round with a date', async () => {
     const { client } = running;
     const spent: number[] = [];
+    const startedAtMs = Date.now();
     for (const round of [1, 2]) {
       const { rho, next_round_rho } = await fetchBudget(running.origin, fleet);
       expect(next_round_rho).toBeCloseTo(rho.remaining / (3 - round), 9);
@@ -93,12 +94,13 @@ describe('with a budget allocated over two rounds', () => {
       expect(after.rho.spent / spent.reduce((sum, one) => sum + one, 0)).toBeCloseTo(1, 3);
       expect((await client.signal(fleet.cluster))?.privacy.rho).toBeCloseTo(spent[round - 1], 4);
     }
-    const before = Math.floor(Date.now() / DAY_MS);
     const refused = await client
       .startRound(fleet.cluster, startRequest(fleet))
       .catch((error: unknown) => error as SecaggError);
-    const availableAt = (before + 3) * DAY_MS;
-    expect(refused).toMatchObject({ code: 'budget_exhausted', details: { availableAtMs: availableAt } });
+    expect(refused).toMatchObject({ code: 'budget_exhausted' });
+    const availableAt = (refused as SecaggError).details.availableAtMs as number;
+    // The two dates differ only if the test spans UTC midnight. The first round may then have settled on either day.
+    expect([startedAtMs, Date.now()].map((ms) => (Math.floor(ms / DAY_MS) + 3) * DAY_MS)).toContain(availableAt);
     expect((refused as SecaggError).message).toContain(new Date(availableAt).toISOString());
 
     const { rho, epsilon, refusal } = await fetchBudget(running.origin, fleet);
