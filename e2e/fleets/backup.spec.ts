@@ -186,9 +186,9 @@ it('detects a coordinator rollback and resumes above the answered rounds', async
   await eventually('a node to report the rollback', () =>
     /database rollback detected/.test(fleet.coordinator?.log() ?? ''),
   );
-  expect(node('router-0').log() + node('router-1').log() + node('router-2').log()).toMatch(
-    /seems to have forgotten a round/,
-  );
+  // Earlier restores cause this warning for other rounds. Any node may be first, and it logs only after the response.
+  const warning = new RegExp(`"round":${lost},.*seems to have forgotten a round`);
+  await eventually('a node to log the lost round', () => ids.some((id) => warning.test(node(id).log())));
   await fleet.startEpoch();
   const next = await startRoundAfterRestore(8000);
   expect(next).toBeGreaterThan(lost);
