@@ -110,7 +110,7 @@ it("ends the README's first start with a table of all four measures", async () =
   fleet = paste(firstRound[0]);
   await fleet.waitFor(/#login=[^]*Ctrl-C/);
   expect(fleet.text).toContain(`  ${adaptCommand(firstRound[1])}\n  ${firstRound[2]}\n`);
-  expect(fleet.text).toContain('up to 10,000 requests per round');
+  expect(fleet.text).toContain('up to 10,000 observations per round');
   const second = paste(firstRound.slice(1).join(' && '));
   await second.exited;
   const table = second.text;

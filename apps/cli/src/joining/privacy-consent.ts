@@ -64,6 +64,7 @@ export const chooseRowLimit = (policy: ClusterPolicy | undefined, settings: Node
 
 function describePairLimit(
   { layout, max_round_rho_units: round }: ClusterPolicy,
+  { maxRequestsPerRound: ownLimit }: NodeSettings,
   toEpsilon: (units: number) => number,
 ): string[] {
   if (!layout?.pairs) return [];
@@ -71,6 +72,9 @@ function describePairLimit(
   const displaced = toEpsilon(Math.ceil((layout.input === 'requests' ? factor : MAX_CHANGED_FACTOR) * round));
   return [
     `The policy signs the ${describePairs(layout.pairs)}.`,
+    ...(typeof ownLimit === 'number'
+      ? [`This node also counts at most ${ownLimit} observations in a round, across all pairs (maxRequestsPerRound).`]
+      : []),
     `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
       `has an epsilon of up to ${displaced}. It can be higher with a limit per requester or a full store; see ` +
       'docs/reference/privacy.md.',
@@ -88,7 +92,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
       'in which a new node records these limits unless its defaults are stricter.',
     `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
-    ...describePairLimit(policy, toEpsilon),
+    ...describePairLimit(policy, settings, toEpsilon),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;

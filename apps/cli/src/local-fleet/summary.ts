@@ -32,7 +32,7 @@ export async function formatLocalFleet(
   return [
     event,
     ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
-    `By default, a local node counts up to ${ROWS_PER_LOCAL_NODE.toLocaleString('en-US')} requests per round.`,
+    `By default, a local node counts up to ${ROWS_PER_LOCAL_NODE.toLocaleString('en-US')} observations per round, across all pairs.`,
     '',
     `Dashboard (a login link works once, for a minute; \`${cli} login link\` prints a new one):`,
     indent(dashboard),

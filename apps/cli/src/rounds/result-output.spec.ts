@@ -86,6 +86,7 @@ describe('with two pooled rounds of histograms', () => {
     ['the pooled rounds', /^2 rounds from 2 to 3, verified/],
     ['the skipped round', /not pooled.*: 1\./],
     ['the limit per pair', /at most 2,500 requests per pair and round/],
+    ["the nodes' own limit", /100,000 for a new node, or 10,000 in a local fleet/],
     ['the median first', /median s +p95 s +mean latency s/],
     ["a busy pair's intervals", /busy:t .* 4 \(2.8–5.7\) +4 \(2.8–5.7\) +4.00 ±0.09/],
     ["a small pair's lower bounds", /small:t .* 4 \(2.8–5.7\) +at least 2.8 +at least 3.2/],

@@ -2,7 +2,8 @@
 import { type PublishedSignal } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
 import { type RoundLayout, type Withheld, withholdNoisyValues } from '@secagg/schema';
-import { COST_NOTE, type DisplayedValue, formatRange, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
+import { COST_NOTE, type DisplayedValue, formatRange, LOWER_BOUND_NOTE, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { ROWS_PER_LOCAL_NODE } from '../local-fleet/options';
 import { alignColumns } from '../output';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 
@@ -53,7 +54,7 @@ function formatPairs(served: PublishedSignal, layout: Layout): string[] {
     ['model:task', ...columns.map(({ heading }) => heading)],
     ...keys.map((key, i) => [key, ...cells[i].map(formatCell)]),
   ]);
-  lines.push('Margins and ranges are 95% intervals.', describeLimit(layout));
+  lines.push('Margins and ranges are 95% intervals.', ...describeLimits(layout));
   if (served.latency_of === 'successes') lines.push('Latency covers only successful requests.');
   if (cells.flat().some((cell) => cell?.high === Infinity)) lines.push(LOWER_BOUND_NOTE);
   if (keys.some((key) => served.signal.reward_signals[key].cost_efficiency !== undefined)) lines.push(COST_NOTE);
@@ -61,9 +62,16 @@ function formatPairs(served: PublishedSignal, layout: Layout): string[] {
   return lines;
 }
 
-function describeLimit({ max_requests_per_pair: perPair, max_requests_per_router: total }: Layout): string {
-  const limit = `${(perPair ?? total).toLocaleString('en')} requests per ${perPair ? 'pair and round' : 'round'}`;
-  return `Each router counts at most ${limit}, so counts can be lower than the traffic.`;
+/** A transcript does not reveal a node's own limit, so the table can only state the initial values. */
+function describeLimits({ max_requests_per_pair: perPair, max_requests_per_router: total }: Layout): string[] {
+  const format = (count: number): string => count.toLocaleString('en');
+  const effect = 'so counts can be lower than the traffic';
+  if (!perPair) return [`Each router counts at most ${format(total)} requests per round, ${effect}.`];
+  return [
+    `The policy allows each router at most ${format(perPair)} requests per pair and round, ${effect}.`,
+    `Each node also limits its observations per round: ${format(ROWS_PER_NODE)} for a new node, or ` +
+      `${format(ROWS_PER_LOCAL_NODE)} in a local fleet.`,
+  ];
 }
 
 function formatCell(cell: DisplayedValue | undefined): string {

@@ -5,7 +5,7 @@ import { type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';
 
 export const describePairs = ({ models, tasks, max_requests: limit, proofs }: SignedPairs): string =>
-  `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router counts up to ${limit} requests per pair in a round, ` +
+  `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router may count up to ${limit} requests per pair in a round, ` +
   (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit');
 
 function listTerms(cluster: ClusterPolicy): Record<string, string> {
