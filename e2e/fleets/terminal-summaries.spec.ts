@@ -1,5 +1,5 @@
 /** Tests what commands print on a terminal, and runs the next steps that they suggest. */
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Terminal } from '@secagg/testbed/terminal';
 import { json, onTerminal } from '../../apps/cli/test/support/secagg';
@@ -42,6 +42,9 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   expect(out.split('\n').length).toBeLessThanOrEqual(20);
 });
 
+it("includes the node's own limit in the guarantee", () =>
+  expect(readFileSync(fleet.at('a/privacy.txt'), 'utf8')).toContain('at most 100000 observations'));
+
 it("saves the gateway's lines with the node's current port", async () => {
   const out = await show(`join ${fleet.url} @${fleet.directory.at('invitations', 'a.txt')} --dir ${fleet.at('a')}`);
   await show(`join ${fleet.url} @${fleet.at('deleted.txt')} --dir ${fleet.at('a')} --port 8777`);
@@ -53,7 +56,9 @@ it.each([
   ['routers list', /^ +a +committee, router +valid/m],
   ['routers revoke d e f', /^Warning: /m],
   ['cluster add-model x', /^models +m, x$/m],
-  ['fleet policy --cluster default', /^cluster +default$/m],
+  ['fleet policy --cluster default --every-s 86400', /^cluster +default$/m],
+  [`cluster watch m,x --config ${fleet.at('server/coordinator.json')}`, /^schedule +a round every 24 h$/m],
+  [`cluster unwatch --config ${fleet.at('server/coordinator.json')}`, /schedule is unchanged/],
   ['fleet issue alice --roles operator', /secagg fleet roster$/],
   ['fleet roster', /secagg fleet publish$/],
   ['fleet renew', /: accepted$/m],
@@ -67,6 +72,13 @@ it.each([
   expect(out).toMatch(summary);
   const next = readNextCommand(out).replace(/^(npx )?secagg /, '');
   expect(await onTerminal(...next.split(' '))).toMatchObject({ err: '', out: expect.stringMatching(/^\w/) });
+});
+
+it('suggests only renewals on a machine with just the online key', async () => {
+  const { carry } = await json('fleet', 'freshness', 'lend');
+  for (const name of carry as string[]) cpSync(fleet.directory.at(name), fleet.at(`online/${name}`));
+  for (const command of ['freshness renew', 'freshness show', `publish ${fleet.url}`])
+    expect(await show(`fleet ${command} --dir ${fleet.at('online')}`)).toMatch(/^Next, .*freshness renew URL/m);
 });
 
 it('reports no success if publishing fails', async () => {

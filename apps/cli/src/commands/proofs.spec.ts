@@ -277,7 +277,7 @@ describe('secagg evidence check', () => {
       /^secagg: bad_proof: NOT PROVED: standing: the receipt for router-1 was honoured: .* is in the decided set/,
     ],
     ['a message of another kind', 'ready.cbor', /^secagg: invalid: NOT PROVED: unknown kind of evidence/],
-    ['a file that is not a message', 'authority.pub', /^secagg: malformed: NOT PROVED/],
+    ['a file that is not a message', 'authority.pub', /^secagg: malformed: NOT PROVED: the input is not evidence/],
   ])('rejects %s', async (_what, name, problem) => {
     const { status, err } = await check(at(name));
     expect(status).toBe(1);

@@ -68,6 +68,11 @@ beforeAll(async () => {
   writeFileSync(key, `${Buffer.from(fleet.authority.publicKey).toString('hex')}\n`);
   server = createServer((request, response) => {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://x');
+    if (pathname.startsWith('/other/')) {
+      response.writeHead(404, { 'content-type': 'application/problem+json' });
+      response.end(JSON.stringify({ code: 'not_found', detail: 'no resource exists at this path' }));
+      return;
+    }
     response.setHeader('content-type', 'application/cbor');
     if (pathname !== '/v1/totals') {
       response.end(cohortRoundMessage.encode(proof));
@@ -85,18 +90,20 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-async function check(...more: string[]): Promise<string> {
+const check = (...more: string[]): Promise<string> => checkAt(url, ...more);
+
+async function checkAt(location: string, ...more: string[]): Promise<string> {
   const said: string[] = [];
   const say = (text: string) => void said.push(text);
   const parentKey = Buffer.from(parent.publicKey).toString('hex');
-  const args = ['total', url, '--parent-key', parentKey, '--authority', `west=${key}`, ...more];
+  const args = ['total', location, '--parent-key', parentKey, '--authority', `west=${key}`, ...more];
   await runCli(args, { out: say, err: say });
   return said.join('\n');
 }
 
 it('detects a round that is counted in two totals', async () => {
   totals = () => [[now, sums]];
-  expect(await check()).toContain('VERIFIED 1 totals of parent');
+  expect(await check()).toContain('VERIFIED 1 total of parent');
   totals = () => [now, now + 1].map((ms) => [ms, sums]);
   expect(await check()).toMatch(/NOT VERIFIED: round 1 of west, .* is in two totals/);
 });
@@ -104,6 +111,9 @@ it('detects a round that is counted in two totals', async () => {
 it("detects false sums served only to one fleet's nodes", async () => {
   const others = { ...sums, sums: sums.sums.map((sum) => sum + 1) };
   totals = (without) => [[now, without === 'east' ? others : sums]];
-  expect(await check()).toContain('VERIFIED 1 totals of parent');
+  expect(await check()).toContain('VERIFIED 1 total of parent');
   expect(await check('--without', 'east')).toContain('NOT VERIFIED: total');
 });
+
+it('explains a URL that does not belong to a parent', async () =>
+  expect(await checkAt(`${url}/other`)).toMatch(/not_found: NOT VERIFIED: .*pass the URL of a parent/));

@@ -24,7 +24,7 @@ it('has a terminal form for every command', () => {
 it.each([
   ['settings', /^SECAGG_FLEET_DIR/m],
   ['privacy rho-to-epsilon --rho 0.5 --delta 1e-6', /^rho +0.5$/m],
-  ['privacy plan --epsilon 1', /^standard errors +total samples +\d/m],
+  ['privacy plan --epsilon 1', /^standard errors +requests +\d/m],
   ['fleet init trial --cluster eu --salt 0123456789abcdef --dry-run', /^This is a dry run/],
 ])('summarises %s only on a terminal without --json', async (line, summary) => {
   const args = line.split(' ');
@@ -94,3 +94,22 @@ it.each(['status', 'doctor', 'audit', 'decision', 'total', 'evidence check', 'pr
       /^report\n\nNext, /,
     ),
 );
+
+it('suggests no revocation for a compromised authority key', () => {
+  const result = new CommandResult({ kind: 'two-hand-overs' }, 'report');
+  expect(formatSummary('evidence check', result, { args: [], options: {} }, 120)).toContain('stop trusting');
+});
+
+describe('privacy plan', () => {
+  const plan = async (...args: string[]) => (await onTerminal('privacy', 'plan', '--epsilon', '1', ...args)).out;
+
+  it('states if its estimate is not for the recommended fleet', async () => {
+    expect(await plan()).toContain('add --input requests');
+    expect(await plan('--input', 'requests')).not.toContain('add --input');
+  });
+
+  it('states the units of its standard errors', async () => {
+    const errors = (await json('privacy', 'plan', '--epsilon', '1')).standard_errors as Record<string, number>;
+    expect(Number(/USD.1M tokens +(.*)/.exec(await plan())?.[1])).toBeCloseTo(1e6 * errors.cost_efficiency, 2);
+  });
+});

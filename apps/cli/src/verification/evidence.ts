@@ -95,9 +95,19 @@ export const listEvidence = (
     return new CommandResult({ evidence }, lines.join('\n'));
   });
 
+function decodeEvidence(bytes: Uint8Array): unknown {
+  try {
+    return decodeCanonical(bytes);
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    const message = `the input is not evidence (${error.message}); pass a URL that ends in /v1/evidence/ID, or a file saved from one`;
+    throw new SecaggError(error.code, message, error.details);
+  }
+}
+
 /** Selects the verifier for the evidence. Throws `invalid` if its kind is unknown. */
 function selectVerifier(bytes: Uint8Array): typeof receiptVerdict {
-  const value = decodeCanonical(bytes);
+  const value = decodeEvidence(bytes);
   const kind: unknown = typeof value === 'object' && value !== null && 'kind' in value ? value.kind : undefined;
   if (kind === 'receipt-not-honoured') return receiptVerdict;
   if (typeof kind === 'string' && Object.hasOwn(descriptions, kind)) return misbehaviourVerdict;

@@ -2,6 +2,7 @@
 import { type ParentClient } from '@secagg/client';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
+import { pluralise } from '../output';
 import { type Verdict } from './verdict';
 
 interface TotalOptions {
@@ -21,9 +22,15 @@ function buildVerdict(totals: readonly Total[]): Verdict {
     ({ time, rounds }) => `  ${time}  ${rounds.map(({ fleet, round }) => `${fleet} ${round}`).join(', ')}`,
   );
   return {
-    text: [`VERIFIED ${totals.length} totals of ${totals[0].parent}`, ...lines].join('\n'),
+    text: [`VERIFIED ${pluralise(totals.length, 'total')} of ${totals[0].parent}`, ...lines].join('\n'),
     json: { totals: shown },
   };
+}
+
+function explainMissingRoute(error: unknown): never {
+  if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
+  const advice = 'pass the URL of a parent, not of a coordinator or node';
+  throw new SecaggError(error.code, `${error.message}; ${advice}`, error.details);
 }
 
 export async function verifyTotals(
@@ -38,7 +45,7 @@ export async function verifyTotals(
     return key;
   };
   for (;;) {
-    const signed = await client.total({ after: found.at(-1)?.closed_ms ?? after, without });
+    const signed = await client.total({ after: found.at(-1)?.closed_ms ?? after, without }).catch(explainMissingRoute);
     if (!signed) return buildVerdict(found);
     const total = openTotal(parentKey, signed);
     const proofs = [];

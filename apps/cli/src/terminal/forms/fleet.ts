@@ -3,12 +3,22 @@ import { type FleetDirectory } from '../../authority/directory/fleet-directory';
 import { clusterName } from '../../authority/directory/fleet-lookup';
 import { describeContact } from '../../authority/membership/contacts';
 import { type Overview, STATE_LABELS } from '../../authority/membership/overview';
+import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { repeatLocation, suggest, suggestService } from '../suggestions';
 
 const getDirectory = ({ options }: Invocation): FleetDirectory => options.dir as FleetDirectory;
 
+/** A directory with only the online key can neither record a URL nor read a private fleet's status. */
+const hasOnlyOnlineKey = (directory: FleetDirectory): boolean =>
+  !directory.findRecord() && directory.document('freshness-key') !== undefined;
+
+const RENEW_REGULARLY: Step = [
+  'send statements to the coordinator regularly with `secagg fleet freshness renew URL --every`',
+];
+
 function checkFleet(invocation: Invocation): Step {
+  if (hasOnlyOnlineKey(getDirectory(invocation))) return RENEW_REGULARLY;
   const url = repeatLocation(invocation.options.coordinator);
   return url.length > 0 || getDirectory(invocation).findRecord()?.coordinator
     ? ['check the running fleet', suggest(invocation, 'status', ...url)]
@@ -17,6 +27,7 @@ function checkFleet(invocation: Invocation): Step {
 
 function publishDocuments(invocation: Invocation): Step {
   const directory = getDirectory(invocation);
+  if (hasOnlyOnlineKey(directory)) return RENEW_REGULARLY;
   if (!directory.document('roster'))
     return ['sign the roster once every party has a certificate', suggest(invocation, 'fleet roster')];
   return directory.findRecord()?.coordinator
@@ -74,6 +85,16 @@ const created: TerminalForm = (result, invocation) =>
         next: startFleet(result, invocation),
       };
 
+const watched: TerminalForm = ({ trigger }, invocation) => {
+  const { kind, everyMs } = (trigger ?? {}) as { kind?: string; everyMs?: number };
+  return {
+    title: 'Set the watched models. Each member opts in with `secagg watch`.',
+    fields:
+      kind === 'interval' && everyMs ? { ...hide('trigger'), schedule: `a round every ${formatPeriod(everyMs)}` } : {},
+    next: checkFleet(invocation),
+  };
+};
+
 const routerList: TerminalForm = (result, invocation) => {
   const contacts = (result.contacts ?? []) as Parameters<typeof describeContact>[0][];
   const lastContacts = new Map<string, string>(contacts.map((contact) => [contact.party, describeContact(contact)]));
@@ -130,8 +151,8 @@ export const FLEET_FORMS: TerminalForms = {
   'cluster remove-model': changed('Removed the models from future rounds.', checkFleet),
   'cluster add-task': changed('Added the tasks to future rounds.', checkFleet),
   'cluster remove-task': changed('Removed the tasks from future rounds.', checkFleet),
-  'cluster watch': changed('Set the watched models. Each member opts in with `secagg watch`.', checkFleet),
-  'cluster unwatch': changed('Stopped the shared comparisons.', checkFleet),
+  'cluster watch': watched,
+  'cluster unwatch': changed('Stopped the shared comparisons. The schedule is unchanged.', checkFleet),
   'cluster set-vector': changed("Set the cluster's vector.", checkFleet),
   'cluster stop-schedule': changed('Stopped the schedule.', checkFleet),
   'cluster add-quality': changed('Added quality scores to future rounds.', checkFleet),

@@ -11,6 +11,24 @@ const roundCosts = (result: Fields): Fields =>
     ),
   );
 
+type StandardErrors = Readonly<Record<string, number | undefined>>;
+
+/** The headings and units of the table in `round result`. */
+const ERROR_UNITS: Readonly<Record<string, readonly [label: string, scale: number] | undefined>> = {
+  total_samples: ['requests', 1],
+  success_rate: ['success %', 100],
+  avg_latency: ['mean latency s', 1],
+  cost_efficiency: ['USD/1M tokens', 1e6],
+};
+
+const labelErrors = (errors: StandardErrors): Fields =>
+  Object.fromEntries(
+    Object.entries(errors).map(([name, error]) => {
+      const [label, scale] = ERROR_UNITS[name] ?? [name, 1];
+      return [label, error && Number((scale * error).toPrecision(3))];
+    }),
+  );
+
 const converted: TerminalForm = (result, invocation) => {
   const epsilon = roundUpCost(Number(result.epsilon));
   const plan = suggest(invocation, 'privacy plan --epsilon', epsilon, ...repeatOptions(invocation, 'delta'));
@@ -25,12 +43,16 @@ export const PRIVACY_FORMS: TerminalForms = {
   'privacy rho-to-epsilon': converted,
   'privacy epsilon-to-rho': converted,
   'privacy sum': converted,
-  'privacy plan': (result) => ({
+  'privacy plan': (result, { options }) => ({
     title: 'The estimated privacy cost and accuracy of one round:',
     fields: {
       ...roundCosts(result),
+      standard_errors: labelErrors(result.standard_errors as StandardErrors),
       ...hide('rho', 'tau', 'rho_with_all_participants', 'noise_per_router', 'sensitivity', 'dimension', 'protects'),
     },
+    verbatim: options.input
+      ? undefined
+      : 'For a fleet with --owners or --local, add --input requests or --input signals.',
     next: ['vary --routers and --requests to match your fleet, or add --json for the parameters of the noise'],
   }),
   'budget show': (result, invocation) => {

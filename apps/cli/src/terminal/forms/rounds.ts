@@ -78,5 +78,10 @@ export const ROUND_FORMS: TerminalForms = {
   audit: (_, invocation) => ({ next: listEvidence(invocation) }),
   decision: ({ round }) => ({ next: [`verify the whole transcript with \`secagg audit --round ${String(round)}\``] }),
   total: () => ({ next: ["verify a cohort's round by passing its coordinator's URL to `secagg audit`"] }),
-  'evidence check': () => ({ next: ["send the evidence to the fleet's authority, which can revoke the certificate"] }),
+  'evidence check': ({ kind }) => ({
+    next:
+      kind === 'two-hand-overs'
+        ? ["stop trusting this key, and send the evidence to the fleet's authority and members"]
+        : ["send the evidence to the fleet's authority, which can revoke the certificate"],
+  }),
 };
