@@ -130,6 +130,15 @@ export class TrialFleet {
     );
   }
 
+  /** Waits for a node's first priors. Until then, the first two releases reject rankings although they listen. */
+  waitForPriors(id: string): Promise<void> {
+    return eventually(`the first priors of ${id}`, async () => {
+      const response = await fetch(`${this.node(id).url}/v1/priors`);
+      await response.arrayBuffer();
+      return response.ok;
+    });
+  }
+
   node(id: string): Running {
     const found = this.nodes.get(id);
     if (!found) throw new Error(`${id} was not started`);

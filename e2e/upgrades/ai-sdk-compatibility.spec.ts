@@ -3,6 +3,7 @@ import { createOpenAI } from '@ai-sdk/openai';
 import { createRoutedModel } from '@secagg/ai-sdk';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
+import { until } from '@secagg/test-support/wait';
 import { streamText } from 'ai';
 import { TrialFleet } from '../support/trial-fleet';
 
@@ -16,7 +17,10 @@ describe.each(RELEASES)('with the node of %s', (release) => {
     fleet.program = extractRelease(release);
     await fleet.create([]);
     await fleet.startNode('router-0', {}, 'http://127.0.0.1:9');
-    provider = await startProvider(({ model, messages }) => {
+    await fleet.waitForPriors('router-0');
+    provider = await startProvider(async ({ model, messages }) => {
+      // Respond only after all calls are ranked, because the report of one call could change the model of the next.
+      await until(() => provider.calls.length >= behaviours.length);
       const behaviour = behaviours[Number(/Case (\d)/.exec(JSON.stringify(messages))?.[1])];
       if (behaviour === 'abort') controller.abort();
       return model === 'first' ? behaviour : 'Hello';
@@ -38,7 +42,6 @@ describe.each(RELEASES)('with the node of %s', (release) => {
       onWarning: (message) => warnings.push(message),
     });
     const call = { model, providerOptions: { secagg: { task: 'chat' } }, onError() {} };
-    // Rank all calls concurrently, because the report of one call could change the model of the next.
     await Promise.all(
       behaviours.map(async (behaviour, i) => {
         const abortSignal = behaviour === 'abort' ? controller.signal : undefined;

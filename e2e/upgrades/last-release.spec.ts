@@ -136,6 +136,16 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
     expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 3 });
     for (const id of ids) await fleet.settled(id, round);
   };
+  /** A node loads and extends its history in the background, and then recomputes its priors. */
+  const waitForHistory = async (rounds: number): Promise<void> => {
+    for (const id of ids) {
+      await fleet.waitForPriors(id);
+      await eventually(`${rounds} rounds in the priors of ${id}`, async () => {
+        const found = await fleet.ask(id, (client) => client.priors({ kind: 'published' }));
+        return found?.pack.rounds.length === rounds;
+      });
+    }
+  };
 
   (database === 'PostgreSQL' && !server ? it.skip : it)(
     'keeps its data and routes after an upgrade, and continues',
@@ -155,15 +165,13 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       await fleet.startEpoch();
       await playRound(1);
       await playRound(2);
+      await waitForHistory(2);
       const stored = await seen();
-      await eventually('priors of both rounds', async () => {
-        const found = await fleet.ask(ids[0], (client) => client.priors({ kind: 'published' }));
-        return found?.pack.rounds.length === 2;
-      });
       writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
       const routes = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
 
       await upgrade(config);
+      await waitForHistory(2);
       expect(await seen()).toMatchObject(stored);
       const today = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
       expect(routes.map((each, i) => each.filter((route) => !today[i].includes(route)))).toEqual([[], []]);
@@ -173,6 +181,7 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       const source = recomputed ? ['--coordinator', fleet.origin] : ['--rounds-only'];
       expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
       await playRound(3);
+      await waitForHistory(3);
       const report = await read(fleet.coordinator as Running, `/v1/clusters/${fleet.cluster}/regressions`);
       expect(report).toMatchObject({ rounds: [1, 2, 3], unavailable_rounds: [] });
       expect(await read(fleet.node(ids[0]), '/v1/regressions')).toEqual(report);

@@ -49,6 +49,7 @@ describe.each(pairs)('the client of $client with the node of $node', ({ release,
     const library: typeof currentClient = node === 'today' ? jest.requireActual(extractClient(release)) : currentClient;
     await fleet.create([]);
     await fleet.startNode('router-0', {}, 'http://127.0.0.1:9');
+    await fleet.waitForPriors('router-0');
     client = new library.RouterNodeClient({ url: fleet.node('router-0').url });
   });
   afterAll(async () => {
