@@ -4,8 +4,8 @@ import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
-const ROUTERS = 12;
-// With 12 routers in 3 groups, only 1 round in 177,147 opens fewer than two groups.
+const ROUTERS = 15;
+// With 15 routers in 3 groups, only 1 round in 4,782,969 opens fewer than two groups.
 const fleet = new CoordinatorFleet({
   routers: ROUTERS,
   committee: { size: 1, threshold: 1 },

@@ -94,7 +94,8 @@ describe('when a cohort misbehaves', () => {
   it('rejects implausible sums and robustly combined rounds', () => {
     const liars = runRound(east, { maxRequestsPerRouter: 1 });
     expect(catchCode(() => verifyCohortRound(east.authority.publicKey, buildProof(liars)))).toBe('policy');
-    const many = quietFleet(3, 2, 9, { name: 'many' });
+    // With 14 routers, only 1 round in 1,594,323 aborts because all of them are in the same group.
+    const many = quietFleet(3, 2, 14, { name: 'many' });
     const terms = { groups: 3, combination: 'median', minParticipantsPerGroup: 1 } as const;
     const robust = runRound(many, terms);
     expect(catchCode(() => verifyCohortRound(many.authority.publicKey, buildProof(robust)))).toBe('policy');

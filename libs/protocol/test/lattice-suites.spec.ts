@@ -151,8 +151,9 @@ describe.each(['rlwe-2048', 'rlwe-4096'] as const)('a round in %s', (suite) => {
 });
 
 it('discards a corrupted group under a robust combination', () => {
-  const fixture = fleetAndRound({ suite: 'rlwe-2048', groups: 3, combination: 'median', routers: 30 });
-  for (let index = 1; index < 30; index++) contribute(fixture, index);
+  // With 40 routers, the probability of an empty group is 3e-7.
+  const fixture = fleetAndRound({ suite: 'rlwe-2048', groups: 3, combination: 'median', routers: 40 });
+  for (let index = 1; index < 40; index++) contribute(fixture, index);
   sendCorrupted(fixture, 0);
   const { audited } = finish(fixture);
   const result = publishedResult(audited);
