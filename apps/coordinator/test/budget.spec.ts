@@ -41,7 +41,7 @@ const contributeAll = (
   Promise.all(
     fleet.routers.slice(0, routers).map((identity) => {
       const router = new HttpRouter(fleet.view, identity);
-      return router.send(coordinator.client, open, router.build(open, 10));
+      return router.send(coordinator.client, open, router.build(open, 100));
     }),
   );
 
@@ -311,7 +311,10 @@ describe('when the coordinator is killed', () => {
     'refunds an aborted round once: %s',
     async (failpoint) => {
       const dying = await dieAt(failpoint);
-      await coordinator.client.startRound(fleet.cluster, startRequest(fleet, { duration_ms: 300 }));
+      // A slow coordinator can reach the crash point before it has responded.
+      await coordinator.client
+        .startRound(fleet.cluster, startRequest(fleet, { duration_ms: 300 }))
+        .catch(() => undefined);
       rounds += 1;
       await restarted(dying);
       expect(await coordinator.client.roundStatus(fleet.cluster, rounds, { waitMs: 20_000 })).toMatchObject({

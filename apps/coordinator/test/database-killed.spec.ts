@@ -24,10 +24,13 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
   beforeAll(async () => {
     useDatabases(() => postgres.createDatabase());
     fleet = new CoordinatorFleet({ routers: 12, committee: { size: 4, threshold: 2 } });
-    const config = fleet.config({
-      leaseMs: 1000,
-      timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
-    });
+    const config = fleet.config(
+      {
+        leaseMs: 1000,
+        timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
+      },
+      { durationMs: 600_000 },
+    );
     [running, other] = await Promise.all([
       InProcessCoordinator.start(fleet, config),
       InProcessCoordinator.start(fleet, config),

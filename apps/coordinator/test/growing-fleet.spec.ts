@@ -7,8 +7,6 @@ import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { operatorRequest } from './support/parties';
 
-jest.setTimeout(60_000);
-
 let fleet: CoordinatorFleet;
 let running: InProcessCoordinator;
 

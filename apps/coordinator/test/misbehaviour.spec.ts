@@ -101,12 +101,15 @@ it('stores conflicting messages as evidence and excludes the offenders', async (
       operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster }),
     );
     const routers = fleet.routers.map((identity) => new HttpRouter(fleet.view, identity));
-    for (const router of routers) await router.send(coordinator.client, open, router.build(open, 1));
+    for (const router of routers.slice(1)) await router.send(coordinator.client, open, router.build(open, 1));
     // A router that has lost its state sends a second contribution.
     const forgetful = new HttpRouter(fleet.view, fleet.routers[5]);
     await expect(forgetful.send(coordinator.client, open, forgetful.build(open, 2))).rejects.toMatchObject({
       code: 'duplicate',
     });
+    // Fill the round only now, so that the router's evidence precedes the member's.
+    await until(async () => (await coordinator.client.evidenceList()).length === 1);
+    await routers[0].send(coordinator.client, open, routers[0].build(open, 1));
     await until(async () => (await coordinator.client.roundStatus(fleet.cluster, 1))?.phase === 'published');
     await until(async () => (await coordinator.client.evidenceList()).length === 3);
 

@@ -1,10 +1,12 @@
 /** Tests how rounds end if routers or members are missing. */
 import { settleAborted } from '@secagg/protocol';
 import { roundConfigMessage, SecaggError, transcriptMessage } from '@secagg/schema';
+import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
+import { holdRounds } from './support/held-rounds';
 import { InProcessCoordinator } from './support/in-process';
-import { type HttpMember, HttpRouter, operatorRequest } from './support/parties';
+import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   promise.then(
@@ -14,20 +16,30 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
 describe('round outcomes', () => {
   const fleet = new CoordinatorFleet({ routers: 6, committee: { size: 4, threshold: 2 }, minParticipants: 3 });
-  const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 4000 };
+  const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 };
   let running: InProcessCoordinator;
-  let members: HttpMember[];
+  const members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
+  let serving: Promise<void>[];
+
+  async function start(changes: Partial<typeof timings> = {}): Promise<void> {
+    const config = fleet.config({ timings: { ...timings, ...changes } }, { trigger: { kind: 'manual' } });
+    running = await InProcessCoordinator.start(fleet, config);
+  }
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet, fleet.config({ timings }, { trigger: { kind: 'manual' } }));
-    members = running.startCommittee(4);
+    await start();
+    serving = members.map((member) => member.serve(() => running.origin));
     await running.waitForEpoch();
   });
-  afterAll(() => running.stop());
+  afterAll(async () => {
+    for (const member of members) member.stop();
+    await Promise.all(serving);
+    await running.stop();
+  });
   afterEach(() => members.forEach((member) => member.ignores.clear()));
 
-  /** Runs a round in which the given number of routers contribute. */
-  async function round(routers: number) {
+  /** Starts a round in which the given number of routers contribute. */
+  async function collect(routers: number) {
     const { client } = running;
     const open = await client.startRound(
       fleet.cluster,
@@ -41,7 +53,12 @@ describe('round outcomes', () => {
     const { round: number } = roundConfigMessage.decode(open.announcement.body);
     const parties = fleet.routers.slice(0, routers).map((identity) => new HttpRouter(fleet.view, identity));
     for (const router of parties) await router.send(client, open, router.build(open, 3));
-    const status = await client.roundStatus(fleet.cluster, number, { waitMs: 20_000 });
+    return { number, parties };
+  }
+
+  async function round(routers: number) {
+    const { number, parties } = await holdRounds(() => collect(routers));
+    const status = await running.client.roundStatus(fleet.cluster, number, { waitMs: 20_000 });
     return { number, status, parties };
   }
 
@@ -60,9 +77,9 @@ describe('round outcomes', () => {
     const transcript = await running.client.transcript(fleet.cluster, number);
     expect(transcript.contributions).toEqual([]);
     expect(transcriptMessage.encode(transcript).length).toBeGreaterThan(0);
-    expect(await (await request(`${running.origin}/metrics`)).body.text()).toMatch(
-      /secure_agg_failures_total\{reason="insufficient_participants"\} 1/,
-    );
+    // The coordinator counts a round only after it has stored the transcript.
+    const series = 'secure_agg_failures_total{reason="insufficient_participants"} 1';
+    await until(async () => (await (await request(`${running.origin}/metrics`)).body.text()).includes(series));
   });
 
   it('publishes the exact sum if a member never answers', async () => {
@@ -81,6 +98,9 @@ describe('round outcomes', () => {
   });
 
   it('ends undecided, without a transcript, if there is no quorum', async () => {
+    // Only this round gets a short timeout, because the others must reach a decision.
+    await running.stop();
+    await start({ undecidedTimeoutMs: 4000 });
     for (const member of members.slice(0, 2)) for (const kind of ['vote', 'abort'] as const) member.ignores.add(kind);
     const { number, status } = await round(4);
     expect(status?.phase).toBe('undecided');

@@ -2,10 +2,13 @@
  * Tests an overloaded coordinator. Every client that honours Retry-After is eventually served, and other clients cannot
  * block it.
  */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { type IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { Pool, request } from 'undici';
+import { WaitingRouters } from '../src/fleet/routers';
 import { JournalIntake } from '../src/rounds/contributions';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
@@ -117,12 +120,16 @@ it('rate-limits a router that floods it, without affecting others', async () => 
 });
 
 it('limits a router to two concurrent long polls', async () => {
-  const wait = () =>
-    running.client.openRound(fleet.cluster, { after: 9, router: 'router-9', waitMs: 1500 }, { attempts: 1 }).then(
-      () => 'waited',
-      (error: SecaggError) => error.code,
-    );
-  expect((await Promise.all([wait(), wait(), wait()])).sort()).toEqual(['overloaded', 'waited', 'waited']);
+  const enter = jest.spyOn(WaitingRouters.prototype, 'enter');
+  const stop = new AbortController();
+  const query = { after: 9, router: 'router-9', waitMs: 50_000 };
+  const wait = () => running.client.openRound(fleet.cluster, query, { attempts: 1, signal: stop.signal });
+  const waiting = Promise.allSettled([wait(), wait()]);
+  await until(() => enter.mock.calls.length === 2);
+  enter.mockRestore();
+  await expect(wait()).rejects.toMatchObject({ code: 'overloaded' });
+  stop.abort('still waiting');
+  expect(await waiting).toMatchObject([{ reason: 'still waiting' }, { reason: 'still waiting' }]);
 });
 
 it('times out slow headers and bodies while serving other clients', async () => {
@@ -138,12 +145,19 @@ it('times out slow headers and bodies while serving other clients', async () => 
     socket.write(first);
     return socket;
   };
+  let arrived = 0;
+  const countUpload = (message: unknown): void => {
+    if ((message as { request: IncomingMessage }).request.method === 'POST') arrived += 1;
+  };
+  subscribe('http.server.request.start', countUpload);
   const slowHeads = Array.from({ length: 50 }, () => opened('POST /v1/fleet HTTP/1.1\r\nhost: x\r\n'));
   const slowBodies = Array.from({ length: 50 }, () =>
     opened(
       `POST /v1/clusters/${fleet.cluster}/rounds/1/contributions HTTP/1.1\r\nhost: x\r\ncontent-length: 500\r\n\r\nno more`,
     ),
   );
+  // A slow request that arrived while the contribution has the only slot would be rejected instead of timing out.
+  await until(() => arrived === slowBodies.length).finally(() => unsubscribe('http.server.request.start', countUpload));
   await routers[0].send(running.client, open, bodies[0]);
   await until(() => slowHeads.every((socket) => socket.closed || socket.destroyed || socket.readableEnded));
   await until(() => slowBodies.every((socket) => said.get(socket)?.includes('too_slow')));

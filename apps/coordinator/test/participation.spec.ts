@@ -1,6 +1,7 @@
 /** Compares round metrics with the test's own counts, across clusters of different sizes and failed rounds. */
 import { type Overview } from '@secagg/client';
 import { createClusterHash, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { random } from '@secagg/test-support/random';
 import { keys, CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
@@ -8,14 +9,18 @@ import { HttpRouter, operatorRequest } from './support/parties';
 const small = createClusterHash('small', 'a-salt-for-tests-only');
 const fleet = new CoordinatorFleet({ routers: 7, committee: { size: 1, threshold: 1 }, otherClusters: [small] });
 const plan = { keys, minParticipantsPerGroup: 2, maxParticipants: 7, sendDelayMs: 0, privacy: { rho: 'unsafe-none' } };
+/** The coordinator's clock stands still until the test closes a round. */
+let nowMs = Date.now();
+const host = { random, now: () => nowMs };
 let running: InProcessCoordinator;
 
 beforeAll(async () => {
   running = await InProcessCoordinator.start(
     fleet,
     fleet.config({ clusters: [fleet.cluster, small].map((cluster) => ({ ...plan, cluster })) }),
+    { now: host.now },
   );
-  running.startCommittee(1);
+  running.startCommittee(1, host);
   await running.waitForEpoch();
 });
 afterAll(() => running.stop());
@@ -35,15 +40,16 @@ const asked = new Map<string, Set<string>>([fleet.cluster, small].map((cluster) 
 async function round(cluster: typeof small, asking: readonly number[], sending: number, late = 0): Promise<Seen> {
   const { client } = running;
   const about = { action: 'start-round', cluster, overrides: { duration_ms: 1500 } } as const;
-  const open = await client.startRound(cluster, operatorRequest(fleet, fleet.operator, about));
-  const { round: number } = roundConfigMessage.decode(open.announcement.body);
-  const routers = asking.map((i) => new HttpRouter(fleet.view, fleet.routers[i]));
+  const open = await client.startRound(cluster, operatorRequest(fleet, fleet.operator, about, nowMs));
+  const { round: number, deadline_ms: deadlineMs } = roundConfigMessage.decode(open.announcement.body);
+  const routers = asking.map((i) => new HttpRouter(fleet.view, fleet.routers[i], host));
   for (const { identity } of routers) {
     await client.openRound(cluster, { after: number - 1, router: identity.id, waitMs: 0 });
     asked.get(cluster)?.add(identity.id);
   }
   const built = routers.slice(0, sending + late).map((router) => ({ router, bytes: router.build(open, 3) }));
   for (const { router, bytes } of built.slice(0, sending)) await router.send(client, open, bytes);
+  nowMs = deadlineMs;
   const phase = (await client.roundStatus(cluster, number, { waitMs: 20_000 }))?.phase ?? '';
   for (const { router, bytes } of built.slice(sending))
     await expect(router.send(client, open, bytes)).rejects.toThrow(SecaggError);

@@ -73,17 +73,17 @@ const LEASE_MS = 60_000;
     await migrate(kyselyOn(setupPool), postgresTypes, migrations);
     await new PostgresLog(setupPool).turn(0, (turn) => turn.append([entry(1)]));
     await setupPool.end();
-    const pool = openPool(url, 2, { idle_in_transaction_session_timeout: 2000 });
+    const pool = openPool(url, 2, { idle_in_transaction_session_timeout: 3500 });
     const impatient = new PostgresLog(pool);
     const slowly = async (entries: AsyncIterable<JournalEntry>) => {
-      await pause(2500);
+      await pause(4000);
       return all(entries);
     };
     expect(await impatient.everything(slowly)).toHaveLength(1);
     await kyselyOn(pool).insertInto('backup_mark').values({ id: 1, made_at_ms: 1, assumed_numbers: null }).execute();
     const resumed = await impatient.turn(0, async (turn) => {
       await turn.backupMark();
-      await pause(2500);
+      await pause(4000);
       return turn.newer(0);
     });
     expect(resumed.entries).toHaveLength(1);
@@ -302,21 +302,21 @@ const LEASE_MS = 60_000;
 
   it('rewrites the list of waiting routers only when it changes', async () => {
     const [one, two] = stores;
-    await one.shareWaiting('a', ['r1', 'r2'], 2500);
+    await one.shareWaiting('a', ['r1', 'r2'], 60_000);
     await sql`CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION 'written'; END $$`.execute(
       db,
     );
     await sql`CREATE TRIGGER refuse BEFORE UPDATE OF routers ON waiting_routers EXECUTE FUNCTION refuse()`.execute(db);
-    expect(await one.shareWaiting('a', ['r2', 'r1'], 2500)).toEqual([]);
-    await expect(one.shareWaiting('a', ['r2'], 2500)).rejects.toMatchObject({ code: 'unavailable' });
+    expect(await one.shareWaiting('a', ['r2', 'r1'], 60_000)).toEqual([]);
+    await expect(one.shareWaiting('a', ['r2'], 60_000)).rejects.toMatchObject({ code: 'unavailable' });
     // The replica cannot know whether the failed write took effect, so it writes the list again.
-    await expect(one.shareWaiting('a', ['r2', 'r1'], 2500)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(one.shareWaiting('a', ['r2', 'r1'], 60_000)).rejects.toMatchObject({ code: 'unavailable' });
     await sql`DROP TRIGGER refuse ON waiting_routers`.execute(db);
-    await one.shareWaiting('a', ['r3'], 2500);
+    await one.shareWaiting('a', ['r3'], 60_000);
     // Simulate another replica deleting the row as expired.
     await db.deleteFrom('waiting_routers').execute();
-    await one.shareWaiting('a', ['r3'], 2500);
-    expect(await two.shareWaiting('a', [], 2500)).toEqual(['r3']);
+    await one.shareWaiting('a', ['r3'], 60_000);
+    expect(await two.shareWaiting('a', [], 60_000)).toEqual(['r3']);
     trouble.length = 0;
   });
 

@@ -3,6 +3,7 @@ import { deriveEpoch, deriveRound, verifyDecisionProof, verifyInclusionProof } f
 import { decisionProofMessage, inclusionProofMessage, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
+import { holdRounds } from './support/held-rounds';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
@@ -27,7 +28,7 @@ describe('proofs', () => {
   });
   afterAll(() => running.stop());
 
-  async function round(routers: number) {
+  async function collect(routers: number) {
     const { client } = running;
     const open = await client.startRound(
       fleet.cluster,
@@ -42,7 +43,12 @@ describe('proofs', () => {
     const parties = fleet.routers.slice(0, routers).map((identity) => new HttpRouter(fleet.view, identity));
     const before = await getErrorCode(client.decision(fleet.cluster, number));
     for (const router of parties) await router.send(client, open, router.build(open, 3));
-    const status = await client.roundStatus(fleet.cluster, number, { waitMs: 20_000 });
+    return { open, number, before, parties };
+  }
+
+  async function round(routers: number) {
+    const { open, number, before, parties } = await holdRounds(() => collect(routers));
+    const status = await running.client.roundStatus(fleet.cluster, number, { waitMs: 20_000 });
     return {
       number,
       phase: status?.phase,

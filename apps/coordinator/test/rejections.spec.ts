@@ -15,6 +15,7 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
+import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
@@ -244,7 +245,12 @@ describe('invalid contributions', () => {
       participant_count: 5,
       reward_signals: { 'm1:t1': { total_samples: 25 } },
     });
-    const text = await (await request(`${running.origin}/metrics`)).body.text();
+    let text = '';
+    // The coordinator counts a round only after it has stored the signal and reloaded the scores.
+    await until(async () => {
+      text = await (await request(`${running.origin}/metrics`)).body.text();
+      return /^federated_rounds_completed\{.*\} [1-9]/m.test(text);
+    });
     const count = (name: string) => Number(new RegExp(`^${name.replace(/[{}]/g, '\\$&')} (\\d+)`, 'm').exec(text)?.[1]);
     expect(count('secure_agg_failures_total{reason="unauthorized"}')).toBe(5);
     expect(count('secure_agg_failures_total{reason="expired"}')).toBe(1);

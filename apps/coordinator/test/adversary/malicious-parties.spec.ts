@@ -50,7 +50,9 @@ class MaliciousMember extends HttpMember {
   again: Lie | undefined;
   /** Sends random bytes instead of an answer. */
   garbage = false;
-  answered = false;
+  isSilent = false;
+  /** The latest round that this member answered. A slow honest member may check this during the next round. */
+  answeredRound = 0;
   readonly refused: SecaggError[] = [];
 
   get voteSecret(): Bytes {
@@ -62,7 +64,7 @@ class MaliciousMember extends HttpMember {
     item: WorkItem,
     certificates: readonly Bytes[],
   ): Promise<void> {
-    if (item.kind === 'answer' && this.answered) return;
+    if (item.kind === 'answer' && (this.isSilent || this.answeredRound >= item.round)) return;
     await super.handle(item.kind === 'answer' ? this.lying(client) : client, item, certificates);
   }
 
@@ -80,7 +82,7 @@ class MaliciousMember extends HttpMember {
         );
       else await say(await this.lie(answer, this));
       if (this.again) await say(await this.again(answer, this));
-      this.answered = true;
+      this.answeredRound = round;
     };
     return new Proxy(client, { get: (target, name) => (name === 'sendAnswer' ? sendAnswer : bindTo(target, name)) });
   }
@@ -98,7 +100,7 @@ class DelayedMember extends HttpMember {
     item: WorkItem,
     certificates: readonly Bytes[],
   ): Promise<void> {
-    if (item.kind === 'answer') await until(() => liar.answered);
+    if (item.kind === 'answer') await until(() => liar.isSilent || liar.answeredRound >= item.round);
     return super.handle(client, item, certificates);
   }
 }
@@ -200,6 +202,7 @@ interface Case {
   readonly lie?: Lie;
   readonly again?: Lie;
   readonly garbage?: boolean;
+  readonly isSilent?: boolean;
   /** The check that rejects the answer, or undefined if it is detected by comparison with the other answers. */
   readonly refusedAt?: string;
   readonly refusedWith?: string;
@@ -227,22 +230,15 @@ const lies: Record<string, Case> = {
     evidence: 'two-answers',
   },
   garbage: { garbage: true, refusedWith: 'malformed' },
-  'nothing at all': {
-    lie: () =>
-      new Promise((_, reject) =>
-        setTimeout(() => reject(new SecaggError('unavailable', 'the member does not answer')), 10),
-      ),
-  },
+  'nothing at all': { isSilent: true },
 };
 
 it.each(Object.entries(lies))(
   'publishes the correct sum if a member answers with %s',
-  async (_name, { lie, again, garbage = false, refusedAt, refusedWith, check, evidence }) => {
+  async (_name, { lie, again, garbage = false, isSilent = false, refusedAt, refusedWith, check, evidence }) => {
     const report = async () => {
-      Object.assign(liar, { lie: lie ?? ((answer: AnswerBody) => answer), again, garbage, answered: false });
+      Object.assign(liar, { lie: lie ?? ((answer: AnswerBody) => answer), again, garbage, isSilent });
       liar.refused.length = 0;
-      // The other members must not wait for a member that never answers.
-      if (lie === lies['nothing at all'].lie) liar.answered = true;
       return isRight();
     };
     expect(await report()).toBe(true);

@@ -2,7 +2,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-const program = `const d = new (require('libsql'))(process.argv[1]); d.exec('BEGIN IMMEDIATE'); console.log('locked');
+const program = `const d = new (require('libsql'))(process.argv[1], { timeout: 60000 });
+  d.exec('BEGIN IMMEDIATE'); console.log('locked');
   process.stdin.on('end', () => process.exit()).resume();`;
 
 export async function lockedBy(path: string): Promise<() => Promise<void>> {
