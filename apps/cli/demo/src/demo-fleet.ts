@@ -110,7 +110,7 @@ export class DemoFleet extends ProcessFleet {
   /** Starts a LiteLLM proxy whose hook uses the given router's node. */
   async startProxy(id: string, options: Omit<LitellmOptions, 'folder'>): Promise<Litellm> {
     // On a busy machine the default of 50 ms would send some calls to the default model.
-    const hook = { ROUTER_NODE_URL: await this.launcher.get(id).url, ROUTER_NODE_TIMEOUT_MS: '5000' };
+    const hook = { ROUTER_NODE_URL: await this.launcher.get(id).url, ROUTER_NODE_TIMEOUT_MS: '30000' };
     const environment = { ...hook, ...options.environment };
     const proxy = await startLitellm({ ...options, environment, folder: mkdtempSync(this.at('litellm-')) });
     this.proxies.push(proxy);

@@ -24,6 +24,8 @@ const COST_BOUND_USD_PER_TOKEN = 8e-5;
 /** The resolution for rounds without noise. A coarser grid would not benefit them, and a finer one is unnecessary. */
 const FINEST_UNITS = 2 ** 24;
 const NOISE_UNITS = 2 ** 16;
+/** A node skips the round if it is not ready to send in time, and a busy machine can pause it for seconds. */
+const MIN_SEND_DELAY_MS = 4500;
 
 const powerOfTwoFrom = (value: number): number => 2 ** Math.ceil(Math.log2(Math.max(1, value)));
 const largest = (values: readonly number[]): number => values.reduce((a, b) => Math.max(a, b), 0);
@@ -71,12 +73,12 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
   const layout = hasHistograms(options) ? createSignedLayout({ measures, suites: [suiteUnderTest()] }) : undefined;
   const fields = layout ? buildSignedFields(layout) : defaultFields(fieldOptions);
   const deltaInverse = Math.round(1 / options.delta);
-  const sendDelayMs = 1500 + Math.ceil(maxRequestsPerRouter / 5);
+  const sendDelayMs = Math.max(MIN_SEND_DELAY_MS, 1500 + Math.ceil(maxRequestsPerRouter / 5));
   const dropped = options.drop + options.dropCommittee;
   // A round closes as soon as all routers have contributed. If a router is dropped or rejected, the round waits for its
   // deadline, so keep that short.
   let collectingMs = 30_000 + 500 * options.routers;
-  if (dropped > 0) collectingMs = 2500 + 100 * options.routers;
+  if (dropped > 0) collectingMs = 4000 + 100 * options.routers;
   if (options.malicious > 0) collectingMs = 4000 + 100 * options.routers + 1000 * options.malicious;
   return {
     keys,

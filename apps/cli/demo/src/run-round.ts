@@ -125,7 +125,7 @@ export async function runRound(
   const outcome = await fleet.waitForOutcome(round);
   const finishedAt = Date.now();
   for (const id of dropouts.beforeAnswer) {
-    await Promise.race([fleet.launcher.get(id).ended, pause(2000)]);
+    await Promise.race([fleet.launcher.get(id).ended, pause(5000)]);
     if (fleet.isRunning(id)) logProgress(`${id} was not asked for a vote and is still running`);
     else logProgress(`${id} crashed between its vote and its answer`);
   }

@@ -7,6 +7,7 @@ import { CoordinatorClient } from '@secagg/client';
 import { auditFiles, auditTranscript } from '@secagg/protocol';
 import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type ClusterHash, SecaggError } from '@secagg/schema';
+import { uniform } from '@secagg/test-support/random';
 
 const workspace = resolve(__dirname, '../../../..');
 const dist = join(workspace, 'dist');
@@ -135,10 +136,11 @@ it("publishes the survivors' exact sums with a tamper-evident transcript", async
       .map((name) => [name, new Uint8Array(readFileSync(join(transcript, name)))]),
   );
   expect(files.size).toBeGreaterThan(20);
+  const random = uniform(1);
   for (const [name, bytes] of files) {
     for (let sample = 0; sample < 2; sample++) {
       const flipped = bytes.slice();
-      const bit = Math.floor((8 * bytes.length * (sample + Math.random())) / 2);
+      const bit = Math.floor((8 * bytes.length * (sample + random())) / 2);
       flipped[bit >> 3] ^= 1 << (bit & 7);
       expect({ name, bit, named: fileNamedBy(new Map([...files, [name, flipped]])) }).toEqual({
         name,
