@@ -10,7 +10,7 @@ import { pollUntil } from '@secagg/test-support/wait';
 import { finalChecks, isUndecided } from '@secagg/testbed/crashes/final-checks';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { type FleetKind, fleetTerms } from '@secagg/testbed/crashes/terms';
-import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
+import { drainBacklog, runRound, type RoundKind, SLOW_ROUND } from '@secagg/testbed/crashes/run-round';
 import { subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { fetchEpoch, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { probe } from '@secagg/testbed/crashes/probe';
@@ -63,7 +63,7 @@ export async function runFleet(run: FleetRun): Promise<void> {
     await fetchEpoch(fixture, EPOCH_LIMIT_MS);
     await (plan ? plan.run(fixture) : driveRounds(fixture, killer));
     await killer.end();
-    if (!isUndecided(fixture)) await drainBacklog(fixture);
+    if (!isUndecided(fixture)) await drainBacklog(fixture, SLOW_ROUND);
     if (problems.length === 0) {
       await finalChecks(fixture);
       await auditByCommand(fixture);

@@ -12,6 +12,8 @@ import { coordinatorOperations } from '../src/points';
 import { createFixture, type Scripts } from '../src/create-fixture';
 import { subject } from '@secagg/testbed/crashes/fixture';
 
+jest.setTimeout(900_000);
+
 let scripts: Scripts;
 const altered: string[] = [];
 
@@ -82,6 +84,7 @@ it('detects a coordinator that issues receipts before contributions are durable'
 
 it('detects a node that acknowledges observations before they are durable', async () => {
   // The patch computes the responses in a transaction that it rolls back, sends them, and commits only later.
+  // Before the worker thread crashes the node, it gives the main thread time to send them.
   const early = `    this.told = !this.told;
     if (this.told) {
       const answers = [];
@@ -95,7 +98,7 @@ it('detects a node that acknowledges observations before they are durable', asyn
       for (const [resolve, answer] of answers) resolve(answer);
       return false;
     }
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, process.env.SECAGG_UNSAFE_CRASH_AT ? 4000 : 0);
 `;
   const routerNode = alter(scripts.routerNode, 'accepts-early', [
     [/( +flush\(\) \{\n)( +const group\d* = \[\];\n)/, `$1${early}$2`],

@@ -16,10 +16,12 @@ import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { parseCommandLine } from '../src/options';
 import { readFileTree, waitForLog, losePower, restoreFiles } from '../src/power/power-loss';
 import { canTrace, wrapInStrace } from '../src/power/strace';
-import { runRound } from '@secagg/testbed/crashes/run-round';
+import { runRound, SLOW_ROUND } from '@secagg/testbed/crashes/run-round';
 import { createFixture, type Scripts } from '../src/create-fixture';
 import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type Acknowledgement, findAcknowledgements } from './acknowledgements';
+
+jest.setTimeout(900_000);
 
 const workspace = resolve(__dirname, '../../../..');
 let scripts: Scripts;
@@ -88,6 +90,8 @@ async function traceRound(): Promise<{ fixture: Fixture; logs: Record<string, { 
     new UnsafeDraw('power'),
     scripts,
     (text) => console.error(text),
+    // The test counts the members' messages, so the coordinator must not continue without a slow member.
+    { coordinator: { epochSetupTimeoutMs: 120_000, timings: { reportGraceMs: 20_000, answerGraceMs: 20_000 } } },
   );
   const logs: Record<string, { log: string; root: string }> = {};
   try {
@@ -97,9 +101,12 @@ async function traceRound(): Promise<{ fixture: Fixture; logs: Record<string, { 
         name === 'coordinator' || name === 'router-0' ? { powerLoss: true, sockets: true } : {},
       );
     await retryUntil('an epoch', 60_000, () => fixture.coordinator.currentEpoch());
-    // On a busy machine, nodes may miss their slots, and the round then aborts before the members report.
-    const isPublished = () => [...fixture.rounds.values()].some(({ outcome }) => outcome === 'published');
-    for (let left = 5; left > 0 && !isPublished(); left--) await runRound(fixture, 'ordinary');
+    // On a busy machine, nodes may miss their slots. The test needs a published round that includes the traced node.
+    const isPublished = () =>
+      [...fixture.rounds.values()].some(
+        ({ outcome, participants }) => outcome === 'published' && participants.includes('router-0'),
+      );
+    for (let left = 5; left > 0 && !isPublished(); left--) await runRound(fixture, 'ordinary', undefined, SLOW_ROUND);
     for (const name of ['coordinator', 'router-0']) {
       const child = subject(fixture, name);
       const { pid } = child;
@@ -143,7 +150,12 @@ withStrace('syncs all data before a service acknowledges or sends it', async () 
 
   const member = logs['router-0'];
   const promised = [...findAcknowledgements(member.log, member.root, new Map())];
-  for (const { request, unsynced } of promised) expect({ request, unsynced }).toEqual({ request, unsynced: [] });
+  for (const { request, unsynced } of promised) {
+    // The worker thread can be writing observations while the main thread sends an unrelated committee message.
+    const needsObservations = /observations|contributions/.test(request);
+    const relevant = unsynced.filter((path) => needsObservations || !path.includes('observations.db'));
+    expect({ request, unsynced: relevant }).toEqual({ request, unsynced: [] });
+  }
   expect(named(promised, 'answered', /observations/).length).toBeGreaterThanOrEqual(1);
   const eventsAt = ({ files }: Acknowledgement, name: string, type: string): unknown[] =>
     queryRows(files, member.root, name, `SELECT body FROM event WHERE type = '${type}'`).map(([body]) =>

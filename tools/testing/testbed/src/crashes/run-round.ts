@@ -34,6 +34,8 @@ export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal'
 
 const ROUND_LIMIT_MS = 150_000;
 const MAX_DRAIN_ROUNDS = 8;
+/** Leaves real processes enough time to contribute on a busy machine. The round still closes as soon as it is full. */
+export const SLOW_ROUND: RoundOverrides = { send_delay_ms: 4000, duration_ms: 15_000 };
 
 /**
  * Returns overrides that make a round with a period abort. The coordinator announces it only if enough routers poll, so
@@ -70,18 +72,20 @@ const getOverrides = (fixture: Fixture, kind: RoundKind): Parameters<typeof star
 /**
  * Runs a round and checks its result. Throws if the round does not finish in time.
  * @param during runs while the round is in progress
+ * @param overrides replaces the overrides that belong to `kind`
  */
 export async function runRound(
   fixture: Fixture,
   kind: RoundKind,
   during?: (started: StartedRound) => Promise<void>,
+  overrides?: RoundOverrides,
 ): Promise<void> {
   const { fleet, backlog, rounds, fail } = fixture;
   const late = await awaitSettled(fixture);
   if (kind !== 'drain') await postBatches(fixture, kind === 'signal');
   const due = backlog.waiting();
   for (const batch of due) if (late.has(batch.router)) batch.mayBeHeld = true;
-  const started = await startRound(fixture, getOverrides(fixture, kind));
+  const started = await startRound(fixture, overrides ?? getOverrides(fixture, kind));
   const { round } = started;
   if (kind === 'transfer' && started.open) await sabotage(fixture, started.open);
   if (kind === 'undecided') await starve(fixture, round);
@@ -112,10 +116,14 @@ export async function runRound(
   for (const batch of due) if (batch.publishedIn === undefined && !batch.isExpired) batch.mayBeHeld = true;
 }
 
-/** Runs fault-free rounds until every acknowledged observation is published. */
-export async function drainBacklog(fixture: Fixture): Promise<void> {
+/**
+ * Runs fault-free rounds until every acknowledged observation is published.
+ * @param laterOverrides applies to every round after the first
+ */
+export async function drainBacklog(fixture: Fixture, laterOverrides?: RoundOverrides): Promise<void> {
   for (let left = MAX_DRAIN_ROUNDS; left > 0 && fixture.problems.length === 0; left--)
-    if (fixture.backlog.waiting().length > 0) await runRound(fixture, 'drain');
+    if (fixture.backlog.waiting().length > 0)
+      await runRound(fixture, 'drain', undefined, left < MAX_DRAIN_ROUNDS ? laterOverrides : undefined);
 }
 
 const FINAL: readonly string[] = ['published', 'aborted', 'undecided'];
