@@ -24,7 +24,8 @@ beforeAll(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const simulator = (...args: string[]) => spawnSync(process.execPath, [script, ...args], { encoding: 'utf8' });
-const small = ['--routers', '20', '--dimension', '20', '--dropout', '0.2', '--committee', '4', '--threshold', '2'];
+// The groups are random. With 32 participants, the probability that one is too small is below 10^-6.
+const small = ['--routers', '40', '--dimension', '20', '--dropout', '0.2', '--committee', '4', '--threshold', '2'];
 
 it.each(['1', '2'])('writes metrics for verified rounds with --threads %s', (threads) => {
   if (threads === '2' && !existsSync('/proc/thread-self/schedstat')) return;
@@ -45,7 +46,7 @@ it.each(['1', '2'])('writes metrics for verified rounds with --threads %s', (thr
   expect(status).toBe(0);
   expect(stdout).toContain('router_cpu_ms');
   const figures = JSON.parse(readFileSync(json, 'utf8'));
-  expect(figures).toMatchObject({ checked: true, routers: 20, participants: 16, rounds: 2, threads: Number(threads) });
+  expect(figures).toMatchObject({ checked: true, routers: 40, participants: 32, rounds: 2, threads: Number(threads) });
   for (const name of [
     'router_cpu_ms',
     'build_cpu_ms',

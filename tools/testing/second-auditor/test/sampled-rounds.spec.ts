@@ -158,7 +158,8 @@ describe('both auditors', () => {
     ['a rate of one half', { privacy: { samplingPpm: 500_000 } }],
     ['a rate of one', { privacy: { samplingPpm: 1_000_000 } }],
     ['a smaller delta', { privacy: { deltaInverse: 1e9 } }],
-    ['two groups', { routers: 24, plan: { groups: 2, minParticipantsPerGroup: 3 } }],
+    // The groups are random. With 32 routers, the probability that one is too small is below 10^-6.
+    ['two groups', { routers: 32, plan: { groups: 2, minParticipantsPerGroup: 3 } }],
   ])('accept a sampled round with %s', (_, options) => {
     const { files } = runRound(options);
     expect(auditFiles(files).audited.kind).toBe('opened');
