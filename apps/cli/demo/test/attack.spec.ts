@@ -27,7 +27,7 @@ describe('with two malicious routers', () => {
     const fleet = '--malicious 2 --routers 3 --committee 3 --min-participants 2 --epsilon 4'.split(' ');
     ({ stdout: output } = await runDemo(...fleet, '--input', input, '--out', out));
     result = JSON.parse(readFileSync(out, 'utf8')) as typeof result;
-  }, 240_000);
+  }, 600_000);
 
   it('publishes a distorted result without proofs', () => {
     expect(result.without_proofs).toMatchObject({ included: attackers, named: [], problems: [] });

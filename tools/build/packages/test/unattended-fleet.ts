@@ -37,7 +37,8 @@ export class UnattendedFleet {
     await this.coordinator.url;
     for (const name of names) {
       const line = `join ${url} @fleet/invitations/${name}.txt --start --port ${await freePort()} ${joinOptions}`;
-      this.nodes.set(name, this.spawn(line, { SECAGG_LOG_LEVEL: 'info' }));
+      // After one node has failed, a round needs all the others, so give a busy machine more time to contribute.
+      this.nodes.set(name, this.spawn(line, { SECAGG_LOG_LEVEL: 'info', SECAGG_PREPARE_MS: '4000' }));
     }
     await Promise.all([...this.nodes.values()].map((node) => node.url));
   }

@@ -32,6 +32,8 @@ export class HistoryFleet extends BenchFleet {
     // These reports wait for the reads that the services begin at startup.
     await this.get('coordinator', `/v1/clusters/${this.cluster}/regressions`);
     await this.get('node', '/v1/regressions');
+    const hasPriors = async () => (await this.get('node', '/v1/priors')).status === 200 || undefined;
+    await this.waitFor('the first priors', 'node', TIMEOUT_MS, hasPriors);
   }
 
   /** Sends a request. `readBytes` includes the reads that the operating system's cache served. Requires Linux. */

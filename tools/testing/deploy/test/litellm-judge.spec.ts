@@ -165,7 +165,8 @@ describeWithAccounts('the judge', () => {
 
   it('does not grade a broken stream', async () => {
     rig.behaviours.large = { fault: 'disconnect' };
-    await rig.chat({ stream: true });
+    // A slow proxy notices the disconnect before the content, and the judge would then grade the fallback's answer.
+    await rig.chat({ stream: true, disable_fallbacks: true });
     expect(await listEarlierJudgeCalls()).toEqual([]);
   });
 
@@ -268,6 +269,7 @@ describeWithAccounts('the judge', () => {
   // This test replaces the proxy, so it has to be the last one.
   it('keeps the cap across concurrent calls, workers and a crash', async () => {
     rig.behaviours.judge = { fault: 'stall' };
+    const firstDay = new Date().getUTCDate();
     const callConcurrently = async () => {
       const responses = await Promise.all(Array.from({ length: 6 }, () => rig.chat({}, { connection: 'close' })));
       expect(responses.map(({ status }) => status)).toEqual(Array(6).fill(200));
@@ -284,6 +286,8 @@ describeWithAccounts('the judge', () => {
     });
     await waitForLine('the price of the judge judge is unknown');
     expect(listJudgeCalls().length).toBeGreaterThanOrEqual(4);
-    expect(listJudgeCalls().length * RESERVED_USD).toBeLessThanOrEqual(DAILY_USD);
+    // The cap resets at UTC midnight.
+    const days = new Date().getUTCDate() === firstDay ? 1 : 2;
+    expect(listJudgeCalls().length * RESERVED_USD).toBeLessThanOrEqual(days * DAILY_USD);
   }, 300_000);
 });

@@ -11,7 +11,8 @@ import { describeWithLitellm, LitellmRig, MASTER_KEY, promptFor, type Route, ROU
 const [CHAT, , MESSAGES, RESPONSES] = ROUTES;
 
 describeWithLitellm('the LiteLLM hook', () => {
-  const rig = new LitellmRig(configure);
+  // One test waits for this timeout.
+  const rig = new LitellmRig(configure, { ROUTER_NODE_TIMEOUT_MS: '8000' });
   const messages = [{ role: 'user', content: 'Write a poem.' }];
   /** Identifies the reports of the current test. */
   let tag: string;
@@ -19,6 +20,10 @@ describeWithLitellm('the LiteLLM hook', () => {
   const call = (route: Route, body: object = {}, content: string | object[] = 'Write a poem.') =>
     rig.call(route, { ...promptFor(route, content), ...body }, { 'x-litellm-tags': tag });
   const findLines = (pattern: RegExp) => rig.litellm.lines.filter((line) => pattern.test(line));
+  const waitForLines = async (pattern: RegExp) => {
+    await eventually(`a log line that matches ${pattern.source}`, () => findLines(pattern).length > 0);
+    return findLines(pattern);
+  };
   const waitForRanking = () => eventually('a ranked call', async () => (await rig.chat()).reason === 'ranked');
 
   describe.each(ROUTES.flatMap((route) => [false, true].map((stream) => ({ route, stream }))))(
@@ -372,7 +377,7 @@ describeWithLitellm('the LiteLLM hook', () => {
     it('loses no report while ingestion fails', async () => {
       Object.assign(rig.node, { ingestDelayMs: 300, ingestStatus: 503 });
       await Promise.all(Array.from({ length: 100 }, () => call(CHAT, { model: 'small' })));
-      await eventually('a warning', () => findLines(/not accepting reports/).length > 0);
+      await waitForLines(/not accepting reports/);
       rig.node.ingestStatus = 202;
       const rows = await rig.waitForRows(tag, 100);
       expect([rows.length, new Set(rows.map((row) => row.litellm_call_id)).size]).toEqual([100, 100]);
@@ -390,7 +395,9 @@ describeWithLitellm('the LiteLLM hook', () => {
       await eventually('a warning', () => rig.warnings.some(({ code }) => code === 'ranking_timeout'));
       rig.node.rankDelayMs = 0;
       await waitForRanking();
-      expect(findLines(/ROUTER_NODE_TIMEOUT_MS/)).toEqual([expect.stringContaining('calls for best go to small')]);
+      expect(await waitForLines(/ROUTER_NODE_TIMEOUT_MS/)).toEqual([
+        expect.stringContaining('calls for best go to small'),
+      ]);
     });
 
     it('keeps an unranked call out of rounds', async () => {
@@ -412,13 +419,15 @@ describeWithLitellm('the LiteLLM hook', () => {
       expect((await rig.chat()).reason).toBe('default');
       rig.node.rankStatus = 200;
       await waitForRanking();
-      expect(findLines(new RegExp(`status ${status}: `))).toEqual([expect.stringContaining(advice)]);
+      expect(await waitForLines(new RegExp(`status ${status}: `))).toEqual([expect.stringContaining(advice)]);
     });
 
     it('reports a guess and warns once if the node lacks evidence', async () => {
       rig.node.state = 'no_evidence';
       expect([(await rig.chat()).reason, (await rig.chat()).reason]).toEqual(['guess', 'guess']);
-      expect(findLines(/is guessing/)).toEqual([expect.stringMatching(/secagg names http:\/\/127\.0\.0\.1:\d+/)]);
+      expect(await waitForLines(/is guessing/)).toEqual([
+        expect.stringMatching(/secagg names http:\/\/127\.0\.0\.1:\d+/),
+      ]);
     });
 
     it('still ranks with a node of an earlier release', async () => {

@@ -154,8 +154,11 @@ const killService = ({ pid }: Service): void => {
 
   it('fires SecaggInstanceDown when a node is killed', async () => {
     killService(findServices('router-node')[4]);
-    await waitForAlert('SecaggInstanceDown');
-    expect(await prometheus.firing()).not.toContain('SecaggCoordinatorDown');
+    // A scrape times out after one second, so a slow coordinator can briefly appear to be down as well.
+    await eventually('SecaggInstanceDown fires without SecaggCoordinatorDown', async () => {
+      const firing = await prometheus.firing();
+      return firing.has('SecaggInstanceDown') && !firing.has('SecaggCoordinatorDown');
+    });
   });
 
   it('fires SecaggCoordinatorDown and SecaggNotReady when the coordinator is killed', async () => {

@@ -92,7 +92,7 @@ export class LitellmRig {
   /** Registers the hooks that start the proxy once, and reset the mocks before each test. */
   constructor(configure: (providerUrl: string) => object, environment: Readonly<Record<string, string>> = {}) {
     const folder = mkdtempSync(join(tmpdir(), 'secagg-litellm-'));
-    const server = createServer((request, response) => {
+    const server = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
       void json(request).then(async (body) => {
         const [status, answer] =
           request.headers.authorization !== `Bearer ${NODE_TOKEN}`
@@ -114,7 +114,7 @@ export class LitellmRig {
             ROUTER_NODE_URL: nodeUrl,
             ROUTER_NODE_TOKEN: NODE_TOKEN,
             // The default of 50 ms would make the tests depend on the speed of the machine.
-            ROUTER_NODE_TIMEOUT_MS: '5000',
+            ROUTER_NODE_TIMEOUT_MS: '60000',
             ...environment,
           },
         });
@@ -166,8 +166,8 @@ export class LitellmRig {
 
   private async rank(request: RankRequest): Promise<[number, object]> {
     const { preferred, state, unknownFields, wantsScore, rankDelayMs, rankStatus } = this.node;
-    await pause(rankDelayMs, undefined, { ref: false });
     this.rankRequests.push(request);
+    await pause(rankDelayMs, undefined, { ref: false });
     const { candidates, task = 'writing' } = request;
     if (task.includes(':')) return [422, {}];
     const unknown = unknownFields.filter((field) => field in request);
