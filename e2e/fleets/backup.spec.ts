@@ -1,19 +1,33 @@
 /** Tests backups of running services, and how a restored router, committee member and coordinator behave. */
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { setTimeout as pause } from 'node:timers/promises';
 import Libsql from 'libsql';
+import { LATE_SLOT } from '../support/send-slot';
 import { kill, type Running, TrialFleet } from '../support/trial-fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
-const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { epsilon: 0.5 } };
-const timings = { reportGraceMs: 1000, answerGraceMs: 1000, proposalTimeoutMs: 2000, undecidedTimeoutMs: 4000 };
+const unrestored = ids.slice(0, 3);
+/** No round reaches its maximum size, so each one stays open until the test advances the clock. */
+const plan = { minParticipantsPerGroup: 2, maxParticipants: 5, privacy: { epsilon: 0.5 } };
+/** The grace period lets a slow member report, because the tests read router-3's log. */
+const timings = { reportGraceMs: 4000, answerGraceMs: 1000 };
+/** This also exceeds the policy's clock tolerance, during which a restored node joins no round. */
+const ROUND_MS = 120_000;
 const fleet = new TrialFleet(ids);
 const { secagg, at, status, observe, outcome, settled, startRound, node } = bound(fleet);
+const clock = new ShiftedClock(fleet.folder);
+const nodeEnvironment = { ...LATE_SLOT, ...clock.environment };
+let shiftMs = 0;
 let port: number;
 
-afterAll(() => fleet.remove());
+beforeAll(() => {
+  // The CLI runs in this process, and must share the services' clock.
+  const readRealClock = Date.now.bind(Date);
+  jest.spyOn(Date, 'now').mockImplementation(() => readRealClock() + shiftMs);
+});
+afterAll(() => fleet.remove().finally(() => jest.restoreAllMocks()));
 
 function bound(trial: TrialFleet) {
   return {
@@ -37,39 +51,43 @@ async function restoreNode(dataDir: string, ...options: string[]): Promise<void>
   await secagg('restore', 'router-3.backup', dataDir, ...options);
   expect(statSync(at(dataDir, 'router.db')).mode & 0o777).toBe(0o600);
   expect(existsSync(at(dataDir, 'committee.db'))).toBe(false);
-  await fleet.startNode('router-3', { SECAGG_DATA_DIR: dataDir });
+  await fleet.startNode('router-3', { ...nodeEnvironment, SECAGG_DATA_DIR: dataDir });
 }
 
-/**
- * A restored coordinator rejects new rounds for one second. Wait for that, because the client's retry could come after
- * the request has exceeded this fleet's short clock tolerance.
- */
-async function startRoundAfterRestore(durationMs: number): Promise<number> {
-  await pause(1100);
-  return startRound(durationMs);
+const startCoordinator = (dataDir: string): Promise<Running> =>
+  fleet.startCoordinator(plan, { port, timings, dataDir }, clock.environment);
+
+function advanceClock(ms: number): void {
+  shiftMs += ms;
+  clock.advance(ms);
+}
+
+const waitForReceipts = (round: number, senders: readonly string[]): Promise<void> =>
+  eventually(`the receipts of round ${round}`, async () =>
+    (await Promise.all(senders.map(status))).every(({ participations }) =>
+      participations.some((entry) => entry.round === round && entry.state === 'sent'),
+    ),
+  );
+
+/** Closes a round after the senders have contributed and the other nodes have rejected it. */
+async function expectPublished(round: number, senders: readonly string[] = ids): Promise<void> {
+  await waitForReceipts(round, senders);
+  for (const id of ids.filter((other) => !senders.includes(other)))
+    await eventually(`the rejection by ${id}`, async () => (await status(id)).last_refusal?.round === round);
+  advanceClock(ROUND_MS);
+  expect(await outcome(round)).toMatchObject({ phase: 'published', contributions: senders.length });
 }
 
 it('backs up a node and the coordinator during a round', async () => {
-  await fleet.create([
-    '--committee',
-    '4',
-    '--threshold',
-    '2',
-    '--min-participants',
-    '2',
-    '--assumed-colluders',
-    '0',
-    '--clock-tolerance-s',
-    '2',
-  ]);
+  await fleet.create(['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0']);
   port = await freePort();
-  await fleet.startCoordinator(plan, { port, timings });
-  await Promise.all(ids.map((id) => fleet.startNode(id)));
+  await startCoordinator('data-coordinator');
+  await Promise.all(ids.map((id) => fleet.startNode(id, nodeEnvironment)));
   await fleet.startEpoch();
   await observe('router-3', 7);
-  // The round is given enough time to stay open while the backups are made.
-  const round = await startRound(8000);
-  await eventually('its contribution', async () => (await status('router-3')).observations.taken === 7);
+  const round = await startRound(ROUND_MS);
+  await waitForReceipts(round, ids);
+  expect((await status('router-3')).observations.taken).toBe(7);
   await observe('router-3', 5);
 
   expect(await secagg('backup', 'data-router-3', 'router-3.backup')).toMatchObject({ service: 'router-node' });
@@ -78,13 +96,13 @@ it('backs up a node and the coordinator during a round', async () => {
   for (const name of ['router-3.backup', 'coordinator.backup']) expect(statSync(at(name)).mode & 0o777).toBe(0o600);
   expect(listTables('router-3.backup')).not.toContain('epoch_secret');
   expect(readFileSync(at('router-3.backup')).includes('"latency_s"')).toBe(false);
-  expect(await outcome(round)).toMatchObject({ phase: 'published', contributions: 4 });
+  await expectPublished(round);
   await settled('router-3', round);
 });
 
 it('restores a node without budget, pending observations or committee seat', async () => {
-  const second = await startRound(30_000);
-  expect(await outcome(second)).toMatchObject({ phase: 'published', contributions: 4 });
+  const second = await startRound(ROUND_MS);
+  await expectPublished(second);
   await settled('router-3', second);
   const spent = (await status('router-3')).privacy?.spent_rho as number;
 
@@ -98,23 +116,23 @@ it('restores a node without budget, pending observations or committee seat', asy
   // The contribution recorded in the backup is settled as before.
   await settled('router-3', 1);
 
-  await pause(2100);
+  advanceClock(ROUND_MS);
   await observe('router-3', 3);
-  const third = await startRound(5000);
-  expect(await outcome(third)).toMatchObject({ phase: 'published', contributions: 3 });
+  const third = await startRound(ROUND_MS);
+  await expectPublished(third, unrestored);
   expect((await status('router-3')).last_refusal).toMatchObject({ round: third, code: 'budget_exhausted' });
-  expect(node('router-3').log()).toMatch(/"code":"no_seat".*work rejected/);
+  await eventually('its rejection of the work', () => /"code":"no_seat".*work rejected/.test(node('router-3').log()));
 
   await fleet.startEpoch();
   const before = node('router-3').log().length;
-  expect(await outcome(await startRound(5000))).toMatchObject({ phase: 'published', contributions: 3 });
+  await expectPublished(await startRound(ROUND_MS), unrestored);
   await eventually('its answer in the new epoch', () =>
     /decision answered|contributions checked/.test(node('router-3').log().slice(before)),
   );
 });
 
 it('lets a node restored with --assume-spent-rho join only later rounds', async () => {
-  const open = await startRound(40_000);
+  const open = await startRound(ROUND_MS);
   await eventually(
     'its contribution or rejection',
     async () => (await status('router-3')).last_refusal?.round === open,
@@ -125,11 +143,11 @@ it('lets a node restored with --assume-spent-rho join only later rounds', async 
   const { privacy } = await status('router-3');
   expect(privacy?.spent_rho).toBeGreaterThan(0.1);
   expect(privacy?.remaining_rho).toBeGreaterThan(0);
-  expect(await outcome(open)).toMatchObject({ phase: 'published', contributions: 3 });
+  await expectPublished(open, unrestored);
 
   await observe('router-3', 2);
-  const next = await startRound(20_000);
-  expect(await outcome(next)).toMatchObject({ phase: 'published', contributions: 4 });
+  const next = await startRound(ROUND_MS);
+  await expectPublished(next);
   await settled('router-3', next);
   expect((await status('router-3')).observations).toEqual({ waiting: 0, taken: 0 });
 });
@@ -138,12 +156,12 @@ it('resumes a restored coordinator above any number it may have used', async () 
   if (fleet.coordinator) await kill(fleet.coordinator);
   const known = await rounds('router-0');
   await secagg('restore', 'coordinator.backup', 'data-coordinator-again');
-  await fleet.startCoordinator(plan, { port, timings, dataDir: 'data-coordinator-again' });
+  await startCoordinator('data-coordinator-again');
   expect(fleet.coordinator?.log()).toMatch(/restored from a backup/);
   await fleet.startEpoch();
-  const round = await startRoundAfterRestore(8000);
+  const round = await startRound(ROUND_MS);
   expect(round).toBeGreaterThan(Math.max(...known, 4096));
-  expect(await outcome(round)).toMatchObject({ phase: 'published' });
+  await expectPublished(round);
 });
 
 it('honours --assume-rounds and rejects a clock that is behind the backup', async () => {
@@ -158,16 +176,14 @@ it('honours --assume-rounds and rejects a clock that is behind the backup', asyn
   const mark = new Libsql(at('data-coordinator-future', 'coordinator.db'));
   mark.prepare('UPDATE backup_mark SET made_at_ms = ?').run([Date.now() + 3_600_000]);
   mark.close();
-  await expect(fleet.startCoordinator(plan, { port, timings, dataDir: 'data-coordinator-future' })).rejects.toThrow(
-    /behind the backup.*--assume-rounds/,
-  );
+  await expect(startCoordinator('data-coordinator-future')).rejects.toThrow(/behind the backup.*--assume-rounds/);
   await secagg('restore', 'coordinator.backup', 'data-coordinator-stated', '--assume-rounds', '500000');
-  await fleet.startCoordinator(plan, { port, timings, dataDir: 'data-coordinator-stated' });
+  await startCoordinator('data-coordinator-stated');
   await fleet.startEpoch();
-  const round = await startRoundAfterRestore(3000);
+  const round = await startRound(ROUND_MS);
   expect(round).toBeGreaterThan(500_000);
   // An open round would prevent the next test from starting one.
-  await outcome(round);
+  await expectPublished(round);
 });
 
 it('detects a coordinator rollback and resumes above the answered rounds', async () => {
@@ -175,14 +191,14 @@ it('detects a coordinator rollback and resumes above the answered rounds', async
   await kill(fleet.coordinator as Running);
   // Make an unmarked copy, like a disk image, and then run a round that the copy lacks.
   cpSync(at('data-coordinator-stated'), at('data-image'), { recursive: true });
-  await fleet.startCoordinator(plan, { port, timings, dataDir: 'data-coordinator-stated' });
-  const lost = await startRound(8000);
-  expect(await outcome(lost)).toMatchObject({ phase: 'published' });
+  await startCoordinator('data-coordinator-stated');
+  const lost = await startRound(ROUND_MS);
+  await expectPublished(lost);
   await settled('router-0', lost);
   expect(lost).toBeGreaterThan(before);
 
   await kill(fleet.coordinator as Running);
-  await fleet.startCoordinator(plan, { port, timings, dataDir: 'data-image' });
+  await startCoordinator('data-image');
   await eventually('a node to report the rollback', () =>
     /database rollback detected/.test(fleet.coordinator?.log() ?? ''),
   );
@@ -190,9 +206,9 @@ it('detects a coordinator rollback and resumes above the answered rounds', async
   const warning = new RegExp(`"round":${lost},.*seems to have forgotten a round`);
   await eventually('a node to log the lost round', () => ids.some((id) => warning.test(node(id).log())));
   await fleet.startEpoch();
-  const next = await startRoundAfterRestore(8000);
+  const next = await startRound(ROUND_MS);
   expect(next).toBeGreaterThan(lost);
-  expect(await outcome(next)).toMatchObject({ phase: 'published' });
+  await expectPublished(next);
   expect(await secagg('evidence', 'list', fleet.origin, '--authority', 'fleet/authority.pub', '--json')).toMatchObject({
     evidence: [],
   });
