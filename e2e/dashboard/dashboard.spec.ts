@@ -50,9 +50,9 @@ withBrowser('the dashboard', () => {
   /** Logs in after the session has expired, which takes one working day. Expects only 401 errors in the console. */
   const logInAgain = async ({ page, complaints }: OpenedPage): Promise<void> => {
     await page.getByLabel('Your token').waitFor();
-    expect(complaints.splice(0).filter((message) => !message.includes('status of 401'))).toEqual([]);
     await logIn(page);
     await page.getByRole('button', { name: 'Log out' }).waitFor();
+    expect(complaints.splice(0).filter((message) => !message.includes('status of 401'))).toEqual([]);
   };
   const expectText = async (page: Page, ...texts: string[]): Promise<void> => {
     for (const text of texts) await page.getByText(text).first().waitFor();
@@ -312,7 +312,10 @@ withBrowser('the dashboard', () => {
     const { page } = await openPage(elsewhere, coordinator.page.url());
     const panel = page.getByRole('region', { name: 'Models across the fleet' });
     await panel.getByText(/all models together is .*% .*3 rounds/).waitFor();
-    expect(await panel.getByRole('row', { name: /^model-.*%/ }).count()).toBeGreaterThan(0);
+    await panel
+      .getByRole('row', { name: /^model-.*%/ })
+      .first()
+      .waitFor();
     expect(await panel.textContent()).toContain('too few requests for the noise: model-');
     await elsewhere.close();
   });
@@ -383,8 +386,10 @@ withBrowser('the dashboard', () => {
 
   it('returns to the login form after logging out', async () => {
     const { page, complaints } = router;
+    expect(complaints).toEqual([]);
     await page.getByRole('button', { name: 'Log out' }).click();
     await page.getByLabel('Your token').waitFor();
-    expect(complaints).toEqual([]);
+    // A poll may reach the node just after the logout.
+    expect(complaints.filter((message) => !message.includes('status of 401'))).toEqual([]);
   });
 });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
 import { createQuestion, MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
+import { eventually } from '@secagg/test-support/wait';
 import { findChromium, findPageProblems, launchBrowser, openPage } from './support/browser';
 
 const chromium = findChromium();
@@ -16,6 +17,8 @@ const chromium = findChromium();
     launchBrowser(chromium!),
   ]);
   try {
+    // Until the node has its first priors, the page would log their status 503 as a console error.
+    await eventually('the first priors', async () => (await node.request('/v1/priors')).ok);
     const { page, complaints } = await openPage(await browser.newContext(), `${node.url}/dashboard/`);
     await page.getByLabel('Your token').fill(node.token);
     await page.keyboard.press('Enter');

@@ -57,6 +57,8 @@ export async function findPageProblems(page: Page, name: string): Promise<string
   for (const { name: sight, colorScheme, viewport } of VIEWPORTS.slice(0, directory ? undefined : 2)) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize(viewport);
+    // Charts adapt to the new width during the next frame.
+    await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
     if (directory !== undefined)
       await page.screenshot({ path: join(directory, `${name}-${sight}.png`), fullPage: true });
     await page.evaluate(axe);
@@ -82,7 +84,8 @@ export interface OpenedPage {
 
 export const openPage = async (context: BrowserContext, url: string): Promise<OpenedPage> => {
   const page = await context.newPage();
-  page.setDefaultTimeout(60_000);
+  // Some panels poll only once a minute, and their first request may precede the awaited change.
+  page.setDefaultTimeout(150_000);
   const complaints = collectConsoleErrors(page);
   await page.goto(url);
   return { page, complaints };

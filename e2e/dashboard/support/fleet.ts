@@ -89,8 +89,8 @@ export class DashboardFleet extends TrialFleetDirectory {
     return this.coordinatorUrl;
   }
 
-  startRouter(id: string): Promise<string> {
-    return this.serve(id, 'router-node', {
+  async startRouter(id: string): Promise<string> {
+    const url = await this.serve(id, 'router-node', {
       cluster: this.cluster,
       clusterName: 'europe',
       coordinatorUrl: this.coordinatorUrl,
@@ -100,13 +100,17 @@ export class DashboardFleet extends TrialFleetDirectory {
       storeKeyFile: this.storeKeyFile(id),
       tokenFile: this.at('token'),
       budgetRho: BUDGETED_ROUNDS * ROUND_RHO,
-      prepareMs: 1500,
+      prepareMs: 3000,
       sendSpreadMs: 0,
       pollWaitMs: 1000,
       retryMaxMs: 200,
       // The savings report needs many scores.
       scoredShare: 0.6,
     });
+    // Until the node has its first priors, a page would log their status 503 as a console error.
+    const headers = { authorization: `Bearer ${this.token}` };
+    await eventually('the first priors', async () => (await fetch(`${url}/v1/priors`, { headers })).ok);
+    return url;
   }
 
   /** Returns a login link like the one that `secagg login link` prints. */
