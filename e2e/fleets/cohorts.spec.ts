@@ -10,6 +10,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
+import { waitForRelease } from '../support/send-slot';
 import { kill, TrialFleet } from '../support/trial-fleet';
 
 const [east, west] = ['east', 'west'].map((name) => new TrialFleet(['router-0', 'router-1'], name));
@@ -77,8 +78,10 @@ afterAll(async () => {
 async function publish(fleet: TrialFleet, model: string, requests: number): Promise<void> {
   const row = { model, task: 'chat', success: true, latency_s: 1 };
   await fleet.ask('router-1', (node) => node.postObservations(Array.from({ length: requests }, () => row)));
-  for (let tried = 0; tried < 10; tried++)
+  for (let tried = 0; tried < 10; tried++) {
     if ((await fleet.outcome(await fleet.startRound(6000))).phase === 'published') return;
+    await waitForRelease(fleet);
+  }
   throw new Error('no round was published');
 }
 
@@ -127,6 +130,10 @@ it('counts each round in exactly one verifiable total despite crashes', async ()
     return found.join(' ') === '30,30 0,20 0,20 50,50';
   });
 
+  await eventually(
+    'the node has every total',
+    async () => (await east.status('router-0')).totals?.kept === (await totals('east')).length,
+  );
   const { totals: shown } = await east.status('router-0');
   expect(shown).toMatchObject({ kept: (await totals('east')).length, newest: expect.any(String) });
 

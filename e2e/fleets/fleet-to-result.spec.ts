@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { LATE_SLOT } from '../support/send-slot';
 
 const dist = resolve(__dirname, '../../dist');
 const scripts = {
@@ -119,7 +120,7 @@ it('goes from an empty directory to a verified result', async () => {
         SECAGG_UNSAFE_NO_NOISE: 'true',
         // In a group of two, one router may be a corrupt committee member.
         SECAGG_MIN_HONEST_PER_GROUP: '1',
-        SECAGG_PREPARE_MS: '1000',
+        ...LATE_SLOT,
         SECAGG_MAX_REQUESTS_PER_ROUND: '1000',
       });
     }),

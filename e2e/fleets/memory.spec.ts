@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually } from '@secagg/test-support/wait';
+import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { TestFleet } from '../../apps/router-node/test/support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */
@@ -14,6 +14,8 @@ const TELL_HEAP = `data:text/javascript,
     gc();
     process.stdout.write('heap ' + threadId + ' ' + process.memoryUsage().heapUsed + '\\n');
   }, 500).unref();`;
+
+const MAX_HEAP_MB = { coordinator: 18.6, node: 34.5 };
 
 let fleet: TestFleet;
 const services: ServiceProcess[] = [];
@@ -55,6 +57,8 @@ it('stays within the idle heap limits', async () => {
   const coordinator = await start('coordinator', { SECAGG_CONFIG: fleet.configureCoordinator(settings) }, 1);
   const port = Number(new URL(await services[0].url).port);
   const node = await start('router-node', fleet.environment('router-0', port), 2);
-  expect(coordinator()).toBeLessThan(18.6);
-  expect(node()).toBeLessThan(34.5);
+  // The first measurements may include start-up work that is still in progress.
+  await pollUntil(() => coordinator() < MAX_HEAP_MB.coordinator && node() < MAX_HEAP_MB.node, 5000);
+  expect(coordinator()).toBeLessThan(MAX_HEAP_MB.coordinator);
+  expect(node()).toBeLessThan(MAX_HEAP_MB.node);
 });

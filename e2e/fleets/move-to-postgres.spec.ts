@@ -3,6 +3,7 @@ import { CoordinatorClient } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
+import { LATE_SLOT } from '../support/send-slot';
 import { kill, TrialFleet } from '../support/trial-fleet';
 
 const server = TestPostgres.start();
@@ -28,7 +29,7 @@ const plan = { minParticipantsPerGroup: 2, maxParticipants: 2, privacy: { epsilo
     const config = { port: await freePort(), autoEpochs: true, epochSetupTimeoutMs: 2000 };
     const original = await fleet.startCoordinator(plan, config);
     client = new CoordinatorClient({ url: fleet.origin });
-    await Promise.all(fleet.ids.map((id) => fleet.startNode(id)));
+    await Promise.all(fleet.ids.map((id) => fleet.startNode(id, LATE_SLOT)));
     await runRound();
     await kill(original);
     await fleet.startCoordinator(plan, config, { DATABASE_URL: server?.createDatabase() ?? '' });

@@ -4,11 +4,12 @@
  */
 import { writeFileSync } from 'node:fs';
 import { type Fault, startFaultyProxy } from '../support/faulty-proxy';
+import { LATE_SLOT } from '../support/send-slot';
 import { TrialFleet } from '../support/trial-fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
 const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { rho: 'unsafe-none' } };
-const noNoise = { SECAGG_UNSAFE_NO_NOISE: 'true' };
+const settings = { ...LATE_SLOT, SECAGG_UNSAFE_NO_NOISE: 'true' };
 const policy = [
   '--committee',
   '4',
@@ -46,6 +47,7 @@ it('completes rounds despite network faults and interrupted long polls', async (
   await fleet.create(policy);
   await fleet.sealOperator();
   const { url } = await fleet.startCoordinator(plan, {
+    epochSetupTimeoutMs: 60_000,
     timings: { reportGraceMs: 8000, answerGraceMs: 8000, proposalTimeoutMs: 60_000 },
   });
   const faults = new Set<Fault>();
@@ -57,7 +59,7 @@ it('completes rounds despite network faults and interrupted long polls', async (
     onFault: (fault) => faults.add(fault),
   });
   try {
-    await Promise.all(ids.map((id) => fleet.startNode(id, noNoise, proxy.origin)));
+    await Promise.all(ids.map((id) => fleet.startNode(id, settings, proxy.origin)));
     await fleet.startEpoch();
     for (let round = 1; round <= 3; round++) {
       for (const [i, id] of ids.entries()) await fleet.observe(id, 10 * round + i);
@@ -95,7 +97,7 @@ it('excludes only the node whose clock skew exceeds the tolerance', async () => 
     'const off = Number(process.env.CLOCK_OFF_MS); const now = Date.now; Date.now = () => now() + off;',
   );
   const shifted = (offMs: number) => ({
-    ...noNoise,
+    ...settings,
     NODE_OPTIONS: `--require ${fleet.at('shift.cjs')}`,
     CLOCK_OFF_MS: String(offMs),
   });
@@ -105,7 +107,7 @@ it('excludes only the node whose clock skew exceeds the tolerance', async () => 
   await Promise.all(fleet.ids.map((id, i) => fleet.startNode(id, shifted(offsets[i]))));
   await fleet.startEpoch();
   for (const [i, id] of fleet.ids.entries()) await fleet.observe(id, 10 + i);
-  const round = await fleet.startRound(8000);
+  const round = await fleet.startRound(10_000);
   expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 4 });
   for (const id of ids) await fleet.settled(id, round);
   expect(await result(round)).toBe(46);

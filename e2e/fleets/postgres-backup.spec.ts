@@ -21,7 +21,7 @@ import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
 import { CoordinatorProcess } from '../../apps/coordinator/test/support/process';
 
-const ROUTERS = 16;
+const ROUTERS = 20;
 /** The number of routers that contribute to the open round before the backup. One more contributes during it. */
 const BEFORE = 11;
 const secaggScript = resolve(__dirname, '../../dist/tools/cli/main.js');
@@ -57,7 +57,7 @@ interface Ended {
   let later: { router: HttpRouter; bytes: Bytes };
 
   beforeAll(async () => {
-    // With 16 routers in two groups, only 1 round in 32,768 has an empty group and therefore cannot be scored.
+    // With 20 routers in two groups, only 1 round in 524,288 has an empty group and therefore cannot be scored.
     fleet = new CoordinatorFleet({
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
@@ -322,8 +322,7 @@ interface Ended {
     // Simulate a manual pg_restore, or a crash between the command's two steps.
     expect(await query(again, 'DELETE FROM backup_mark RETURNING made_at_ms')).toHaveLength(1);
     await Promise.all(replicas.map((replica) => replica.kill()));
-    const timings = { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 1000, undecidedTimeoutMs: 60_000 };
-    replicas = [await CoordinatorProcess.start(fleet, { ...config, databaseUrl: again, timings })];
+    replicas = [await CoordinatorProcess.start(fleet, { ...config, databaseUrl: again })];
     const [{ client }] = replicas;
     expect((await client.roundStatus(fleet.cluster, 2, { waitMs: 50_000 }))?.phase).toBe('aborted');
     const next = await startRound(replicas[0]);

@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { LATE_SLOT } from '../support/send-slot';
 import { TrialFleet } from '../support/trial-fleet';
 
 interface Span {
@@ -81,9 +82,10 @@ it('joins the spans of all parties into one trace per round', async () => {
     {},
     tracing,
   );
+  const settings = { ...LATE_SLOT, ...tracing, SECAGG_UNSAFE_NO_NOISE: 'true' };
   const [binary, ...others] = ids;
-  await fleet.startNode(binary, { SECAGG_UNSAFE_NO_NOISE: 'true', ...tracing, OTEL_EXPORTER_OTLP_PROTOCOL: '' });
-  for (const id of others) await fleet.startNode(id, { SECAGG_UNSAFE_NO_NOISE: 'true', ...tracing });
+  await fleet.startNode(binary, { ...settings, OTEL_EXPORTER_OTLP_PROTOCOL: '' });
+  for (const id of others) await fleet.startNode(id, settings);
   await fleet.startEpoch();
   const round = await fleet.startRound(60_000);
   expect(await fleet.outcome(round)).toMatchObject({ phase: 'published' });

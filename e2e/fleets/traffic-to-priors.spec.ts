@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type PriorsPack } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
+import { waitForRelease } from '../support/send-slot';
 import { TrialFleet } from '../support/trial-fleet';
 
 const REQUEST_TYPES = [
@@ -76,6 +77,7 @@ async function publishedRound(): Promise<number> {
   for (let tried = 0; tried < 10; tried++) {
     const round = await fleet.startRound(8000);
     if ((await fleet.outcome(round)).phase === 'published') return round;
+    await waitForRelease(fleet);
   }
   throw new Error('no round was published');
 }

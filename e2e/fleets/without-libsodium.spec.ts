@@ -1,5 +1,6 @@
 /** The `sodium-native` package is optional. Tests a round in which only one service has it. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { LATE_SLOT } from '../support/send-slot';
 import { TrialFleet, type Running } from '../support/trial-fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
@@ -22,7 +23,7 @@ const hasLoaded = ({ process: { pid } }: Running): boolean =>
 it('publishes the exact sum with and without native libsodium', async () => {
   writeFileSync(fleet.at('without-package.cjs'), WITHOUT_PACKAGE);
   const without = { NODE_OPTIONS: `--require ${fleet.at('without-package.cjs')}` };
-  const noNoise = { SECAGG_UNSAFE_NO_NOISE: 'true' };
+  const settings = { ...LATE_SLOT, SECAGG_UNSAFE_NO_NOISE: 'true' };
   await fleet.create([
     ...['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
     '--unsafe-no-noise',
@@ -32,8 +33,8 @@ it('publishes the exact sum with and without native libsodium', async () => {
     {},
     without,
   );
-  await fleet.startNode('router-0', noNoise);
-  for (const id of ids.slice(1)) await fleet.startNode(id, { ...noNoise, ...without });
+  await fleet.startNode('router-0', settings);
+  for (const id of ids.slice(1)) await fleet.startNode(id, { ...settings, ...without });
   await fleet.startEpoch();
   for (const [i, id] of ids.entries()) await fleet.observe(id, i + 1);
   const round = await fleet.startRound(30_000);

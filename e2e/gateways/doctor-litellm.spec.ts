@@ -39,7 +39,12 @@ describe('secagg doctor --litellm', () => {
   let behaviour: Behaviour;
   /** Handles the hook's requests to the node. */
   let intercept: (request: ProxiedRequest) => Promise<ProxiedAnswer | undefined>;
-  const forward = (request: ProxiedRequest) => forwardRequest(request, nodeUrl);
+  const forwarded: Promise<ProxiedAnswer>[] = [];
+  const forward = (request: ProxiedRequest) => {
+    const response = forwardRequest(request, nodeUrl);
+    forwarded.push(response);
+    return response;
+  };
   const interceptPath = (path: string, handle: typeof intercept) => {
     intercept = (request) => (request.path === path ? handle(request) : forward(request));
   };
@@ -47,6 +52,8 @@ describe('secagg doctor --litellm', () => {
 
   /** Runs the doctor, checks the rules that apply to every run, and returns the findings after `versions`. */
   async function doctor(args: readonly string[] = [], environment: Readonly<Record<string, string>> = {}) {
+    // The doctor compares counters, so it would mistake an earlier call's report for its own.
+    await Promise.allSettled(forwarded.splice(0));
     const defaults = { LITELLM_KEY: KEY, ROUTER_NODE_URL: nodeUrl, ROUTER_NODE_TOKEN: TOKEN };
     process.env = { ...originalEnvironment, ...defaults, ...environment };
     const { status, out, err } = await secagg('doctor', '--json', '--litellm', litellm.url, ...args);

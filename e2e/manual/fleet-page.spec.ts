@@ -122,14 +122,15 @@ it("ends the README's first start with a table of all four measures", async () =
 
 it('publishes the means of the example traffic', async () => {
   const output = await runAll(readGuideCommands('reward-signals', 'Read the result'));
-  const { participants = [], signal } = JSON.parse(output) as PublishedSignal;
-  // A node on a busy machine may miss the round. The tolerances exceed six standard errors.
+  const { participants = [], signal, details } = JSON.parse(output) as PublishedSignal;
+  // A node on a busy machine may miss the round. The tolerances are at least six standard errors.
   expect(participants.length).toBeGreaterThanOrEqual(5);
   const entry = signal.reward_signals['large:general'];
   expect(Math.abs(entry.total_samples - 800 * participants.length)).toBeLessThan(250);
   expect(entry.success_rate).toBeCloseTo(0.98, 1);
   expect(entry.quality_score).toBeCloseTo(0.8, 1);
-  expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(2);
+  // Noise occasionally adds high knots to the histogram, which raises both the mean and its stated error.
+  expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(6 * details['large:general'].standard_errors.avg_latency);
   expect(entry.cost_efficiency).toBeCloseTo(6e-6, 5);
 });
 
