@@ -1,5 +1,5 @@
 /** Tests a round whose outcome never arrives. The node eventually deletes its observations and retains its charge. */
-import { writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RewardObservation, roundStatusMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
@@ -71,7 +71,7 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
     response.end(roundStatusMessage.encode({ cluster, round: 1 as never, phase: 'undecided', contributions: 2 }));
     return true;
   };
-  coordinator.startRound({ ...noisy, durationMs: 6000 });
+  coordinator.startRound(noisy);
   await eventually('its part in the round', async () => (await node.client.status()).observations.taken === 2, 40_000);
   await eventually(
     'the undecided state',
@@ -85,7 +85,9 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
     'its end',
     async () => {
       aheadMs += HOUR_MS;
-      writeFileSync(join(fleet.folder, 'ahead'), String(aheadMs));
+      // Replace the file atomically, because an empty file would set the node's clocks back.
+      writeFileSync(fleet.at('ahead.new'), String(aheadMs));
+      renameSync(fleet.at('ahead.new'), fleet.at('ahead'));
       return (await node.client.status()).observations.taken === 0;
     },
     40_000,

@@ -79,7 +79,7 @@ it('seals observations, epoch secrets and the identity key on disk', async () =>
   const again = await start();
   expect(await again.client.postObservations([secret], { idempotencyKey: 'k' })).toMatchObject({ accepted: 1 });
   expect((await again.client.status()).observations.waiting).toBe(1);
-  const key = coordinator.startRound({ durationMs: 4000, maxParticipants: 1, minParticipantsPerGroup: 1 });
+  const key = coordinator.startRound({ maxParticipants: 1, minParticipantsPerGroup: 1 });
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   await eventually(
     'its settlement',
@@ -182,7 +182,7 @@ it('rotates the store key safely despite repeated crashes', async () => {
 
   const after = await start();
   expect((await after.client.status()).observations.waiting).toBe(1);
-  const key = coordinator.startRound({ durationMs: 4000, maxParticipants: 1, minParticipantsPerGroup: 1 });
+  const key = coordinator.startRound({ maxParticipants: 1, minParticipantsPerGroup: 1 });
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   await after.stop();
 

@@ -9,7 +9,7 @@ const node = useTestNode();
 let client: RouterNodeClient;
 async function start(): Promise<void> {
   await node.start({ SECAGG_LOG_LEVEL: 'warn' });
-  client = new RouterNodeClient({ url: node.url });
+  client = new RouterNodeClient({ url: node.url, timeoutMs: 120_000 });
 }
 beforeEach(start);
 afterEach(() => client.close());

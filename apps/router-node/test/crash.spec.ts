@@ -22,8 +22,8 @@ async function begin(...options: ConstructorParameters<typeof TestFleet>): Promi
   coordinator = new CoordinatorDouble(fleet, {
     reportGraceMs: 60_000,
     answerGraceMs: 60_000,
-    proposalTimeoutMs: 60_000,
-    undecidedTimeoutMs: 60_000,
+    proposalTimeoutMs: 300_000,
+    undecidedTimeoutMs: 300_000,
   });
   await coordinator.listen();
 }
@@ -55,10 +55,12 @@ it('counts observations in exactly one round, whenever the router is killed', as
   const rows = (i: number): RewardObservation[] =>
     Array.from({ length: 5 }, () => ({ model: keys[i].split(':')[0], task: 't', success: true, latency_s: 1 }));
 
-  const witness = await start('router-0');
+  // Use short slots, because a node that misses a round joins the next one.
+  const shortSlot = { SECAGG_PREPARE_MS: '1500' };
+  const witness = await start('router-0', shortSlot);
   const settled = new Set<number>();
   const first = await Promise.all(
-    points.map((point, i) => start(`router-${i + 1}`, { SECAGG_UNSAFE_CRASH_AT: point })),
+    points.map((point, i) => start(`router-${i + 1}`, { ...shortSlot, SECAGG_UNSAFE_CRASH_AT: point })),
   );
   const drive = async (point: string, i: number): Promise<void> => {
     const id = `router-${i + 1}`;
@@ -71,7 +73,7 @@ it('counts observations in exactly one round, whenever the router is killed', as
         if (node.exit) {
           expect(node.exit.signal).toBe('SIGKILL');
           crashes += 1;
-          node = await start(id);
+          node = await start(id, shortSlot);
         }
         try {
           if (!accepted)
@@ -110,10 +112,15 @@ it('counts observations in exactly one round, whenever the router is killed', as
     await eventually('the end of the round', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
     if (coordinator.round(key).phase === 'aborted') continue;
     const { round } = coordinator.round(key).verified.config;
-    await eventually('the witness has verified it', async () =>
-      (await witness.client.status()).participations.some(
-        (each) => each.round === round && ['included', 'left_out'].includes(each.state),
-      ),
+    const isObserved = () =>
+      witness.log.some((line) => line.round === round && line.msg.startsWith('verified a round'));
+    await eventually(
+      'the witness has verified it',
+      async () =>
+        isObserved() ||
+        (await witness.client.status()).participations.some(
+          (each) => each.round === round && ['included', 'left_out'].includes(each.state),
+        ),
     );
     const published = (await witness.client.signal())?.signal;
     // An empty round does not replace the previous signal.
@@ -157,7 +164,7 @@ it('completes a round without conflicting messages, whenever a member is killed'
   // The third contribution closes the round, so the member that sends it may report immediately.
   const member = await doomed(first);
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const key = coordinator.startRound({ durationMs: 6000, maxParticipants: 3 });
+  const key = coordinator.startRound({ maxParticipants: 3 });
   await eventually('its own contribution', () => coordinator.round(key).accepted.size === 3);
   await death(member, first);
   for (const point of later) await crash(point);

@@ -14,7 +14,7 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
   const accumulators: SignalAccumulator[] = [];
 
   async function start(index: number): Promise<void> {
-    const environment = fleet.environment(`router-${index}`, coordinator.port, { SECAGG_PREPARE_MS: '3000' });
+    const environment = fleet.environment(`router-${index}`, coordinator.port);
     nodes[index] = await LocalNode.start(environment, undefined, true);
     accumulators[index] = new SignalAccumulator();
   }

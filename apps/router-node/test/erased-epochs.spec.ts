@@ -24,7 +24,7 @@ afterEach(async () => {
 });
 
 const start = async (id: string): Promise<NodeProcess> => {
-  const settings = { SECAGG_EPOCH_GRACE_MS: '1000', SECAGG_POLL_WAIT_MS: '300', SECAGG_PREPARE_MS: '500' };
+  const settings = { SECAGG_EPOCH_GRACE_MS: '1000', SECAGG_POLL_WAIT_MS: '300' };
   const node = await NodeProcess.start(fleet.environment(id, coordinator.port, settings));
   nodes.push(node);
   return node;

@@ -62,7 +62,7 @@ it('takes part while its documents are fresh', async () => {
   await eventually('a fresh state', async () => (await isIn(node, 'fresh')) && (await isIn(member, 'fresh')));
   expect(await readMetric(node)).toBeGreaterThan(3600);
   coordinator.startRound({ durationMs: 60_000, maxParticipants: 3 });
-  await eventually('a contribution', () => contributors().has('router-1'));
+  await eventually('both contributions', () => contributors().has('router-0') && contributors().has('router-1'));
 });
 
 it('stops contributing and reports it when its documents become stale', async () => {

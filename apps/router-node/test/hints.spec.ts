@@ -28,7 +28,7 @@ let nodes: LocalNode[] = [];
 let node: LocalNode;
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
-const plan = { minParticipantsPerGroup: 1, maxParticipants: 2, durationMs: 10_000 };
+const plan = { minParticipantsPerGroup: 1, maxParticipants: 2 };
 
 /** A forged response from the coordinator or from an attacker on the path to router-1. Each is used once. */
 type Forgery = (url: URL, response: ServerResponse) => boolean;
@@ -63,7 +63,7 @@ afterEach(async () => {
 const contributed = (key: string, router = 'router-1') =>
   eventually(`the contribution of ${router} to ${key}`, () => coordinator.round(key).accepted.has(router as never));
 /** A round for three routers stays open until the test contributes for the third, which has no process. */
-const untilClosed = { ...plan, maxParticipants: 3, durationMs: 60_000 };
+const untilClosed = { ...plan, maxParticipants: 3 };
 function close(key: string): void {
   const contribution = emptyContribution(coordinator.round(key).verified, fleet.routers[2]);
   coordinator.local.contribute(key, contributionMessage.encode(contribution));
@@ -77,6 +77,14 @@ const problem = (response: ServerResponse, status: number, code: string) => {
   response.writeHead(status, { 'content-type': 'application/problem+json' });
   response.end(JSON.stringify({ type: `urn:secagg:problem:${code}`, title: code, status, detail: code, code }));
 };
+
+/** Fails one poll, so that router-1 checks for missed rounds. */
+const failPoll = () =>
+  forgeries.push((url, response) => {
+    if (!isOpenPoll(url)) return false;
+    problem(response, 500, 'internal');
+    return true;
+  });
 
 async function firstRound(): Promise<string> {
   const key = coordinator.startRound(plan);
@@ -200,7 +208,7 @@ it('resends a contribution after a forged rejection', async () => {
     return true;
   });
   // A shorter round makes the node retry sooner.
-  const key = coordinator.startRound({ ...plan, durationMs: 4000, maxParticipants: 3 });
+  const key = coordinator.startRound({ ...plan, durationMs: 15_000 });
   await contributed(key, 'router-0');
   await contributed(key);
   await settled(1);
@@ -221,7 +229,7 @@ it('does not report on a list that was truncated in transit', async () => {
 
 it('finds the result despite a forged latest round', async () => {
   await node.stop();
-  const key = coordinator.startRound({ ...plan, durationMs: 4000 });
+  const key = coordinator.startRound({ ...plan, maxParticipants: 1 });
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   for (let i = 0; i < 2; i++)
     forgeries.push((url, response) => {
@@ -233,11 +241,9 @@ it('finds the result despite a forged latest round', async () => {
   nodes.push(again);
   // The node polls the latest round again after every loss of contact.
   await eventually('the forged answer', () => forgeries.length < 2);
-  await coordinator.hangUp();
-  await coordinator.listen(coordinator.port);
+  failPoll();
   await eventually('the second one', () => forgeries.length === 0);
-  await coordinator.hangUp();
-  await coordinator.listen(coordinator.port);
+  failPoll();
   await eventually('the result', async () => (await again.client.signal())?.signal.aggregation_round === 1);
 });
 
@@ -282,13 +288,6 @@ describe('when the coordinator seems to have forgotten a round', () => {
       return intercept(request, response);
     };
   }
-  /** Fails one poll, so that router-1 checks for missed rounds. */
-  const failPoll = () =>
-    forgeries.push((url, response) => {
-      if (!isOpenPoll(url)) return false;
-      problem(response, 500, 'internal');
-      return true;
-    });
   const triggerPoll = async () => {
     const before = latestPolls;
     failPoll();

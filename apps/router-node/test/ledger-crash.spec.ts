@@ -111,12 +111,13 @@ it('charges, corrects and refunds exactly once despite crashes', async () => {
   );
   coordinator.intercept = (request, response) =>
     request.url?.endsWith('/contributions') ? response.writeHead(503).end() !== undefined : false;
-  const aborted = coordinator.startRound({ ...noisy, durationMs: 12_000 });
+  const aborted = coordinator.startHeldRound({ ...noisy, durationMs: 12_000 });
   await eventually('all nodes to be charged', async () =>
     (await Promise.all(releasing.map((id) => getHistory(id, 2)))).every((history) => history.length === 1),
   );
   for (const id of releasing)
     expect((await getLedger(id)).open_rho).toBe(worstCaseRho(coordinator.round(aborted).verified.config));
+  await coordinator.closeRound(aborted, 0);
   await eventually('the abort', () => coordinator.round(aborted).phase === 'aborted');
   coordinator.intercept = () => false;
   await Promise.all(releasing.map((id) => survive(id, aborted)));

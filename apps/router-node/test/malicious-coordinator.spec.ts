@@ -194,22 +194,26 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
     durationMs: 30_000,
     maxParticipants: 2,
   };
-  const settledAs = (state: string) =>
-    eventually(state, async () => (await node.client.status()).participations[0]?.state === state);
+  const waitForState = async (state: string): Promise<void> => {
+    for (const { client } of [member, node])
+      await eventually(state, async () => (await client.status()).participations[0]?.state === state);
+  };
 
   // Run one honest round, and one honestly aborted round whose charge is refunded.
   const published = coordinator.startRound(plan);
-  await settledAs('included');
+  await waitForState('included');
   const honest = coordinator.round(published).verified;
   template = { config: honest.config, epoch: honest.epoch.certificate };
   announced.set(toHex(honest.configHash), honest.config);
   for (const { router, bytes } of coordinator.received) if (router === 'router-1') note(bytes);
   coordinator.intercept = (request, response) =>
     request.url?.endsWith('/contributions') ? response.writeHead(503).end() !== undefined : false;
-  const aborted = coordinator.startRound({ ...plan, durationMs: 3000 });
+  const aborted = coordinator.startHeldRound({ ...plan, durationMs: 5000 });
+  await waitForState('prepared');
+  await coordinator.closeRound(aborted, 0);
   await eventually('the abort', () => coordinator.round(aborted).phase === 'aborted');
   coordinator.intercept = () => false;
-  await settledAs('aborted');
+  await waitForState('aborted');
   const afterHonest = await ledger();
   expect(afterHonest.spent_rho / computeRho(honest.config, 2)).toBeCloseTo(1, 6);
   expect(afterHonest.open_rho).toBe(0);
@@ -281,8 +285,10 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   await startNode();
   await eventually('the charged contribution', () => received.size === 3);
   await ledger();
-  for (let round = 21; round < 30; round++) await offer(newer(numbered(round)));
+  for (let round = 21; round < 29; round++) await offer(newer(numbered(round)));
   await eventually('the last affordable contribution', () => received.size === 4);
+  // Offer the last round only now, because the node may reject overlapping rounds in any order.
+  await offer(newer(numbered(29)));
   expect((await node.client.status()).last_refusal).toMatchObject({ round: 29, code: 'budget_exhausted' });
 
   // The operator moves the node to another cluster, where round numbers restart. The same ledger still applies.

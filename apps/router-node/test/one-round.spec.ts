@@ -29,9 +29,7 @@ const start = async (
   overrides: Record<string, string> = {},
   kind: typeof LocalNode | typeof NodeProcess = LocalNode,
 ): Promise<AnyNode> => {
-  // Allow extra time, because a node that misses its slot on a busy machine skips the round.
-  const settings = { SECAGG_PREPARE_MS: '3000', ...overrides };
-  const node = await kind.start(fleet.environment(`router-${index}`, coordinator.port, settings));
+  const node = await kind.start(fleet.environment(`router-${index}`, coordinator.port, overrides));
   nodes.push(node);
   return node;
 };
@@ -63,7 +61,7 @@ it.each([
   const { port } = coordinator;
   await coordinator.hangUp();
   for (const { id } of fleet.routers) {
-    const environment = fleet.environment(id, coordinator.port, { SECAGG_PREPARE_MS: '3000' });
+    const environment = fleet.environment(id, coordinator.port);
     nodes.push(await LocalNode.start(environment, undefined, features === 'no'));
   }
   const ranking = nodes[0].client.rank({ task: 't', candidates: ['m'], taken: 'm' }).catch((error: unknown) => error);

@@ -35,6 +35,9 @@ describe('the OpenAPI document of a router-node', () => {
     const key = coordinator.startRound({ durationMs: 60_000 });
     await eventually('publication', () => coordinator.round(key).phase === 'published');
     await eventually('its result here', async () => (await client.signal()) !== undefined);
+    // The store's thread still writes after the result has appeared. The regression report waits for those writes.
+    await eventually('the release', async () => (await client.status()).observations.taken === 0);
+    await client.regressions();
     await client.close();
     // Disconnect the coordinator, so that only the test's requests can change the node's state.
     await coordinator.hangUp();

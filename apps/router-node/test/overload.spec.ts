@@ -80,10 +80,10 @@ it('uses its observations in the next round if it is too late', async () => {
     coordinator.refused.filter(({ path, code }) => path.endsWith('/contributions') && code === 'stale_round');
   await eventually('both rejections', () => late().length === 2);
   await eventually('the end of the round', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
-  await eventually(
-    'the observations to be requeued',
-    async () => (await nodes[1].client.status()).observations.waiting === 2,
-  );
+  await eventually('the observations to be requeued', async () => {
+    const [first, second] = await Promise.all(nodes.map(({ client }) => client.status()));
+    return first.observations.waiting === 1 && second.observations.waiting === 2;
+  });
   const next = coordinator.startRound({ ...plan, durationMs: 30_000, maxParticipants: 2 });
   await eventually('the next round', () => coordinator.round(next).phase === 'published');
   await eventually(

@@ -52,22 +52,21 @@ const ended = (key: string) => eventually('publication', () => coordinator.round
 const noisy = {
   privacy: { unit: 'request' as const, rho: 0.05, deltaInverse: 1_000_000 },
   minParticipantsPerGroup: 1,
-  durationMs: 3000,
 };
-const plain = { minParticipantsPerGroup: 1, durationMs: 3000 };
-/** A full round closes immediately, so its deadline can allow for a slow machine. */
-const untilFull = { durationMs: 60_000 };
+const plain = { minParticipantsPerGroup: 1 };
 
-/** Keeps rounds open past their deadline, until the returned function is called. */
-function holdRounds(): () => void {
-  const tick = jest.spyOn(coordinator.local, 'tick').mockImplementation();
-  return () => tick.mockRestore();
+/** Publishes a round after the node has rejected it and the other node has contributed. */
+async function publishWithout(node: AnyNode, key: string): Promise<void> {
+  const { round } = coordinator.round(key).verified.config;
+  await eventually('the rejection', async () => (await node.client.status()).last_refusal?.round === round);
+  await coordinator.closeRound(key, 1);
+  await ended(key);
 }
 
 it('charges its ledger and skips unaffordable rounds, but verifies their results', async () => {
   const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' });
   await node.client.postObservations([row, row]);
-  await ended(coordinator.startRound({ ...noisy, ...untilFull }));
+  await ended(coordinator.startRound(noisy));
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
   const { privacy } = await node.client.status();
   expect(privacy).toMatchObject({
@@ -90,7 +89,7 @@ it('charges its ledger and skips unaffordable rounds, but verifies their results
   ).toBeCloseTo(privacy?.spent_epsilon as number, 9);
 
   await node.client.postObservations([row]);
-  await ended(coordinator.startRound(noisy));
+  await publishWithout(node, coordinator.startRound(noisy));
   await eventually(
     'the result of the second round',
     async () => (await node.client.signal())?.signal.aggregation_round === 2,
@@ -108,7 +107,7 @@ it('exceeds the window budget if policy and node protect single events', async (
   );
   for (let round = 1; round <= 3; round++) {
     await node.client.postObservations([row, row]);
-    await ended(coordinator.startRound({ ...noisy, ...untilFull }));
+    await ended(coordinator.startRound(noisy));
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     await eventually('this round', async () => (await participation(node))?.round === round);
   }
@@ -127,7 +126,7 @@ it('exceeds the window budget if policy and node protect single events', async (
 
 it('rejects rounds without noise by default', async () => {
   const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false' });
-  await ended(coordinator.startRound(plain));
+  await publishWithout(node, coordinator.startRound(plain));
   await eventually('the rejection', async () => (await node.client.status()).last_refusal?.code === 'policy');
   expect((await node.client.status()).participations).toEqual([]);
 });
@@ -141,9 +140,9 @@ it('reports the limit behind a rejection until it joins a round', async () => {
     return false;
   };
   const listDeclines = () => polls.map((poll) => poll.get('declines'));
-  await ended(coordinator.startRound(plain));
+  await publishWithout(node, coordinator.startRound(plain));
   await eventually('its reason', () => listDeclines().at(-1) === 'limits.noise');
-  coordinator.startRound({ ...noisy, ...untilFull });
+  coordinator.startRound(noisy);
   await eventually('the round', async () => (await participation(node))?.round === 2);
   await eventually('the next poll', () => polls.some((poll) => poll.get('after') === '2'));
   const joined = polls.filter((poll) => poll.get('after') === '2');
@@ -165,7 +164,7 @@ it('does not settle on an invalid transcript', async () => {
     response.writeHead(200).end(transcriptMessage.encode(transcript));
     return true;
   };
-  const key = coordinator.startRound({ ...plain, ...untilFull });
+  const key = coordinator.startRound(plain);
   await ended(key);
   await eventually('attempts', () => forged >= 4);
   expect(await participation(node)).toMatchObject({ state: 'sent', observations: 1 });
@@ -209,10 +208,8 @@ it('retains the receipt and observations of an omitted contribution', async () =
     return true;
   };
   const key = coordinator.startRound(plain);
-  const release = holdRounds();
   await eventually('the receipt', async () => (await participation(node))?.state === 'sent');
-  await eventually('the other contribution', () => coordinator.round(key).accepted.size === 1);
-  release();
+  await coordinator.closeRound(key, 1);
   await ended(key);
   await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
   const status = await node.client.status();
@@ -236,7 +233,7 @@ it('fetches the result of a round that closed before it started', async () => {
     response.writeHead(503).end();
     return true;
   };
-  const key = coordinator.startRound({ ...plain, ...untilFull, maxParticipants: 1 });
+  const key = coordinator.startRound({ ...plain, maxParticipants: 1 });
   await eventually('a vote', () => votes > 0);
   const again = await LocalNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
   nodes.push(again);
@@ -261,7 +258,7 @@ it('fetches the result of a round that it missed while disconnected', async () =
     'the loss of contact',
     async () => (await node.client.status()).coordinator.last_problem?.startsWith('unavailable') === true,
   );
-  const key = coordinator.startRound({ ...plain, ...untilFull, maxParticipants: 1 });
+  const key = coordinator.startRound({ ...plain, maxParticipants: 1 });
   await ended(key);
   isAway = false;
   await eventually('the result', async () => (await node.client.signal())?.signal.aggregation_round === 1);
@@ -280,7 +277,7 @@ it('settles a round after a long outage of the transcript endpoint', async () =>
     response.writeHead(503).end();
     return true;
   };
-  await ended(coordinator.startRound({ ...plain, ...untilFull }));
+  await ended(coordinator.startRound(plain));
   await eventually('settlement', async () => (await participation(node))?.state === 'included', 50_000);
   expect(failed).toBe(140);
 });
@@ -290,7 +287,7 @@ it('fetches newer fleet documents that an announcement names', async () => {
   const documents = fleet.sign();
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
   // The committee's epoch was created under the older documents and remains valid.
-  const key = coordinator.startRound({ ...plain, ...untilFull });
+  const key = coordinator.startRound(plain);
   expect(roundConfigMessage.decode(coordinator.round(key).verified.announcement.body).policy_version).toBe(2);
   await eventually('both contributions', () => coordinator.round(key).accepted.size === 2);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
@@ -298,7 +295,7 @@ it('fetches newer fleet documents that an announcement names', async () => {
 
 it('does not warn about a round from before its admission', async () => {
   await begin();
-  await ended(coordinator.startRound({ ...plain, ...untilFull }));
+  await ended(coordinator.startRound(plain));
   fleet.writeStoreKey(fleet.enrol('newcomer', ['router']).id);
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents: fleet.sign() }], reply: undefined });
   const node = await LocalNode.start(fleet.environment('newcomer', coordinator.port));
@@ -321,7 +318,7 @@ it('stops taking part and logs the reason when it is revoked', async () => {
   const documents = fleet.sign([3]);
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
   const key = coordinator.startRound(plain);
-  await ended(key);
+  await publishWithout(node, key);
   expect(coordinator.round(key).accepted.size).toBe(1);
   await eventually('the rejection', async () => (await node.client.status()).last_refusal?.code === 'revoked');
   await eventually('the reason in the log', () => node.log.some((line) => line.msg === 'not taking part in rounds'));
@@ -329,7 +326,7 @@ it('stops taking part and logs the reason when it is revoked', async () => {
 
 it('exits cleanly on SIGTERM in the middle of a round', async () => {
   const node = await begin({}, {}, NodeProcess);
-  coordinator.startRound({ ...plain, sendDelayMs: 2000 });
+  coordinator.startRound({ ...plain, sendDelayMs: 50_000 });
   await eventually('joining', async () => (await participation(node))?.state === 'prepared');
   await node.stop('SIGTERM');
   expect(node.exit).toEqual({ code: 0, signal: null });
@@ -338,7 +335,7 @@ it('exits cleanly on SIGTERM in the middle of a round', async () => {
 it('completes a round in progress despite new documents and a restart', async () => {
   const node = await begin({}, {}, NodeProcess);
   await node.client.postObservations([row]);
-  const key = coordinator.startRound({ ...plain, durationMs: 4000, maxParticipants: 3 });
+  const key = coordinator.startRound({ ...plain, maxParticipants: 3 });
   await eventually('joining', () => coordinator.round(key).accepted.size === 2);
   const documents = fleet.sign();
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
@@ -347,6 +344,7 @@ it('completes a round in progress despite new documents and a restart', async ()
   await eventually('the new epoch', () => coordinator.local.state.epoch?.body.epoch === 2);
   await nodes[0].stop('SIGKILL');
   nodes[0] = await NodeProcess.start(fleet.environment('router-0', coordinator.port));
+  await coordinator.closeRound(key, 2);
   await ended(key);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
 });
@@ -373,13 +371,11 @@ describe('a router in quarantine', () => {
 
     // The node learns of the quarantine when its contribution is rejected. The charge stays open until the round ends.
     const first = coordinator.startRound(noisy);
-    const release = holdRounds();
     await eventually('the rejection', async () => (await node.client.status()).quarantine?.until_round === 3);
     expect(refusedThere()).toBe(1);
     expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 2 });
     expect((await node.client.status()).privacy?.open_rho).toBeGreaterThan(0);
-    await eventually('the other contribution', () => coordinator.round(first).accepted.size === 1);
-    release();
+    await coordinator.closeRound(first, 1);
     await ended(first);
     await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
     expect(await node.client.status()).toMatchObject({
@@ -395,7 +391,7 @@ describe('a router in quarantine', () => {
       observations: { waiting: 2, taken: 0 },
       privacy: { spent_rho: 0, open_rho: 0 },
     });
-    await ended(second);
+    await publishWithout(node, second);
     await eventually(
       'the result of the second round',
       async () => (await node.client.signal())?.signal.aggregation_round === 2,
@@ -405,13 +401,13 @@ describe('a router in quarantine', () => {
     expect((await node.client.status()).quarantine).toEqual({ until_round: 3 });
     const third = coordinator.startRound(noisy);
     await refusedHere(node, 3);
-    await ended(third);
+    await publishWithout(node, third);
     expect(await joined(node)).toEqual([1]);
     expect(refusedThere()).toBe(1);
     expect((await node.client.status()).privacy).toMatchObject({ spent_rho: 0, open_rho: 0 });
 
     untilRound = undefined;
-    const fourth = coordinator.startRound({ ...noisy, ...untilFull });
+    const fourth = coordinator.startRound(noisy);
     await ended(fourth);
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     expect(await joined(node)).toEqual([4, 1]);
@@ -429,12 +425,14 @@ describe('a router in quarantine', () => {
       quarantinedUntil: (_cluster: string, router: string) => (router === 'router-1' ? untilRound : undefined),
     });
     await node.client.postObservations([row]);
-    const first = coordinator.startRound(plain);
+    const first = coordinator.startHeldRound({ ...plain, durationMs: 3000 });
+    await eventually('the rejection', () => refusedThere() > 0);
+    await coordinator.closeRound(first, 1);
     await ended(first);
     await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
     expect((await node.client.status()).quarantine).toBeNull();
     untilRound = undefined;
-    await ended(coordinator.startRound({ ...plain, ...untilFull }));
+    await ended(coordinator.startRound(plain));
     await eventually('the second round', async () => (await joined(node)).includes(2));
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
   });

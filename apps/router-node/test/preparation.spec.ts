@@ -29,6 +29,8 @@ const noisy = {
   durationMs: 60_000,
 };
 
+LocalNode.slotGraceMs = 0;
+
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);

@@ -50,8 +50,9 @@ async function runRound(plan: { keys?: string[] } = {}): Promise<number> {
   return Number(key.split('/').at(-1));
 }
 
+/** Waits for the first priors if the node has only just started. */
 const getPack = async (kind: 'private' | 'published' = 'private', node = nodes[0]) =>
-  (await node.client.priors({ kind }))?.pack;
+  (await node.client.priors({ kind, waitMs: 50_000 }))?.pack;
 
 /** Waits for the priors, which are updated within seconds. */
 const untilRounds = (count: number, node = nodes[0]) =>
@@ -59,7 +60,6 @@ const untilRounds = (count: number, node = nodes[0]) =>
 
 it('counts rounds and local requests once, and retains priors across restarts', async () => {
   const [node, other] = nodes;
-  await eventually('priors', async () => (await getPack()) !== undefined);
   expect((await getPack())?.problems.map(({ code }) => code)).toEqual(['no_round', 'no_own_requests']);
 
   await node.client.postObservations(rows(40, 30));
@@ -201,7 +201,8 @@ it('ranks models remotely and locally, and streams changes', async () => {
   const events = stream.body[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   expect(String((await events.next()).value)).toMatch(/^event: priors\nid: "private-\S+"\ndata: \{.*\}\n\n$/);
   await node.client.postObservations(rows(1, 1));
-  expect(String((await events.next()).value)).toMatch(/^event: priors\n/);
+  // After a slow recomputation, the node waits so long that keep-alive comments can precede the event.
+  await eventually('the next event', async () => /^event: priors\n/m.test(String((await events.next()).value)));
   stream.body.on('error', () => undefined).destroy();
   expect((await node.client.status()).id).toBe('router-0');
 });

@@ -31,7 +31,6 @@ const noisy = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '10', SECAGG
 const plan = {
   privacy: { unit: 'request' as const, rho: 0.05, deltaInverse: 1_000_000 },
   minParticipantsPerGroup: 1,
-  durationMs: 4000,
 };
 
 let fleet: TestFleet;
@@ -191,6 +190,7 @@ describe('a contribution that is dropped after its receipt', () => {
     dropping(() => key, ['/transcript']);
     key = coordinator.startRound(plan);
     await inState(node, 'sent');
+    await coordinator.closeRound(key, 1);
     await eventually('the alarm', async () => (await alarms(node)) === 1);
     await proved(node);
     // The proof does not settle the round. The observations and the charge stay reserved until the transcript arrives.
@@ -209,6 +209,8 @@ describe('a contribution that is dropped after its receipt', () => {
     let key = '';
     dropping(() => key, ['/inclusion']);
     key = coordinator.startRound(plan);
+    await inState(node, 'sent');
+    await coordinator.closeRound(key, 1);
     await inState(node, 'left_out');
     await proved(node);
   });
@@ -225,6 +227,7 @@ describe('a contribution that is dropped after its receipt', () => {
       response.writeHead(200).end(inclusionProofMessage.encode({ ...proof, router: 'router-1' as never }));
       return true;
     };
+    await coordinator.closeRound(key, 2);
     await inState(node, 'included');
     expect(shown).toBeGreaterThan(0);
     expect(await alarms(node)).toBe(0);
@@ -252,7 +255,8 @@ describe('a decision that the coordinator hides', () => {
       const [peer, node] = await begin(NodeProcess);
       await node.client.postObservations([row, row]);
       pretended = phase;
-      const key = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3, durationMs: 4000 });
+      const key = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3 });
+      await coordinator.closeRound(key, 2);
       await eventually('the abort', () => coordinator.round(key).phase === 'aborted');
       await inState(peer, 'aborted');
       await inState(node, phase === 'undecided' ? 'undecided' : 'sent');
@@ -294,13 +298,15 @@ describe('a decision that the coordinator hides', () => {
     await node.client.postObservations([row]);
     // Round 1 is aborted while this node is offline.
     await node.stop();
-    const first = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3, durationMs: 4000 });
+    const first = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3 });
+    await coordinator.closeRound(first, 1);
     await eventually('the abort', () => coordinator.round(first).phase === 'aborted');
     const proof = decisionProofMessage.decode(coordinator.decision(first));
     nodes[1] = await LocalNode.start(fleet.environment('router-1', getPort(proxy as TestProxy), noisy));
     const tested = nodes[1];
     pretended = 'voting';
-    const second = coordinator.startRound({ ...plan, durationMs: 4000 });
+    const second = coordinator.startRound(plan);
+    await coordinator.closeRound(second, 2);
     await inState(tested, 'sent');
     await eventually('publication', () => coordinator.round(second).phase === 'published');
     const ready = decisionProofMessage.decode(coordinator.decision(second));

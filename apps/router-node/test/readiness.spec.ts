@@ -179,6 +179,8 @@ describe('readiness based on the coordinator', () => {
     await coordinator.listen(port);
     await isReady(node);
     await eventually('the line', () => lines(node, 'ready again').length === 1);
+    // The node may also have logged a state in which only some of its documents had arrived.
+    const startupLines = lines(node, 'not ready').length;
 
     // A single failed poll does not affect readiness.
     let failed = 0;
@@ -196,7 +198,7 @@ describe('readiness based on the coordinator', () => {
     await expectNotReady(node, 'coordinator_unreachable');
     await coordinator.listen(port);
     await isReady(node);
-    expect(lines(node, 'not ready')).toHaveLength(2);
+    expect(lines(node, 'not ready')).toHaveLength(startupLines + 1);
   });
 
   it.each([

@@ -24,18 +24,18 @@ it("reports the groups' scores and how they were combined", async () => {
   try {
     coordinator.startEpoch();
     await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-    for (const node of nodes)
-      await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
     // At least two of the three groups must be opened. In a third of rounds, both routers land in one group, so retry.
     let key: string;
     do {
+      for (const node of nodes)
+        await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
       key = coordinator.startRound({
         minParticipantsPerGroup: 1,
         maxParticipants: 3,
         groups: 3,
         combination: 'median',
-        durationMs: 4000,
       });
+      await coordinator.closeRound(key, 2);
       await eventually('the end of the round', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
     } while (coordinator.round(key).phase === 'aborted');
     const audited = auditTranscript(fleet.authority.publicKey, coordinator.local.transcript(key));

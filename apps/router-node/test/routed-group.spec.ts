@@ -34,9 +34,7 @@ beforeAll(async () => {
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   for (const index of [0, 1, 2, 3])
-    nodes.push(
-      await LocalNode.start(fleet.environment(`router-${index}`, coordinator.port, { SECAGG_PREPARE_MS: '3000' })),
-    );
+    nodes.push(await LocalNode.start(fleet.environment(`router-${index}`, coordinator.port)));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   for (const { client } of nodes) await eventually('the policy', async () => (await client.names()).catalogue !== null);

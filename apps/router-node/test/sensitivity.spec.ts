@@ -40,8 +40,7 @@ async function report(node: LocalNode, history: readonly Request[], task: string
 
 beforeAll(async () => {
   await coordinator.listen();
-  for (const { id } of fleet.routers)
-    nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, { SECAGG_PREPARE_MS: '5000' })));
+  for (const { id } of fleet.routers) nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port)));
   coordinator.startEpoch();
   for (const { common, extra, tasks } of pairs)
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);

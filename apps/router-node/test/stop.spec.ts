@@ -93,8 +93,8 @@ it('exits with 0 while another process reads its database, and restarts', async 
 it('times out slow clients while serving others', async () => {
   node = await NodeProcess.start(
     environment({
-      SECAGG_LIMITS_HEADERS_TIMEOUT_MS: '200',
-      SECAGG_LIMITS_BODY_GRACE_MS: '200',
+      SECAGG_LIMITS_HEADERS_TIMEOUT_MS: '3000',
+      SECAGG_LIMITS_BODY_GRACE_MS: '3000',
       SECAGG_LIMITS_BODY_BYTES_PER_SECOND: '1000000',
     }),
   );

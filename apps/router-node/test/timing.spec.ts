@@ -8,7 +8,7 @@ import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 import { Stopwatch } from './support/stopwatch';
-import { areDistinguishable, shareBelow } from './support/rank-test';
+import { areDistinguishable, CONFIRMATION_ROUNDS, shareBelow } from './support/rank-test';
 
 const STORED = 20_000;
 const TAKEN = 5000;
@@ -93,9 +93,9 @@ async function time(rounds: number): Promise<Times> {
 
 it('does not reveal the busy node through poll or contribution timing', async () => {
   let before = [true, true];
-  for (let trial = 1; ; trial++) {
-    const { gaps, contributions } = await time(ROUNDS);
-    expect([gaps.get(BUSY)?.length, contributions.get(IDLE)?.length]).toEqual([ROUNDS, ROUNDS]);
+  for (const rounds of [ROUNDS, CONFIRMATION_ROUNDS]) {
+    const { gaps, contributions } = await time(rounds);
+    expect([gaps.get(BUSY)?.length, contributions.get(IDLE)?.length]).toEqual([rounds, rounds]);
     const distinguishable = [gaps, contributions].map((kind) =>
       areDistinguishable(kind.get(BUSY) ?? [], kind.get(IDLE) ?? []),
     );
@@ -105,10 +105,10 @@ it('does not reveal the busy node through poll or contribution timing', async ()
     const leastMs = preparationMs(config, readConfig(environment(IDLE)));
     for (const ms of [...contributions.values()].flat()) expect(ms).toBeGreaterThan(leastMs - 50);
     if (!before.includes(true)) return;
-    // A difference in two consecutive trials happens by chance only once in several thousand runs.
-    if (trial === 2) expect({ busy: BUSY, gaps: [...gaps], contributions: [...contributions] }).toBe('alike');
+    if (rounds === CONFIRMATION_ROUNDS)
+      expect({ busy: BUSY, gaps: [...gaps], contributions: [...contributions] }).toBe('alike');
   }
-  // A second trial and missed slots can take six times as many rounds.
+  // A second trial and missed slots can take ten times as many rounds.
 }, 1_200_000);
 
 it('distinguishes samples that really differ', () => {

@@ -36,7 +36,7 @@ beforeEach(async () => {
   const environment = fleet.environment('router-0', coordinator.port, { SECAGG_LOG_LEVEL: 'silent' });
   clockOffsetMs = 0;
   const options = { environment, workerScript: await observationProgram(), now: () => Date.now() + clockOffsetMs };
-  node = await startRouterNode({ privacyUnit: 'router' }, options);
+  node = await startRouterNode({ privacyUnit: 'router', prepareMs: 3500 }, options);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
 });
@@ -73,7 +73,9 @@ describe('when a round starts before the node has learned that the previous roun
       return true;
     });
     await submit();
-    const key = coordinator.startRound({ ...vectorPlan, durationMs: 3000 });
+    const key = coordinator.startRound(vectorPlan);
+    await eventually('a poll for the outcome', () => revealAbort !== undefined);
+    await coordinator.closeRound(key, 1);
     await eventually('an abort', () => coordinator.round(key).phase === 'aborted');
     await prepareRound(vectorPlan);
     await eventually('round 1 is settled', async () => (await findRound(1))?.state !== 'sent');

@@ -236,7 +236,7 @@ async function drop(): Promise<boolean> {
   const from = harness.node(VICTIM).log.length;
   await harness.victimObserves(3);
   return harness.honestly(async () => {
-    const key = harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: 64, durationMs: 2500 });
+    const key = harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: 64 });
     const { config } = harness.coordinator.round(key).verified;
     harness.answer = (url, request, response) => {
       if (url.pathname !== `/v1/clusters/${config.cluster}/rounds/${config.round}/contributions`) return false;
@@ -253,8 +253,12 @@ async function drop(): Promise<boolean> {
       });
       return true;
     };
-    expect((await settled(config, from)).state).toBe('left_out');
     const node = harness.node(VICTIM);
+    await eventually("the victim's receipt", () =>
+      node.log.some(({ msg, round }) => msg === 'contribution acknowledged' && round === config.round),
+    );
+    await harness.coordinator.closeRound(key, HONEST.length);
+    expect((await settled(config, from)).state).toBe('left_out');
     const proofs = (await node.client.evidence()).evidence.filter(
       (entry) => entry.kind === 'receipt-not-honoured' && entry.round === config.round,
     );

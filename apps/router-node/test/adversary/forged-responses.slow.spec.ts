@@ -37,9 +37,6 @@ const UNRELATED_SERIAL = 11;
 let harness: AttackHarness;
 beforeAll(async () => {
   harness = await AttackHarness.create({ cluster: { quarantine_rounds: QUARANTINE } });
-  // Use long timeouts, so that no test depends on how fast members are.
-  const { context } = harness.coordinator.local;
-  Object.assign(context, { timings: { ...context.timings, proposalTimeoutMs: 30_000, undecidedTimeoutMs: 120_000 } });
 });
 afterEach(() => {
   harness.answer = () => false;
@@ -71,8 +68,11 @@ const getState = async (round: number): Promise<string | undefined> =>
   (await harness.node(VICTIM).client.status()).participations.find((entry) => entry.round === round)?.state;
 
 /** Announces a round for all running routers. */
-const announce = (durationMs = 6000): string =>
+const announce = (durationMs: number): string =>
   harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: 64, durationMs });
+/** Announces a round that closes as soon as it has this many contributions. */
+const announceFor = (maxParticipants: number): string =>
+  harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants });
 const getRound = (key: string): VerifiedRound => harness.coordinator.round(key).verified;
 
 /** Returns true if an unsigned announcement prevents the victim from joining the next round. */
@@ -106,7 +106,7 @@ const endedBy =
   (forge: (response: ServerResponse, round: RoundConfig) => void): Attack['run'] =>
   () =>
     harness.honestly(async () => {
-      const key = announce();
+      const key = announceFor(HONEST.length + 1);
       const { config } = getRound(key);
       let isForging = true;
       harness.answer = (url, _request, response) => {
@@ -242,7 +242,7 @@ const isDisruptedBy = (
   forge: (url: URL, response: ServerResponse, key: string) => void,
 ): Promise<boolean> =>
   harness.honestly(async () => {
-    const key = announce();
+    const key = announceFor(HONEST.length);
     let left = HONEST.length;
     const done = new Set<string>();
     harness.answer = (url, request, response) => {
@@ -310,7 +310,7 @@ async function split(): Promise<boolean> {
   const { timings } = context;
   try {
     return await harness.honestly(async () => {
-      const key = announce();
+      const key = announceFor(HONEST.length);
       const round = harness.coordinator.round(key);
       const [, , slow] = HONEST;
       const isReady = () => round.votes.size === 2;
@@ -363,7 +363,7 @@ async function withdrawn(): Promise<boolean> {
   }
   const { round } = getRound(
     await harness.honestly(async () => {
-      const key = announce();
+      const key = announceFor(HONEST.length);
       await eventually('publication', () => getPhase(key) === 'published', 60_000);
       return key;
     }),

@@ -4,7 +4,7 @@ import { type RewardObservation, type RoundConfig } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { RejectedError, AttackHarness, HONEST, VICTIM } from './support/attack-harness';
 import { Stopwatch } from '../support/stopwatch';
-import { areDistinguishable } from '../support/rank-test';
+import { areDistinguishable, CONFIRMATION_ROUNDS } from '../support/rank-test';
 
 jest.setTimeout(1_200_000);
 
@@ -21,7 +21,7 @@ const stopwatch = new Stopwatch();
 let contributedMs: number | undefined;
 
 beforeAll(async () => {
-  harness = await AttackHarness.create({}, { SECAGG_PREPARE_MS: '500' });
+  harness = await AttackHarness.create({}, { SECAGG_PREPARE_MS: '500', TEST_SLOT_GRACE_MS: '0' });
   const round = await harness.openRound({ maxRequestsPerRouter: BUSY });
   fair = round.config;
   epoch = round.epoch.certificate;
@@ -79,9 +79,9 @@ interface Leaks {
 }
 
 /** Tests whether busy and idle rounds are distinguishable. They alternate, so that background load affects both. */
-async function runTrial(): Promise<Leaks> {
+async function runTrial(rounds = ROUNDS): Promise<Leaks> {
   const [idle, busy]: [Times[], Times[]] = [[], []];
-  for (let round = 0; round < ROUNDS; round++) {
+  for (let round = 0; round < rounds; round++) {
     idle.push(await time(0));
     busy.push(await time(BUSY));
   }
@@ -93,12 +93,12 @@ async function runTrial(): Promise<Leaks> {
   return { poll: detectLeaks('pollMs'), contribution: detectLeaks('contributionMs') };
 }
 
-/** Requires a difference in two consecutive trials, which happens by chance once in several thousand runs. */
-async function detectLeaks(checksOff: readonly string[]): Promise<Leaks> {
+/** Requires a difference in two consecutive trials. */
+async function detectLeaks(checksOff: readonly string[], secondRounds = ROUNDS): Promise<Leaks> {
   harness.switchOff(checksOff);
   const first = await runTrial();
   if (!first.poll && !first.contribution) return first;
-  const second = await runTrial();
+  const second = await runTrial(secondRounds);
   return { poll: first.poll && second.poll, contribution: first.contribution && second.contribution };
 }
 
@@ -109,7 +109,7 @@ async function findsLeak(checkOff: string, leak: keyof Leaks): Promise<boolean> 
 }
 
 it('leaks nothing through timing unless the timing checks are disabled', async () => {
-  expect(await detectLeaks([])).toEqual({ poll: false, contribution: false });
+  expect(await detectLeaks([], CONFIRMATION_ROUNDS)).toEqual({ poll: false, contribution: false });
   expect(await findsLeak('timing.poll', 'poll')).toBe(true);
   expect(await findsLeak('timing.slot', 'contribution')).toBe(true);
 });

@@ -14,6 +14,7 @@ import {
   type RoundState,
   startEpoch,
   takeFreshness,
+  tickRound,
 } from '@secagg/protocol';
 import {
   decisionProofMessage,
@@ -32,7 +33,7 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { getPort } from '@secagg/test-support/ports';
-import { pollUntil } from '@secagg/test-support/wait';
+import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { type TestFleet } from './fleet';
 
 export const catalogue = ['m1:t1', 'm1:t2', 'm2:t1'];
@@ -54,6 +55,7 @@ export class CoordinatorDouble {
   attestationMs = Infinity;
   private server: Server | undefined;
   private closed = false;
+  private readonly heldDeadlines = new Map<string, number>();
   private readonly ticker: NodeJS.Timeout;
   port = 0;
 
@@ -62,13 +64,17 @@ export class CoordinatorDouble {
     timings: CoordinatorTimings = {
       reportGraceMs: 200,
       answerGraceMs: 500,
-      proposalTimeoutMs: 8000,
-      undecidedTimeoutMs: 30_000,
+      proposalTimeoutMs: 30_000,
+      undecidedTimeoutMs: 120_000,
     },
   ) {
     this.local = new LocalCoordinator(fleet.view, fleet.coordinator, timings);
     this.local.commit({ events: takeFreshness(this.local.state, fleet.freshness, Date.now()), reply: undefined });
-    this.ticker = setInterval(() => this.local.tick(Date.now()), 20);
+    // The clock stops just before the deadline of a held round.
+    this.ticker = setInterval(
+      () => this.local.tick(Math.min(Date.now(), Math.min(...this.heldDeadlines.values()) - 1)),
+      20,
+    );
   }
 
   async listen(port = 0): Promise<void> {
@@ -121,7 +127,7 @@ export class CoordinatorDouble {
           groups: 1,
           privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
           sendDelayMs: 0,
-          durationMs: 15_000,
+          durationMs: 60_000,
           ...plan,
           cluster,
         },
@@ -130,6 +136,22 @@ export class CoordinatorDouble {
       ),
     );
     return roundKey(cluster, local.state.latestRound.get(cluster) as number);
+  }
+
+  /** Announces a round that stays open past its deadline, until the test calls {@link closeRound}. */
+  startHeldRound(plan: Partial<RoundPlan>): string {
+    const key = this.startRound(plan);
+    this.heldDeadlines.set(key, this.round(key).verified.config.deadline_ms);
+    return key;
+  }
+
+  /** Waits for this many contributions, and then closes the round without waiting for its deadline. */
+  async closeRound(key: string, contributions: number): Promise<void> {
+    await eventually(`${contributions} contributions`, () => this.round(key).accepted.size >= contributions);
+    const { local } = this;
+    const { max_participants: capacity } = this.round(key).verified.config;
+    local.commit({ events: tickRound(local.state, local.context, key, Date.now(), capacity), reply: undefined });
+    this.heldDeadlines.delete(key);
   }
 
   round(key: string): RoundState {

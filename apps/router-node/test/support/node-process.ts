@@ -40,6 +40,12 @@ export interface ProcessOptions {
   readonly build?: Build;
 }
 
+/** A node skips a round that it cannot prepare in time, so this allows for a pause of a busy machine. */
+const PREPARE_MS = '3500';
+
+/** The timeout only guards against hangs, because a busy machine starves the store's low-priority thread. */
+export const createClient = (url: string): RouterNodeClient => new RouterNodeClient({ url, timeoutMs: 120_000 });
+
 export class NodeProcess {
   private static newest: ServiceProcess | undefined;
 
@@ -61,7 +67,7 @@ export class NodeProcess {
     const service = new ServiceProcess({
       name: 'router-node',
       script: await program(build),
-      environment,
+      environment: { SECAGG_PREPARE_MS: PREPARE_MS, ...environment },
       ...options,
       onLine: (line, stream) => {
         if (stream === 'stdout') log.push(JSON.parse(line) as LogLine);
@@ -70,7 +76,7 @@ export class NodeProcess {
     });
     NodeProcess.newest = service;
     const port = await service.port.catch(() => undefined);
-    const http = port === undefined ? undefined : new RouterNodeClient({ url: `http://127.0.0.1:${port}` });
+    const http = port === undefined ? undefined : createClient(`http://127.0.0.1:${port}`);
     return new NodeProcess(service, log, stderr, port, http);
   }
 

@@ -21,3 +21,9 @@ export function shareBelow(ones: readonly number[], others: readonly number[]): 
  */
 export const areDistinguishable = (ones: readonly number[], others: readonly number[]): boolean =>
   Math.abs(shareBelow(ones, others) - 0.5) > 0.35;
+
+/**
+ * The sample size of the trial that confirms a difference between samples of eight. For one of two metrics, both trials
+ * show a difference by chance in fewer than 1 of 100,000 runs.
+ */
+export const CONFIRMATION_ROUNDS = 18;

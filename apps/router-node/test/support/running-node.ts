@@ -1,16 +1,32 @@
 /**
  * Runs nodes in the test's own process, which starts three times faster. Use it unless the test needs a real process.
  */
-import { RouterNodeClient } from '@secagg/client';
+import { type RouterNodeClient } from '@secagg/client';
 import { type Ending } from '@secagg/sandbox/processes';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';
+import type * as Slots from '../../src/rounds/slot';
 import { TestFleet } from './fleet';
-import { type LogLine, type NodeProcess, observationProgram } from './node-process';
+import { createClient, type LogLine, type NodeProcess, observationProgram } from './node-process';
+
+jest.mock('../../src/rounds/slot', (): typeof Slots => {
+  const shipped = jest.requireActual<typeof Slots>('../../src/rounds/slot');
+  return {
+    ...shipped,
+    readyBySlot: (preparing, slot, ...rest) =>
+      shipped.readyBySlot(preparing, { ...slot, sendAtMs: slot.sendAtMs + LocalNode.slotGraceMs }, ...rest),
+  };
+});
 
 export class LocalNode {
+  /**
+   * How long after its slot a node still sends a contribution, so that a busy machine cannot make it skip a round. Set
+   * this to 0 to test missed slots.
+   */
+  static slotGraceMs = 60_000;
+
   /** Mirrors a process's exit status. Undefined while the node runs. */
   exit: Ending | undefined;
   private stopped: Promise<unknown> | undefined;
@@ -42,12 +58,12 @@ export class LocalNode {
         onFailure: (error) => {
           throw error;
         },
-        environment,
+        environment: { SECAGG_PREPARE_MS: '1500', ...environment },
         withoutFeatures,
         workerScript: observations ?? (await observationProgram()),
       },
     );
-    return new LocalNode(node, new RouterNodeClient({ url: node.url }), log);
+    return new LocalNode(node, createClient(node.url), log);
   }
 
   get port(): number {

@@ -12,11 +12,12 @@ export class Stopwatch {
     if (!pathname.endsWith('/rounds/open') || router === null) return;
     const announced = this.announcedMs.get(router);
     if (announced !== undefined && !this.gapsMs.has(router)) this.gapsMs.set(router, performance.now() - announced);
-    // Use the time of the write, which is never later than when the node sees it, however busy this process is.
-    response.on('prefinish', () => {
-      if (response.statusCode !== 200 || this.announcedMs.has(router)) return;
-      this.announcedMs.set(router, performance.now());
-    });
+    // Read the clock before the write, because this process may be paused while the node already has the response.
+    const end = response.end.bind(response);
+    response.end = (body?: unknown) => {
+      if (response.statusCode === 200 && !this.announcedMs.has(router)) this.announcedMs.set(router, performance.now());
+      return end(body);
+    };
   }
 
   /** Call this before each round. */

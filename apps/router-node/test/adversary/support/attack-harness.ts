@@ -144,6 +144,8 @@ export class AttackHarness {
       await NodeProcess.start(
         this.fleet.environment(id, this.coordinator.port, {
           TEST_CHECKS_OFF: this.switches,
+          TEST_SLOT_GRACE_MS: '60000',
+          SECAGG_PREPARE_MS: '1500',
           ...(id === VICTIM ? this.victimSettings : {}),
           ...overrides,
         }),
