@@ -26,7 +26,7 @@ export function describeRegression(regression: Regression): string {
   const amount = `${format(Math.abs(value))} ${measure === 'latency' ? 's' : 'points'}`;
   const rival = measure === 'comparison' ? ` relative to ${relative_to ?? 'the other watched models'}` : '';
   const interval = (value < 0 ? [-high, -low] : [low, high]).map(format).join(' to ');
-  const since = `starting in round ${start.round} on ${start.time.slice(0, 10)}`;
+  const since = `with an estimated start in round ${start.round} on ${start.time.slice(0, 10)}`;
   const cause = participants
     ? `, when the participants changed from ${participants.before} to ${participants.after}`
     : '';

@@ -161,7 +161,7 @@ describe('with watched models', () => {
     const { report } = new History().add(10, createPair('a', 'b'), exact).add(1, createPair('a', 'b', lead), exact);
     // The margin is 1.96 * sqrt(2/3 * (1/5000 + 1/50000)).
     expect(report.regressions.map(describeRegression)).toEqual([
-      `The net win rate of ${model} fell by 10.0 points relative to ${rival} (95% interval: 7.6 to 12.4), starting in round 11 on 1970-01-12.`,
+      `The net win rate of ${model} fell by 10.0 points relative to ${rival} (95% interval: 7.6 to 12.4), with an estimated start in round 11 on 1970-01-12.`,
     ]);
     expect(report.models.map((entry) => entry.model)).toEqual([model, rival]);
   });
