@@ -78,6 +78,8 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   await fleet.stop();
   if (status === 0) fleet.removeFiles();
   else print(`logs are kept in ${fleet.folder}`);
+  if (status === 0 && process.stdout.isTTY)
+    print(`\nNext, start a fleet of your own:\n  ${SECAGG} fleet up trial --local --models small,large,reasoning`);
   return status;
 }
 

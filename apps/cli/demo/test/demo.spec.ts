@@ -8,6 +8,7 @@ import { auditFiles, auditTranscript } from '@secagg/protocol';
 import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type ClusterHash, SecaggError } from '@secagg/schema';
 import { uniform } from '@secagg/test-support/random';
+import { Terminal } from '@secagg/testbed/terminal';
 
 const workspace = resolve(__dirname, '../../../..');
 const dist = join(workspace, 'dist');
@@ -207,6 +208,14 @@ it('aborts without decrypting if too few routers remain', async () => {
   const result = JSON.parse(readFileSync(out, 'utf8')) as Out;
   expect(result.rounds).toMatchObject([{ outcome: 'aborted', reason: 'insufficient_participants' }]);
   expect(result.signal).toBeNull();
+});
+
+it("suggests the README's next command on a terminal", async () => {
+  const args = ['--routers=3', '--committee=3', '--input', join(folder, 'rows.jsonl')];
+  const terminal = new Terminal([process.execPath, demo, ...args]);
+  expect(await terminal.exited).toBe(0);
+  const [, command] = await terminal.waitFor(/\nNext, .+:\n {2}(.+)\n$/);
+  expect(readFileSync(join(workspace, 'README.md'), 'utf8')).toContain(`\n${command}\n`);
 });
 
 it.each([
