@@ -10,6 +10,7 @@ import {
   transcriptMessage,
 } from '@secagg/schema';
 import { WordSum } from '@secagg/crypto';
+import { uniform } from '@secagg/test-support/random';
 import { auditInSteps, auditTranscript, receiveContribution, signDocument } from '../src';
 import { decisionHash } from '../src/core/round/decision';
 import { pieceHash } from '../src/core/wire/bindings';
@@ -211,8 +212,9 @@ function plusOne(words: Uint8Array): Uint8Array {
 
 it('rejects a transcript with any single bit flipped', () => {
   const bytes = transcriptMessage.encode(earlier.transcript);
+  const draw = uniform(1);
   for (let i = 0; i < 300; i++) {
-    const at = Math.floor((bytes.length * (i + Math.random())) / 300);
+    const at = Math.floor((bytes.length * (i + draw())) / 300);
     const altered = bytes.slice();
     altered[at] ^= 1 << (i % 8);
     expect([

@@ -1,5 +1,6 @@
 /** A decision proof can be verified by a party that knows only the authority's public key. */
 import { type DecisionProof, decisionProofMessage, type MemberIndex } from '@secagg/schema';
+import { uniform } from '@secagg/test-support/random';
 import { decisionProofOf, LocalFleet, proofOfRound, settleByProof, verifyDecisionProof } from '../src';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
@@ -76,8 +77,9 @@ it.each<[string, string, (proof: DecisionProof) => Partial<DecisionProof>]>([
 it("rejects another authority's key and any flipped bit", () => {
   expect(check(proofs.abort, quietFleet(1, 1, 1).authority.publicKey)).toBe('bad_signature');
   const bytes = encode(proofs.abort);
+  const draw = uniform(1);
   for (let i = 0; i < 300; i++) {
-    const at = Math.floor((bytes.length * (i + Math.random())) / 300);
+    const at = Math.floor((bytes.length * (i + draw())) / 300);
     const altered = bytes.slice();
     altered[at] ^= 1 << (i % 8);
     expect([at, catchCode(() => verifyDecisionProof(publicKey, altered))]).toEqual([at, expect.any(String)]);

@@ -1,9 +1,9 @@
 /** Runs rounds with the lattice suites through every role (see docs/design/rlwe.md). */
-import { randomBytes } from 'node:crypto';
 import { type RandomBytes, type RoundConfig, type SecaggError, transcriptMessage } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { publishedResult, auditTranscript, buildContribution, LocalFleet, runCommittee } from '../src';
 
-const random: RandomBytes = (length) => new Uint8Array(randomBytes(length));
+const random: RandomBytes = unsafeSeededRandom('lattice suites');
 const now = Date.UTC(2026, 0, 5);
 const keys = ['a:x', 'b:x', 'c:x'];
 const fields = [

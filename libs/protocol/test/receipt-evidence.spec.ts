@@ -13,6 +13,7 @@ import {
   type Standing,
   type Transcript,
 } from '@secagg/schema';
+import { uniform } from '@secagg/test-support/random';
 import {
   decisionProofOf,
   inclusionProof,
@@ -89,8 +90,9 @@ describe('when a contribution is dropped after its receipt', () => {
   it('rejects altered evidence', () => {
     const { scenario, victim, receipt } = dropping(2);
     const bytes = buildEvidence(scenario, victim.identity.id, receipt);
+    const draw = uniform(1);
     for (let i = 0; i < 300; i++) {
-      const at = Math.floor((bytes.length * (i + Math.random())) / 300);
+      const at = Math.floor((bytes.length * (i + draw())) / 300);
       const altered = bytes.slice();
       altered[at] ^= 1 << (i % 8);
       expect([at, codeFor(scenario, altered)]).toEqual([at, expect.any(String)]);

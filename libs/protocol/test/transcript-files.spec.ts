@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto';
 import { accumulate, defaultFields, SecaggError } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { LocalFleet } from '../src/local/local-fleet';
 import { runCommittee } from '../src/local/local-member';
 import { auditTranscript } from '../src/auditor/audit-round';
@@ -7,7 +7,7 @@ import { publishedResult } from '../src/core/result/published-result';
 import { auditFiles, joinTranscript, splitTranscript } from '../src/auditor/transcript-files';
 
 const now = Date.UTC(2026, 0, 1);
-const random = (length: number) => new Uint8Array(randomBytes(length));
+const random = unsafeSeededRandom('transcript files');
 
 /**
  * Runs a noisy round with a 2-of-3 committee and up to three routers. One router has a two-digit number, to test the
@@ -121,7 +121,7 @@ describe('transcript files', () => {
       7,
       bits - 8,
       bits - 1,
-      ...Array.from({ length: 12 }, () => randomBytes(6).readUIntBE(0, 6) % bits),
+      ...Array.from({ length: 12 }, () => Buffer.from(random(6)).readUIntBE(0, 6) % bits),
     ]);
     for (const bit of chosen) {
       const flipped = bytes.slice();

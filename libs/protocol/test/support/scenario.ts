@@ -2,8 +2,8 @@
  * The fixed start time of every scenario. A scenario is a fleet with an open round in which each router sends a
  * distinguishable vector.
  */
-import { randomBytes } from 'node:crypto';
 import { defaultFields, type RandomBytes, type RoundConfig, SecaggError, type Transcript } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   type AuditedRound,
   auditTranscript,
@@ -18,7 +18,8 @@ import {
 } from '../../src';
 
 export const now = Date.UTC(2026, 0, 1);
-export const random: RandomBytes = (length) => new Uint8Array(randomBytes(length));
+/** The seed makes a spec's keys, groups and noise the same in every run. */
+export const random: RandomBytes = unsafeSeededRandom('scenario');
 
 /** Returns the error code that a call throws, or undefined if it succeeds. */
 export function catchCode(run: () => unknown): string | undefined {
