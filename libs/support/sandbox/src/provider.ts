@@ -113,8 +113,9 @@ async function sendStream(
   response.writeHead(200, { 'content-type': 'text/event-stream' });
   [...reply.opening, ...(beforeContent ? [] : reply.content)].forEach(send);
   if (fault === 'stall') return;
-  // Let the proxy forward the first events before the fault.
-  if (fault) await pause(300);
+  // Let the proxy forward the first events before the fault. A disconnection can discard unread content, so it waits
+  // long enough for a proxy on a busy machine.
+  if (fault) await pause(fault === 'disconnect' && !beforeContent ? 2000 : 300);
   if (fault === 'disconnect') return void response.destroy();
   if (fault === 'error_event') send(reply.error);
   if (fault === 'overflow_event') send(reply.overflow);
