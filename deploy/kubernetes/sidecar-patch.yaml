@@ -6,7 +6,7 @@ spec:
       securityContext: { fsGroup: 10001 }
       initContainers:
         - name: router-node
-          image: secagg/router-node:0.7.0
+          image: secagg/router-node:0.8.0
           # Makes this a native sidecar, which starts before the other containers and stops after them.
           restartPolicy: Always
           # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
