@@ -4,6 +4,16 @@ export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator
 export { assembleTranscript } from './core/coordinator/open-sums';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
 export { BACKDATED_MS, predates } from './core/fleet/enrolment';
+export {
+  applyPeriodQuorum,
+  type FleetChoices,
+  HONEST_BY_DEFAULT,
+  MIN_HONEST,
+  type Owners,
+  recommendCommittee,
+  recommendQuorum,
+  recommendTerms,
+} from './core/fleet/recommended-terms';
 export { type ReaderKeys, signRead } from './core/fleet/signed-read';
 export { minCommitteeSize } from './core/epoch/verified-epoch';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
@@ -22,7 +32,7 @@ export {
 } from './core/round/sampling';
 export { applySignedLayout } from './core/round/signed-layout';
 export { findScheduleProblem } from './core/round/schedule-advice';
-export { countRouters, describeMissingPeriods, getPeriodMinimum, getPeriodQuorum } from './core/round/periods';
+export { countRouters, describeMissingPeriods, getPeriodMinimum } from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
 export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
 export { screenResult } from './local/withheld-advice';

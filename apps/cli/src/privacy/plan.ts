@@ -12,6 +12,7 @@ import {
   unitsToRho,
 } from '@secagg/dp-noise';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
+import { HONEST_BY_DEFAULT } from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
 import {
   getChangedRequestFactor,
@@ -23,7 +24,6 @@ import {
   createSignedLayout,
 } from '@secagg/schema/internal';
 import { UsageError, pluralise } from '../output';
-import { HONEST_BY_DEFAULT } from '../authority/policy/colluders';
 
 /** The options of `privacy plan`, whose help describes them. */
 interface PlanOptions {

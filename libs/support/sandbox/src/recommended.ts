@@ -1,5 +1,6 @@
 /** The policy that `secagg fleet init --owners` signs, for fleets whose documents a test or the demo signs itself. */
 import { type PolicyTerms } from '@secagg/protocol';
+import { recommendTerms } from '@secagg/protocol/internal';
 import {
   type ClusterPolicy,
   type FederatedRewardSignal,
@@ -7,19 +8,13 @@ import {
   signalFromObservations,
   type SignalHeader,
 } from '@secagg/schema';
-import {
-  createSignedLayout,
-  PAIRS_ROUND_VERSION,
-  REQUESTS_PER_PAIR,
-  SIGNED_ROUND_VERSION,
-  type SignedLayout,
-} from '@secagg/schema/internal';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
 import { suiteUnderTest } from './suite';
 
-export const RECOMMENDED_FLEET_TERMS = {
-  protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION],
-  readers: 'members',
-} satisfies Partial<PolicyTerms>;
+/** The policy's fields and the limit per pair are the same for any number of nodes. */
+const TERMS = recommendTerms({ owners: 'several', nodes: 6 });
+
+export const RECOMMENDED_FLEET_TERMS = TERMS.policy satisfies Partial<PolicyTerms>;
 
 interface PairOptions {
   readonly models: readonly string[];
@@ -31,7 +26,7 @@ interface PairOptions {
 /** Returns a layout with signed pairs. It requires proofs unless `TEST_SUITE` names a lattice suite, which has none. */
 export function createPairLayout({ measures, ...names }: PairOptions): SignedLayout {
   const suite = suiteUnderTest();
-  const pairs = { maxRequests: REQUESTS_PER_PAIR.several, ...names, proofs: suite === 'pad' };
+  const pairs = { maxRequests: TERMS.pairs.maxRequests, ...names, proofs: suite === 'pad' };
   return createSignedLayout({ measures, suites: [suite], pairs });
 }
 

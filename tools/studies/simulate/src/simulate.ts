@@ -136,7 +136,7 @@ class Simulation {
       cluster: { unsafe_no_noise: unsafeNoNoise, ...(options.check === 'requests' && verifiedCluster(options)) },
       policy: { suites: [options.suite] },
       limits: { unsafeNoNoise },
-      ...(options.pairs && createRecommendedPolicy(options.pairs)),
+      ...(options.pairs && createRecommendedPolicy(routers, options.pairs)),
     };
     this.checked = new CheckedFleet(seed, fleet, script);
     this.meter = script ? new CpuMeter(threadClock()) : new CpuMeter();

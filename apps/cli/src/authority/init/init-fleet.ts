@@ -17,7 +17,8 @@ import {
   estimateCapacity,
   hasPairs,
 } from '../policy/owners/capacity';
-import { chooseOwnerDefaults, OWNERS_HINT } from '../policy/owners/options';
+import { chooseOwnerDefaults } from './owner-defaults';
+import { OWNERS_HINT } from '../policy/owners/options';
 import { checkPlanFits } from '../policy/signed-terms/configured-terms';
 import { type SignedTermOptions } from '../policy/signed-terms/options';
 import { describeDetectableLoss } from './detection-advice';

@@ -1,12 +1,16 @@
 /** Derives a first policy and the invitations from the names in `--nodes`. */
 import { corruptCandidates, type PolicyTerms } from '@secagg/protocol';
-import { minCommitteeSize } from '@secagg/protocol/internal';
+import {
+  type FleetChoices,
+  minCommitteeSize,
+  type Owners,
+  recommendCommittee,
+  recommendQuorum,
+} from '@secagg/protocol/internal';
 import { type PartyId } from '@secagg/schema';
-import { HONEST_BY_DEFAULT } from '../policy/colluders';
 import { type PolicyOptions } from '../policy/policy-options';
 import { UsageError } from '../../output';
 import { collectList } from '../../parse';
-import { MIN_HONEST } from '../signing/period-minimum';
 import { type Invitee, parsePartyName } from '../membership/invitations';
 
 const RESERVED_NAMES = ['coordinator', 'operator'];
@@ -23,25 +27,47 @@ function checkNames(names: readonly string[]): PartyId[] {
   return [...seen];
 }
 
-/** Fills in the omitted options so that the fleet survives the loss of one node, if it has enough nodes for that. */
-export function chooseNodeDefaults(nodes: readonly PartyId[], options: PolicyOptions): Partial<PolicyOptions> {
-  const { threshold = 2 } = options;
-  const recommendedSize = 3 * threshold - 2;
-  const candidates = checkNames(options.candidates ?? nodes.slice(0, options.committee ?? recommendedSize));
-  const { committee = Math.max(2 * threshold - 1, Math.min(recommendedSize, candidates.length)) } = options;
-  if (candidates.length < committee)
+type NodeOptions = PolicyOptions & { readonly owners?: Owners };
+
+/** Returns the choices of a new fleet, with the committee and the cluster's members that they imply. */
+export function resolveChoices(nodes: readonly PartyId[], options: NodeOptions) {
+  const { owners, assumedColluders: otherColluders, minParticipants } = options;
+  const given = { owners, nodes: nodes.length, candidates: options.candidates?.length };
+  const { size, threshold } = recommendCommittee({
+    ...given,
+    committeeSize: options.committee,
+    threshold: options.threshold,
+  });
+  const candidates = checkNames(options.candidates ?? nodes.slice(0, size));
+  if (candidates.length < size)
     throw new UsageError(
-      `the committee needs ${committee} candidates, got ${candidates.length}; name more in --nodes or --candidates`,
+      `the committee needs ${size} candidates, got ${candidates.length}; name more in --nodes or --candidates`,
     );
   // Without a list of members, the policy would have to assume that committee-only candidates are routers too.
   const { members = candidates.every((id) => nodes.includes(id)) ? [] : [...nodes] } = options;
-  const corrupt = corruptCandidates({ candidates, threshold }, { members: members as PartyId[] });
-  const survivors = nodes.length - 1;
-  const { assumedColluders = survivors > corrupt + MIN_HONEST ? 1 : 0 } = options;
-  const colluders = corrupt + assumedColluders;
-  const honest = Math.max(MIN_HONEST, Math.min(HONEST_BY_DEFAULT, survivors - colluders));
-  const { minParticipants = colluders + honest } = options;
-  return { candidates, committee, members, assumedColluders, minParticipants };
+  const choices = {
+    ...given,
+    committeeSize: size,
+    threshold,
+    corruptCandidates: corruptCandidates({ candidates, threshold }, { members: members as PartyId[] }),
+    otherColluders,
+    minParticipants,
+  } satisfies FleetChoices;
+  return { choices, candidates, members };
+}
+
+/** Fills in the omitted options so that the fleet survives the loss of one node, if it has enough nodes for that. */
+export function chooseNodeDefaults(nodes: readonly PartyId[], options: NodeOptions): Partial<PolicyOptions> {
+  const { choices, candidates, members } = resolveChoices(nodes, options);
+  const { otherColluders, baseMinimum } = recommendQuorum(choices);
+  return {
+    candidates,
+    committee: choices.committeeSize,
+    threshold: choices.threshold,
+    members,
+    assumedColluders: otherColluders,
+    minParticipants: options.minParticipants ?? baseMinimum,
+  };
 }
 
 export function warnAboutSize(nodes: readonly PartyId[], { committee, clusters: [cluster] }: PolicyTerms): string[] {

@@ -1,13 +1,13 @@
 /** Checks that the parties in a fleet directory can fill the committee and the rounds that its policy requires. */
 import { shellQuote } from '@secagg/host';
 import { isClusterMember } from '@secagg/protocol';
-import { minCommitteeSize } from '@secagg/protocol/internal';
+import { MIN_HONEST, minCommitteeSize } from '@secagg/protocol/internal';
 import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
 import { warnAboutRoundLimit } from '../policy/round-limit';
-import { listCountedRouters, MIN_HONEST } from '../signing/period-minimum';
+import { listCountedRouters } from '../signing/period-minimum';
 import { listOpenInvitations } from './invitations';
 
 type Terms = Pick<FleetPolicy, 'committee' | 'clusters' | 'suites'>;

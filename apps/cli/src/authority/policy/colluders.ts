@@ -12,9 +12,6 @@ export type Committee = Pick<FleetPolicy['committee'], 'candidates' | 'size' | '
 export const countOtherColluders = (committee: Committee, cluster: ClusterPolicy): number =>
   Math.max(0, cluster.min_assumed_colluders - corruptCandidates(committee, cluster));
 
-/** The number of honest routers in the smallest group, unless the operator sets the group size. */
-export const HONEST_BY_DEFAULT = 3;
-
 /** Returns the cluster's terms, assuming that the corrupt candidates and `others` further routers collude. */
 export function withColluders(terms: ClusterTerms, others: number, committee: Committee): ClusterTerms {
   const corrupt = corruptCandidates(committee, terms);

@@ -2,12 +2,13 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type OptionsOf } from '@secagg/host';
 import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, policyTerms } from '@secagg/protocol';
+import { HONEST_BY_DEFAULT } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { getModes } from '@secagg/schema/internal';
 import { DAY_MS, HOUR_MS } from '../signing/documents';
 import { UsageError, type Command, pluralise } from '../../output';
 import { rejectConflicts, warnAboutConflicts } from './signed-terms/conflicts';
-import { type Committee, HONEST_BY_DEFAULT, countOtherColluders, withColluders } from './colluders';
+import { type Committee, countOtherColluders, withColluders } from './colluders';
 import {
   list,
   count,

@@ -1,14 +1,11 @@
 /** Makes the signed minimum of a cluster with periods follow the number of its routers. */
 import { isClusterMember } from '@secagg/protocol';
-import { getPeriodQuorum } from '@secagg/protocol/internal';
+import { applyPeriodQuorum } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
 
 /** The minimum that the operator chose for each cluster, before periods raise it. */
 export type ChosenMinimums = NonNullable<FleetRecord['chosen_minimums']>;
-
-/** By default, a node declines a round that relies on the noise of fewer routers. */
-export const MIN_HONEST = 2;
 
 /** Includes the routers of `--nodes` that have not joined, because the coordinator could withhold their enrolments. */
 export function listCountedRouters(directory: FleetDirectory): string[] {
@@ -37,8 +34,7 @@ export function computeMinimum(
   if (!cluster.periods) return cluster.min_participants_per_group;
   const chosen = minimums[cluster.cluster] ?? cluster.min_participants_per_group;
   const count = routers.filter((id) => isClusterMember(cluster, id)).length;
-  if (chosen === 'all') return Math.max(count, cluster.min_assumed_colluders + MIN_HONEST);
-  return Math.max(chosen, getPeriodQuorum(count), cluster.min_assumed_colluders + 1);
+  return applyPeriodQuorum(chosen, count, cluster.min_assumed_colluders);
 }
 
 export const applyMinimums = (

@@ -1,5 +1,6 @@
 /** Gateways with different judges and prompts, whose rounds pass through the product's encoding, noise and rule. */
 import { sampleGamma } from '@secagg/priors';
+import { recommendTerms } from '@secagg/protocol/internal';
 import {
   type RegressionState,
   RETAINED_ROUNDS,
@@ -17,7 +18,7 @@ import {
   planShareVariance,
   sumRows,
 } from './noisy-round';
-import { countColluders, createOwnersLayout, getSignedMinimum } from './owners-fleet';
+import { createOwnersLayout } from './owners-fleet';
 import { DAY_MS, FLEET_JUDGES, type Traffic } from './traffic';
 
 const ABSENT_SHARE = 0.05;
@@ -65,7 +66,8 @@ export class SimulatedFleet {
   static createRecommended(traffic: Traffic, size: number, seed: string): SimulatedFleet {
     const fleet = new SimulatedFleet(traffic, size, seed);
     fleet.layout = createOwnersLayout(traffic.keys);
-    fleet.quorum = { colluders: countColluders(size), getMinimum: getSignedMinimum };
+    const getTerms = (nodes: number) => recommendTerms({ owners: 'several', nodes });
+    fleet.quorum = { colluders: getTerms(size).colluders, getMinimum: (nodes) => getTerms(nodes).minParticipants };
     return fleet;
   }
 

@@ -1,9 +1,9 @@
 /** Runs the policy of `--owners several` with a real coordinator and committee. This process acts as the routers. */
 import { CoordinatorClient } from '@secagg/client';
 import { clusterTerms, type Identity } from '@secagg/protocol';
+import { recommendTerms } from '@secagg/protocol/internal';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
-import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
@@ -58,11 +58,16 @@ export class OwnersFleet extends BenchFleet {
     const candidates = Array.from({ length: COMMITTEE.size }, (_, i) => this.enrol(`member-${i}`, ['committee']).id);
     for (const id of candidates) this.writeStoreKey(id);
     const models = Array.from({ length: pairs / TASKS.length }, (_, i) => `model-${i}`);
-    const minimum = 0.75 * this.routers.length;
+    const recommended = recommendTerms({
+      owners: 'several',
+      nodes: this.routers.length,
+      threshold: COMMITTEE.threshold,
+    });
+    const minimum = recommended.minParticipants;
     const terms = clusterTerms(this.cluster, {
       ...createRecommendedTerms({ models, tasks: TASKS }, PERIOD_MS),
       min_participants_per_group: minimum,
-      min_assumed_colluders: COMMITTEE.threshold,
+      min_assumed_colluders: recommended.colluders,
       ...UNLIMITED_BUDGET,
     });
     this.signDocuments({ ...RECOMMENDED_FLEET_TERMS, clusters: [terms], committee: { candidates, ...COMMITTEE } });
@@ -71,7 +76,7 @@ export class OwnersFleet extends BenchFleet {
       cluster: this.cluster,
       keys: models.flatMap((model) => TASKS.map((task) => `${model}:${task}`)).sort(),
       minParticipantsPerGroup: minimum,
-      privacy: { epsilon: DEFAULT_ROUND_PLAN.epsilon },
+      privacy: { epsilon: recommended.epsilon },
       ...(!followsRoster && { durationMs: DURATION_MS, maxParticipants: this.routers.length }),
     };
     await this.startCoordinator({

@@ -2,7 +2,7 @@
 import { type CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { shellQuote } from '@secagg/host';
-import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { allowsSampledRounds, type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
 import { GENERAL_TASK, isWatchKey, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { INVITATION_FILE, locateOwnInvitation, readInvitationFile } from '../../../invitation-format/invitation-file';
@@ -13,7 +13,6 @@ import { clusterName } from '../../directory/fleet-lookup';
 import { CommandError } from '../../../output';
 import { findLocalPlan, findSignedCluster, listDetectable } from '../signed-terms/configured-terms';
 import { rejectConflicts } from '../signed-terms/conflicts';
-import { type Owners } from './options';
 import { type CatalogueNames, fetchCatalogue } from './signed-names';
 
 /**

@@ -1,6 +1,7 @@
 /** The options for the terms that a cluster's policy signs: its input, measures, bounds and periods. */
 import { type OptionsOf } from '@secagg/host';
 import { type PolicyTerms } from '@secagg/protocol';
+import { type Owners } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, SecaggError, DEFAULT_TASKS } from '@secagg/schema';
 import {
   createSignedLayout,
@@ -14,7 +15,7 @@ import {
   type SignedPairs,
 } from '@secagg/schema/internal';
 import { UsageError, type Command } from '../../../output';
-import { type Owners, requestsPerPairOption } from '../owners/options';
+import { requestsPerPairOption } from '../owners/options';
 import { list, oneOf, positive } from '../../../parse';
 import { listDetectable } from './configured-terms';
 import { rejectConflicts } from './conflicts';

@@ -1,0 +1,45 @@
+import { recommendCommittee, recommendTerms } from './recommended-terms';
+
+describe('recommendTerms', () => {
+  it.each([
+    { nodes: 3, size: 3, threshold: 2, colluders: 1, minParticipants: 3 },
+    { nodes: 4, size: 4, threshold: 2, colluders: 1, minParticipants: 3 },
+    { nodes: 5, size: 4, threshold: 2, colluders: 2, minParticipants: 4 },
+    { nodes: 6, size: 4, threshold: 2, colluders: 2, minParticipants: 5 },
+    { nodes: 19, size: 4, threshold: 2, colluders: 2, minParticipants: 15 },
+    { nodes: 20, size: 7, threshold: 3, colluders: 3, minParticipants: 15 },
+  ])('sizes the committee and the quorum for $nodes nodes', ({ nodes, size, threshold, ...quorum }) => {
+    expect(recommendTerms({ owners: 'several', nodes })).toMatchObject({ committee: { size, threshold }, ...quorum });
+  });
+
+  it('limits each pair by the number of owners', () => {
+    expect(recommendTerms({ owners: 'one', nodes: 6 }).pairs).toEqual({ maxRequests: 100_000, proofs: true });
+    expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({ maxRequests: 2500, proofs: true });
+  });
+
+  it('retains explicit choices, and derives the other terms from them', () => {
+    const choices = { threshold: 4, otherColluders: 0, requestsPerPair: 7, proofs: false, epsilon: 2 };
+    expect(recommendTerms({ owners: 'several', nodes: 12, ...choices })).toMatchObject({
+      committee: { size: 10, threshold: 4 },
+      colluders: 3,
+      baseMinimum: 6,
+      pairs: { maxRequests: 7, proofs: false },
+      epsilon: 2,
+    });
+  });
+
+  it('raises a chosen minimum to three quarters only with periods', () => {
+    const choices = { owners: 'several', nodes: 40, minParticipants: 8 } as const;
+    expect(recommendTerms(choices).minParticipants).toBe(30);
+    expect(recommendTerms({ ...choices, periods: false }).minParticipants).toBe(8);
+    expect(recommendTerms({ ...choices, minParticipants: 'all' }).minParticipants).toBe(40);
+  });
+});
+
+describe('recommendCommittee', () => {
+  it('needs owners and seven seats for the larger committee', () => {
+    expect(recommendCommittee({ nodes: 20 })).toEqual({ size: 4, threshold: 2 });
+    expect(recommendCommittee({ owners: 'one', nodes: 20, candidates: 6 })).toEqual({ size: 4, threshold: 2 });
+    expect(recommendCommittee({ owners: 'one', nodes: 20, committeeSize: 5 })).toEqual({ size: 5, threshold: 2 });
+  });
+});
