@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { LocalFleet } from '@secagg/protocol';
+import { type Fruitless, LocalFleet } from '@secagg/protocol';
 import { type TriggeredCluster } from '../cluster-config';
 import { checkOverdue } from './overdue';
 
@@ -11,13 +11,13 @@ const { cluster, coordinator } = new LocalFleet({
   random: randomBytes,
   nowMs,
 });
+const plan = { cluster, durationMs: 2 * MINUTE_MS, keys: [], fields: [], maxParticipants: 2 };
 
 it.each([
   ['interval', 17, []],
   ['interval', 18, ['result_overdue']],
   ['manual', 18, []],
 ])('judges a two-minute %s round that is %i minutes late', (kind, minutes, reasons) => {
-  const plan = { cluster, durationMs: 2 * MINUTE_MS, keys: [], fields: [], maxParticipants: 2 };
   const planned = { plan, trigger: { kind } } as unknown as TriggeredCluster;
   const found = checkOverdue(
     coordinator.state,
@@ -26,4 +26,23 @@ it.each([
     nowMs + minutes * MINUTE_MS,
   );
   expect(found.map(({ reason }) => reason)).toEqual(reasons);
+});
+
+describe.each([
+  ['one round, an hour ago', 1, 60],
+  ['two rounds in a row', 2, 3],
+])('when the next round is not due after %s', (_, fruitless, minutes) => {
+  function listReasons(why: Fruitless): string[] {
+    const past = { announced: fruitless, announcedAtMs: nowMs, ended: fruitless, fruitless, why };
+    const state = { ...coordinator.state, pastRounds: new Map([[cluster, past]]) };
+    const planned = { plan, trigger: { kind: 'interval' } } as unknown as TriggeredCluster;
+    const next = { expectedMs: nowMs + 360 * MINUTE_MS, waitsFor: new Set<never>() };
+    return checkOverdue(state, planned, next, nowMs + minutes * MINUTE_MS).map(({ reason }) => reason);
+  }
+
+  it('reports no problem if every pair was withheld', () => expect(listReasons('all_withheld')).toEqual([]));
+
+  it.each(['too_few_routers', 'no_decision'] as const)('reports an overdue result after %s', (why) =>
+    expect(listReasons(why)).toEqual(['result_overdue']),
+  );
 });
