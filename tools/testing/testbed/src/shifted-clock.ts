@@ -1,26 +1,84 @@
-/** A wall clock that a test advances for every process that it starts with `environment`. Timers are unaffected. */
-import { renameSync, writeFileSync } from 'node:fs';
+/**
+ * A wall clock that a test advances. Processes follow it if they start with `environment`, which also works for
+ * archived releases. Services inside the Jest worker follow the clock that {@link ShiftedClock.install} returns.
+ */
+import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
+
+interface ClockPatch {
+  patchClock(file: string, scopes: readonly object[]): void;
+  restoreClock(): void;
+}
+
+const readRealClock = Date.now.bind(Date);
+/** The global object outside Jest's context, in which embedded services run. */
+const outerScope = runInThisContext('globalThis') as typeof globalThis;
+
+/** Bypasses Jest's module loader, so that one copy of the patch serves all specs of a worker. */
+const loadPatch = (): ClockPatch =>
+  outerScope.process.getBuiltinModule('node:module').createRequire(__filename)('./patch-clock.cjs') as ClockPatch;
 
 export class ShiftedClock {
+  private static installed: ShiftedClock | undefined;
+
   readonly environment: Readonly<Record<string, string>>;
   private shiftMs = 0;
+  private releases = 0;
+  private users = 0;
 
-  constructor(directory: string) {
+  constructor(directory: string = mkdtempSync(join(tmpdir(), 'secagg-clock-'))) {
     this.environment = {
       CLOCK_SHIFT_FILE: join(directory, 'clock'),
       NODE_OPTIONS: `--require ${JSON.stringify(require.resolve('./shift-clock-preload.cjs'))}`,
     };
-    this.advance(0);
+    this.save();
+  }
+
+  /**
+   * Returns a clock that the test itself also follows, with the in-process and embedded services that it starts later.
+   * Overlapping calls share one clock. Pair each call with {@link uninstall}, after the services have stopped.
+   */
+  static install(): ShiftedClock {
+    const clock = (ShiftedClock.installed ??= new ShiftedClock());
+    if (clock.users++ === 0)
+      loadPatch().patchClock(clock.environment.CLOCK_SHIFT_FILE, [...new Set([globalThis, outerScope])]);
+    return clock;
+  }
+
+  uninstall(): void {
+    if (this.users === 0 || --this.users > 0) return;
+    ShiftedClock.installed = undefined;
+    loadPatch().restoreClock();
   }
 
   get nowMs(): number {
-    return Date.now() + this.shiftMs;
+    return readRealClock() + this.shiftMs;
   }
 
+  /** Moves the wall clock. Timers are unaffected. */
   advance(ms: number): void {
+    this.shiftMs += ms;
+    this.save();
+    // Readers cache the shift for the current millisecond.
+    for (const savedMs = readRealClock(); readRealClock() === savedMs;);
+  }
+
+  /** Moves the wall clock forward to a time, unless that time has passed. */
+  advanceTo(timeMs: number): void {
+    this.advance(Math.max(0, timeMs - this.nowMs));
+  }
+
+  /** Fires the pending send slots of held rounds, without moving the wall clock. See `held-round.ts`. */
+  releaseSlots(): void {
+    this.releases++;
+    this.save();
+  }
+
+  private save(): void {
     const file = this.environment.CLOCK_SHIFT_FILE;
-    writeFileSync(`${file}.next`, String((this.shiftMs += ms)));
+    writeFileSync(`${file}.next`, `${this.shiftMs} ${this.releases}`);
     renameSync(`${file}.next`, file);
   }
 }

@@ -1,0 +1,145 @@
+/**
+ * Drives a round without depending on the machine's speed. Every node has a send slot that is too distant to miss, so
+ * the round is held until the test releases the slots. The services run their production code unchanged.
+ *
+ * @example
+ * ```ts
+ * const clock = ShiftedClock.install(); // Call `clock.uninstall()` after the services have stopped.
+ * await startCoordinator({ ...config, clusters: [{ ...plan, durationMs: HELD_ROUND_MS }] });
+ * const local = await LocalNode.start({ ...settings, ...HELD_SLOT });
+ * const child = await NodeProcess.start({ ...settings, ...HELD_SLOT, ...clock.environment });
+ *
+ * // Start the round, or let the coordinator schedule it.
+ * const round = await HeldRound.waitForAnnouncement(clock, coordinatorClient, cluster);
+ * const { phase } = await round.finish([local.client, child.client]);
+ * ```
+ *
+ * To act between the steps, call `waitUntilPrepared`, `sendContributions`, `HeldRound.close` and
+ * `HeldRound.waitForOutcome` yourself. The first two need no coordinator, so they also work with a double.
+ */
+import { type CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
+import { type RoundConfig, roundConfigMessage, type RoundStatus } from '@secagg/schema';
+import { pollUntil } from '@secagg/test-support/wait';
+import { type ShiftedClock } from './shifted-clock';
+
+/** The settings of a node whose rounds are held. `patch-clock.cjs` recognises the slot's timer by its length. */
+export const HELD_SLOT = { SECAGG_PREPARE_MS: '75000', SECAGG_SEND_SPREAD_MS: '0' } as const;
+
+/**
+ * The `durationMs` of a held round. It covers the slot and a node's allowance for 50,000 requests. It is no longer,
+ * because a coordinator whose clock skips two minutes considers its committee unresponsive.
+ */
+export const HELD_ROUND_MS = 95_000;
+
+/** Only guards against hangs. */
+const WAIT_LIMIT_MS = 180_000;
+const LONG_POLL_MS = 1000;
+const FINAL_PHASES: readonly string[] = ['published', 'aborted', 'undecided'];
+
+type NodeStatus = Pick<RouterNodeStatus, 'participations' | 'last_refusal'>;
+/** A node's URL, or its client. */
+export type RoundNode = string | { status(): Promise<NodeStatus> };
+type Coordinator = Pick<CoordinatorClient, 'openRound' | 'roundStatus'>;
+
+async function readStatus(node: RoundNode): Promise<NodeStatus> {
+  if (typeof node !== 'string') return node.status();
+  const response = await fetch(`${node}/v1/status`);
+  if (!response.ok) throw new Error(`${node} responded with status ${response.status}: ${await response.text()}`);
+  return (await response.json()) as NodeStatus;
+}
+
+async function waitForNodes(nodes: readonly RoundNode[], round: number, step: 'prepared' | 'sent'): Promise<void> {
+  for (const [index, node] of nodes.entries()) {
+    let status: NodeStatus | undefined;
+    const isDone = async (): Promise<boolean> => {
+      status = await readStatus(node);
+      const state = status.participations.find((participation) => participation.round === round)?.state;
+      return state !== undefined && (step === 'prepared' || state !== 'prepared');
+    };
+    if (await pollUntil(isDone, WAIT_LIMIT_MS)) continue;
+    const rejection = JSON.stringify(status?.last_refusal);
+    throw new Error(`node ${index} has not ${step} its contribution to round ${round}; last rejection: ${rejection}`);
+  }
+}
+
+/** Waits until each node has stored its contribution. The nodes have not sent anything yet. */
+export const waitUntilPrepared = (nodes: readonly RoundNode[], round: number): Promise<void> =>
+  waitForNodes(nodes, round, 'prepared');
+
+/**
+ * Waits until the nodes are prepared, releases their slots, and waits for their receipts. List every node that joins
+ * the round, because the release applies to all nodes on the clock, and one that is still preparing misses its slot. If
+ * a node will get no receipt, call `waitUntilPrepared` and `clock.releaseSlots()` instead.
+ */
+export async function sendContributions(clock: ShiftedClock, nodes: readonly RoundNode[], round: number) {
+  await waitUntilPrepared(nodes, round);
+  clock.releaseSlots();
+  await waitForNodes(nodes, round, 'sent');
+}
+
+/** A round of a real coordinator. All parties must follow the clock, because closing the round may advance it. */
+export class HeldRound {
+  private sent = 0;
+
+  constructor(
+    private readonly clock: ShiftedClock,
+    private readonly coordinator: Coordinator,
+    readonly config: RoundConfig,
+  ) {}
+
+  /** Waits until a round above `after` is collecting contributions. The test or the coordinator may start it. */
+  static async waitForAnnouncement(
+    clock: ShiftedClock,
+    coordinator: Coordinator,
+    cluster: string,
+    after = 0,
+  ): Promise<HeldRound> {
+    let config: RoundConfig | undefined;
+    await pollUntil(async () => {
+      // The coordinator does not count the poll of a router that is not on the roster.
+      const open = await coordinator.openRound(cluster, { after, router: 'held-round', waitMs: LONG_POLL_MS });
+      config = open && roundConfigMessage.decode(open.announcement.body);
+      return config !== undefined;
+    }, WAIT_LIMIT_MS);
+    if (!config) throw new Error(`the coordinator announced no round after round ${after}`);
+    return new HeldRound(clock, coordinator, config);
+  }
+
+  get number(): number {
+    return this.config.round;
+  }
+
+  /** Lets the nodes contribute, closes the round, and returns its final status. */
+  async finish(nodes: readonly RoundNode[]): Promise<RoundStatus> {
+    await this.send(nodes);
+    await this.close();
+    return this.waitForOutcome();
+  }
+
+  /** See {@link sendContributions}. */
+  async send(nodes: readonly RoundNode[]): Promise<void> {
+    await sendContributions(this.clock, nodes, this.number);
+    this.sent = nodes.length;
+  }
+
+  /** Moves the clock to the deadline. A full round closes by itself, and a skip would expire its later timeouts. */
+  async close(): Promise<void> {
+    const { cluster, round, max_participants, deadline_ms } = this.config;
+    const status = await this.coordinator.roundStatus(cluster, round);
+    // A replica's count can lag behind the receipts.
+    if (status?.phase === 'collecting' && Math.max(status.contributions, this.sent) < max_participants)
+      this.clock.advanceTo(deadline_ms);
+  }
+
+  async waitForOutcome(): Promise<RoundStatus> {
+    const { cluster, round } = this.config;
+    let status: RoundStatus | undefined;
+    const isFinal = async (): Promise<boolean> => {
+      status = await this.coordinator.roundStatus(cluster, round);
+      return FINAL_PHASES.includes(status?.phase ?? '');
+    };
+    if (!(await pollUntil(isFinal, WAIT_LIMIT_MS)) || !status)
+      throw new Error(`round ${round} has not finished; its phase is ${status?.phase}`);
+    return status;
+  }
+}
