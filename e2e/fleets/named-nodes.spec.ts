@@ -1,7 +1,6 @@
 /** Tests the commands that name, admit and replace nodes, against a real coordinator. */
 import { cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { readLedgerMarker } from '@secagg/host';
 import { eventually } from '@secagg/test-support/wait';
 import { type PartyId } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
@@ -181,7 +180,6 @@ describe('with a coordinator', () => {
     await fleet.admit('a');
     expect((await fetchCertificate('a'))?.public_key).not.toEqual(before?.public_key);
     expect((await fleet.join('a')).out).toContain('already on the roster');
-    expect(readLedgerMarker(fleet.at('a', 'identity.key'))).toBeUndefined();
   });
 
   it.each([

@@ -127,7 +127,7 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
     config,
     signals: describeSignalTerms(settings),
     ...addWarnings({}, [
-      ...markLostLedger(directory, false, options.assumeSpentRho),
+      ...markLostLedger(directory, options.assumeSpentRho),
       ...(needsFleet(directory, options) ? [warning] : []),
     ]),
   };
@@ -171,7 +171,8 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const hasPredecessor = !isAdmitted && (present.certificates.has(id) || token.predecessor !== undefined);
     const isMember = before !== undefined && !wasStandalone;
     // Mark the ledger first, because the roster no longer shows the predecessor once the request is approved.
-    const warnings = markLostLedger(directory, hasPredecessor && !isMember, options.assumeSpentRho, token.predecessor);
+    const replacement = hasPredecessor ? { isMember, predecessor: token.predecessor } : undefined;
+    const warnings = markLostLedger(directory, options.assumeSpentRho, replacement);
     // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
     if (!isAdmitted) await client.enrol(request);
     standaloneKey?.reseal();

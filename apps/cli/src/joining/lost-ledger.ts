@@ -14,29 +14,37 @@ export const assumeSpentOption = [
   nonNegative,
 ] as const;
 
-/** Writes the marker from which the node learns that an earlier ledger is missing, and returns warnings. */
-export function markLostLedger(
-  directory: string,
-  isReplacement: boolean,
-  assumedRho: number | undefined,
-  predecessor?: Predecessor,
-): string[] {
-  if (!isReplacement && assumedRho === undefined) return [];
+/** Describes a node whose name has had another key. */
+interface Replacement {
+  /** Whether the directory was configured for a fleet before. If it has a ledger, the node continues with it. */
+  readonly isMember: boolean;
+  readonly predecessor: Predecessor | undefined;
+}
+
+/**
+ * Writes the marker from which the node learns that an earlier ledger may be missing, and returns warnings. The node
+ * applies the marker only if it has no ledger. Neither a configuration nor a database file proves that it has one.
+ */
+export function markLostLedger(directory: string, assumedRho: number | undefined, replacement?: Replacement): string[] {
+  if (!replacement && assumedRho === undefined) return [];
+  const predecessor = replacement?.predecessor;
   const setUp = readNodeSettings(directory) && readLocalSetUp(directory);
   const dataDir = setUp?.dataDir ?? join(directory, NEW_NODE_SETTINGS.dataDir);
   const keyFile = setUp?.identityKeyFile ?? join(directory, NEW_NODE_SETTINGS.identityKeyFile);
   if (existsSync(join(dataDir, 'router.db'))) {
-    if (isReplacement && assumedRho !== 0)
+    if (replacement?.isMember === false && assumedRho !== 0)
       throw new CommandError(
         `this node replaces another, whose spending the ledger in ${dataDir} lacks; choose an empty directory with ` +
           '--dir, or pass --assume-spent-rho 0 if the other node spent nothing',
       );
+    // The database may be empty, for example if the node was started before it could reach the fleet.
+    if (replacement?.isMember && !readLedgerMarker(keyFile)) writeMarker(keyFile, predecessor);
+    if (assumedRho === undefined) return [];
     return ['--assume-spent-rho charged nothing, because the node already has a ledger; remove the option'];
   }
   // A repeated command retains the bound that an earlier one was given.
   if (assumedRho === undefined && readLedgerMarker(keyFile)?.assumedRho !== undefined) return [];
-  writeLedgerMarker(keyFile, assumedRho ?? predecessor);
-  copyOwner(getLedgerMarkerPath(keyFile), keyFile);
+  writeMarker(keyFile, assumedRho ?? predecessor);
   if (assumedRho !== undefined) return [];
   if (predecessor)
     return [
@@ -49,4 +57,9 @@ export function markLostLedger(
     'this node replaces another, so it starts with its whole privacy budget spent; if you know an upper bound, pass ' +
       '--assume-spent-rho before the first start',
   ];
+}
+
+function writeMarker(keyFile: string, bound: number | Predecessor | undefined): void {
+  writeLedgerMarker(keyFile, bound);
+  copyOwner(getLedgerMarkerPath(keyFile), keyFile);
 }
