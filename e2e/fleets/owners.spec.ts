@@ -168,7 +168,7 @@ describe('with several owners', () => {
   it('admits a node and its replacement from their own file', async () => {
     for (const directory of ['first', 'second']) {
       const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
-      expect(String(privacy)).toMatch(/2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7/);
+      expect(String(privacy)).toMatch(/2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.09\./);
       expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', maxRequestsPerRound: 100_000 });
       expect(await fleet.maintain()).toContain('approved f');
       await fleet.json('routers revoke f');
@@ -234,7 +234,9 @@ describe('fleet upgrade --owners', () => {
       await start(options);
       await fleet.json(`cluster add-model n --config ${fleet.at('server/coordinator.json')}`);
       const before = fleet.directory.policy();
-      const { changes, warnings } = await fleet.json('fleet upgrade --owners several');
+      const { out, err } = await fleet.run('fleet upgrade --owners several --json');
+      const { changes, warnings } = JSON.parse(out) as Record<string, unknown>;
+      for (const text of [err, String(warnings)]) expect(text).toContain("directory's: it adds the models n; if");
       expect(changes).toContain('maximum epsilon: 0.5 (was: 1)');
       expect(String(warnings)).toContain('routers invite a b c d e f --preapprove');
       const { committee, clusters } = (await fleet.fetchPublished()).policy;
@@ -257,6 +259,7 @@ describe('fleet upgrade --owners', () => {
     const { changes, warnings } = await fleet.json('fleet upgrade --owners one --dry-run');
     expect(changes).toContain('proofs: on (was: off)');
     expect(String(warnings)).toContain('started: a');
+    expect(String(warnings)).not.toContain('differs');
     expect(readCluster().layout?.pairs).toBeUndefined();
   });
 

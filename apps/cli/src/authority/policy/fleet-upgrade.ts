@@ -1,6 +1,6 @@
 /** Checks that the nodes support the new terms, and then signs and publishes them. */
 import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
-import { CommandError, UsageError, addWarnings } from '../../output';
+import { CommandError, type CommandOutput, UsageError, addWarnings } from '../../output';
 import { OWNERS_HINT } from './owners/options';
 import { chooseUpgradeOptions, describeOldNodes, fetchRunningPlan, warnAboutSharedFile } from './owners/upgrade';
 import { signAndPublish } from '../publishing/publish';
@@ -12,7 +12,7 @@ type UpgradeOptions = Parameters<typeof applyPolicyOptions>[0] & {
   readonly force?: true;
 };
 
-export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOptions) {
+export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOptions, output: CommandOutput) {
   const { dir: directory, owners, readers, cluster = clusterName(onlyCluster(directory), directory) } = options;
   const changesRounds = Boolean(owners ?? options.input ?? options.periods);
   if (!changesRounds && !readers)
@@ -34,9 +34,12 @@ export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOp
     owners && (await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash)));
   const warnings = [...(oldNodes ? [oldNodes] : []), ...(owners ? warnAboutSharedFile(directory, owners) : [])];
   const sign = (): object => {
-    const implied = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);
+    const { implied, differences = [] } = owners && plan ? chooseUpgradeOptions(directory, hash, owners, plan) : {};
+    // The result appears only after the policy is signed and published.
+    if (!options.dryRun) for (const difference of differences) output.err(`Warning: ${difference}`);
+    const listed = output.isReadable && !options.dryRun ? warnings : [...differences, ...warnings];
     const hint = !owners && !directory.record().owners && { recommendation: OWNERS_HINT };
-    return addWarnings({ ...applyPolicyOptions({ ...implied, ...options, cluster }), ...hint }, warnings);
+    return addWarnings({ ...applyPolicyOptions({ ...implied, ...options, cluster }), ...hint }, listed);
   };
   return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
 }

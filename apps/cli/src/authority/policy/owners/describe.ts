@@ -8,6 +8,9 @@ export const describePairs = ({ models, tasks, max_requests: limit, proofs }: Si
   `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router may count up to ${limit} requests per pair in a round, ` +
   (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit');
 
+export const formatRoundEpsilon = (units: number): string =>
+  String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3)));
+
 function listTerms(cluster: ClusterPolicy): Record<string, string> {
   const { layout, periods, verified_inputs: limits, max_round_rho_units: units } = cluster;
   const pairs = layout?.pairs;
@@ -19,7 +22,7 @@ function listTerms(cluster: ClusterPolicy): Record<string, string> {
     'limit on requests': pairs ? `${pairs.max_requests} per pair` : 'per router',
     proofs: pairs?.proofs ? 'on' : otherProofs,
     latency: pairs && layout.input === 'requests' ? 'successful requests' : 'all requests',
-    'maximum epsilon': String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3))),
+    'maximum epsilon': formatRoundEpsilon(units),
     periods: periods ? formatPeriod(periods.min_ms) : 'none',
   };
 }

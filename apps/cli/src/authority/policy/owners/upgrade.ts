@@ -13,6 +13,7 @@ import { clusterName } from '../../directory/fleet-lookup';
 import { CommandError } from '../../../output';
 import { findLocalPlan, findSignedCluster, listDetectable } from '../signed-terms/configured-terms';
 import { rejectConflicts } from '../signed-terms/conflicts';
+import { warnAboutServedTerms } from './plan-differences';
 import { type CatalogueNames, fetchCatalogue } from './signed-names';
 
 /**
@@ -73,24 +74,31 @@ function checkDetectedTasks(
 
 type ImpliedOptions = Partial<RunningPlan> & { readonly verifiedInputs?: 'on'; readonly requestsPerPair?: number };
 
-/** Returns the policy options that `--owners` implies. The coordinator cannot change terms that are already signed. */
+/**
+ * Returns the policy options that `--owners` implies, and warnings about those that only the coordinator vouches for.
+ * The coordinator cannot change terms that are already signed.
+ */
 export function chooseUpgradeOptions(
   directory: FleetDirectory,
   hash: string,
   owners: Owners,
   plan: RunningPlan,
-): ImpliedOptions {
+): { implied: ImpliedOptions; differences: string[] } {
   const signed = findSignedCluster(directory, hash);
   if (!signed) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
   if (signed.layout?.pairs) {
     const limit = signed.layout.pairs.max_requests;
     // The record may come from the upgrade of another cluster, or from an interrupted one.
     const isChosen = directory.record().owners === owners && limit !== REQUESTS_PER_PAIR.one;
-    return { plannedKeys: plan.plannedKeys, ...(isChosen && { requestsPerPair: limit }) };
+    return { implied: { plannedKeys: plan.plannedKeys, ...(isChosen && { requestsPerPair: limit }) }, differences: [] };
   }
   checkDetectedTasks(directory, signed, plan.tasks);
   const maxRoundUnits = Math.min(plan.maxRoundUnits ?? Infinity, signed.max_round_rho_units);
-  return { ...plan, maxRoundUnits, verifiedInputs: 'on' };
+  const served = { ...plan, maxRoundUnits };
+  return {
+    implied: { ...served, verifiedInputs: 'on' },
+    differences: warnAboutServedTerms(served, findLocalPlan(directory, hash), signed.max_round_rho_units),
+  };
 }
 
 /** An owner who has the shared file could join under another node's name, and so gain a second committee seat. */

@@ -10,7 +10,7 @@ import { clusterName } from '../../directory/fleet-lookup';
 import { CommandError } from '../../../output';
 import { type WatchSettings } from '../fleet-watch';
 
-interface Plan {
+export interface Plan {
   readonly cluster: string;
   readonly keys?: readonly string[];
   readonly models?: readonly string[];
@@ -20,7 +20,12 @@ interface Plan {
   readonly sampled?: boolean;
   readonly maxParticipants?: number;
   readonly maxRequestsPerRouter?: number;
-  readonly privacy?: { readonly allocation?: object };
+  readonly privacy?: {
+    readonly allocation?: object;
+    readonly epsilon?: number;
+    readonly rho?: number | 'unsafe-none';
+    readonly deltaInverse?: number;
+  };
   readonly combination?: string;
   readonly trigger?: { readonly everyMs?: number };
 }

@@ -1,0 +1,57 @@
+/** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DEFAULT_TASKS, splitSignalKey } from '@secagg/schema';
+import { type Plan } from '../signed-terms/configured-terms';
+import { formatRoundEpsilon } from './describe';
+import { type CatalogueNames } from './signed-names';
+
+interface ServedTerms extends CatalogueNames {
+  readonly maxRoundUnits: number;
+}
+
+/** Returns the cost of a round, or Infinity if the plan has no fixed cost. */
+function getPlannedUnits({ privacy: { epsilon, rho, deltaInverse = 1e6 } = {} }: Plan): number {
+  if (typeof epsilon === 'number') return rhoToBudgetUnits(epsilonToRho(epsilon, 1 / deltaInverse));
+  return typeof rho === 'number' ? rhoToBudgetUnits(rho) : Infinity;
+}
+
+function listPlannedNames({ keys, models, tasks }: Plan): CatalogueNames {
+  if (!keys) return { models: models ?? [], tasks: tasks ?? DEFAULT_TASKS };
+  const pairs = keys.map(splitSignalKey);
+  return { models: pairs.map(({ model }) => model), tasks: pairs.map(({ task }) => task) };
+}
+
+function compareNames(kind: string, served: readonly string[], planned: readonly string[]): string[] {
+  const subtract = (names: readonly string[], others: readonly string[]): string =>
+    [...new Set(names)].filter((name) => !others.includes(name)).join(', ');
+  const [added, missing] = [subtract(served, planned), subtract(planned, served)];
+  return [...(added ? [`adds the ${kind} ${added}`] : []), ...(missing ? [`lacks the ${kind} ${missing}`] : [])];
+}
+
+/**
+ * Returns a warning unless the directory's plan confirms the terms. The coordinator is not trusted to choose them.
+ * @param signedUnits the current policy's limit on the cost of a round, which an upgrade never raises
+ */
+export function warnAboutServedTerms(served: ServedTerms, plan: Plan | undefined, signedUnits: number): string[] {
+  const epsilon = formatRoundEpsilon(served.maxRoundUnits);
+  const remedy =
+    'if that is wrong, correct the signed terms with secagg cluster add-model, remove-model, add-task or ' +
+    'remove-task, or with secagg fleet policy --cluster <id> --epsilon';
+  if (!plan)
+    return [
+      `the fleet directory has no plan to compare with, so the upgrade signs what the coordinator reports: the ` +
+        `models ${served.models.join(', ')}, the tasks ${served.tasks.join(', ')} and epsilon ${epsilon}; ${remedy}`,
+    ];
+  const planned = listPlannedNames(plan);
+  const plannedEpsilon = formatRoundEpsilon(Math.min(getPlannedUnits(plan), signedUnits));
+  const differences = [
+    ...compareNames('models', served.models, planned.models),
+    ...compareNames('tasks', served.tasks, planned.tasks),
+    ...(epsilon === plannedEpsilon ? [] : [`allows epsilon ${epsilon} instead of ${plannedEpsilon}`]),
+  ];
+  if (differences.length === 0) return [];
+  return [
+    "the upgrade signs the coordinator's plan, which differs from the fleet directory's: it " +
+      `${differences.join('; it ')}; ${remedy}`,
+  ];
+}
