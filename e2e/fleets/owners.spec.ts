@@ -168,7 +168,9 @@ describe('with several owners', () => {
   it('admits a node and its replacement from their own file', async () => {
     for (const directory of ['first', 'second']) {
       const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
-      expect(String(privacy)).toMatch(/2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.09\./);
+      expect(String(privacy)).toMatch(
+        /2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.09\./,
+      );
       expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', maxRequestsPerRound: 100_000 });
       expect(await fleet.maintain()).toContain('approved f');
       await fleet.json('routers revoke f');

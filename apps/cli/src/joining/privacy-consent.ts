@@ -69,15 +69,16 @@ function describePairLimit(
 ): string[] {
   if (!layout?.pairs) return [];
   const factor = getChangedRequestFactor(buildSignedFields(layout), listSignedKeys(layout.pairs).length);
-  const displaced = toEpsilon(Math.ceil((layout.input === 'requests' ? factor : MAX_CHANGED_FACTOR) * round));
+  const displacedUnits = Math.ceil((layout.input === 'requests' ? factor : MAX_CHANGED_FACTOR) * round);
   return [
     `The policy signs the ${describePairs(layout.pairs)}.`,
     ...(typeof ownLimit === 'number'
       ? [`This node also counts at most ${ownLimit} observations in a round, across all pairs (maxRequestsPerRound).`]
       : []),
     `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
-      `has an epsilon of up to ${displaced}. It can be higher with a limit per requester or a full store; see ` +
-      'docs/reference/privacy.md.',
+      `has an epsilon of up to ${toEpsilon(displacedUnits)}. A request that changes its model or task can displace ` +
+      `another in both pairs, and has an epsilon of up to ${toEpsilon(2 * displacedUnits)}. Both values can be higher ` +
+      'with a limit per requester or a full store; see docs/reference/privacy.md.',
   ];
 }
 

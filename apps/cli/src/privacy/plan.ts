@@ -106,7 +106,7 @@ export function planPrivacy(options: PlanOptions) {
     compares:
       '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
       'values of a request, such as a good and a bad answer, and also applies to a request that displaces another ' +
-      'at a limit',
+      'at a limit; a request that changes its model or task at a limit costs up to twice the rho of that change',
     rho: charged,
     tau: worstCase.tau,
     delta: atDelta,

@@ -18,6 +18,7 @@ export interface PairLimits {
   readonly node: number;
   readonly capacity: number;
   readonly requester?: number;
+  readonly tasks?: string[];
   /** Enables periods. */
   readonly startMs?: number;
 }
@@ -35,7 +36,7 @@ export class PairStore {
   ) {
     const { pair, capacity, requester, startMs } = limits;
     this.sample = { maxObservations: capacity, maxRequestsPerRound: limits.node };
-    const signed = createSignedLayout({ pairs: { models: ['a', 'b', 'c'], maxRequests: pair } });
+    const signed = createSignedLayout({ pairs: { models: ['a', 'b', 'c'], tasks: limits.tasks, maxRequests: pair } });
     const draw = (): number => this.current.draw;
     this.tables = openObservationTables({ dataDir, hash: (id) => id, draw, requestsPerRequester: requester });
     this.tables.reservoir.setSignedPairs(signed.pairs, this.sample);
