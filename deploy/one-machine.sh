@@ -6,7 +6,7 @@ deploy=$(dirname "$0")
 "$deploy/compose/fleet.sh" fleet http://127.0.0.1:8400 > fleet.log
 trap 'kill $(jobs -p); wait' EXIT
 
-export SECAGG_MONITOR_HOST=127.0.0.1
+export SECAGG_MONITOR_HOST=127.0.0.1 SECAGG_MONITOR_TOKEN_FILE=$PWD/fleet/monitor.key
 
 # The coordinator would otherwise reject its `data` directory as ambiguous, because there is also one here.
 data=fleet/parties/coordinator/data

@@ -21,6 +21,7 @@ x-router: &router
 x-router-environment: &router-environment
   SECAGG: node /app/dist/tools/cli/main.js
   SECAGG_DATA_DIR: /var/lib/secagg/node/data
+  SECAGG_MONITOR_TOKEN_FILE: /etc/secagg/monitor.key
   # The nodes share one machine, so they need more time to prepare their contributions.
   SECAGG_PREPARE_MS: '6000'
 
@@ -36,6 +37,7 @@ services:
       - fleet:/var/lib/secagg
       - coordinator-files:/export/coordinator
       - invitations:/export/invitations
+      - prometheus-files:/export/prometheus
       - ./fleet.sh:/fleet.sh:ro
     environment: { SECAGG: node /app/main.js }
     entrypoint: [sh, /fleet.sh, /var/lib/secagg, 'http://coordinator:8400', /export]
@@ -57,6 +59,7 @@ services:
     environment:
       SECAGG_CONFIG: /etc/secagg/coordinator.json
       SECAGG_LOGINS_FILE: /etc/secagg/logins
+      SECAGG_MONITOR_TOKEN_FILE: /etc/secagg/monitor.key
 
   router-0:
     <<: *router
@@ -108,8 +111,12 @@ services:
     image: prom/prometheus:v3.5.0
     restart: unless-stopped
     ports: ['127.0.0.1:9090:9090']
+    depends_on:
+      fleet: { condition: service_completed_successfully }
     volumes:
-      ['./prometheus.yml:/etc/prometheus/prometheus.yml:ro', '../prometheus/rules.yml:/etc/prometheus/rules.yml:ro']
+      - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ../prometheus/rules.yml:/etc/prometheus/rules.yml:ro
+      - prometheus-files:/etc/secagg:ro
 
   grafana:
     image: grafana/grafana:12.1.1
@@ -128,6 +135,7 @@ volumes:
   fleet:
   invitations:
   coordinator-files:
+  prometheus-files:
   coordinator:
   router-0:
   router-1:

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Creates a trial fleet with invitations for four nodes. For production, see docs/reference/deploy.md.
 #   deploy/compose/fleet.sh DIRECTORY [COORDINATOR_URL [EXPORT_DIRECTORY]]
-# EXPORT_DIRECTORY receives the files for the coordinator and the nodes, which must not see the authority's key.
+# EXPORT_DIRECTORY receives the files for the other services, which must not see the authority's key.
 # Set SECAGG to the command if `secagg` is not on PATH.
 set -eu
 : "${SECAGG:=secagg}"
@@ -59,8 +59,15 @@ if [ ! -e "$coordinator/logins" ]; then
   $SECAGG login add trial --role operator --file "$coordinator/logins" > "$directory/login.json"
 fi
 
+# Create the token with which Prometheus reads results from the monitor ports.
+token=$directory/monitor.key
+[ -s "$token" ] || od -An -N32 -tx1 /dev/urandom | tr -d ' \n' > "$token"
+
 if [ $# -ge 3 ]; then
-  mkdir -p "$3/coordinator" "$3/invitations"
+  mkdir -p "$3/coordinator" "$3/invitations" "$3/prometheus"
+  for service in coordinator invitations prometheus; do cp "$token" "$3/$service"; done
+  # Prometheus runs as another user. No other running service mounts its volume.
+  chmod 644 "$3/prometheus/monitor.key"
   cp "$coordinator"/* "$3/coordinator"
   if has_issued_keys; then
     mkdir -p "$3/invitations/parties"

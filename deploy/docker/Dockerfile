@@ -65,7 +65,8 @@ COPY --from=build /main/apps/parent ./
 FROM runtime AS secagg
 # Mount points for the files that the Compose trial passes to other services. A new volume inherits their owner.
 USER 0
-RUN install -d -o 10001 -g 0 -m 0770 /export/coordinator /export/invitations
+RUN install -d -o 10001 -g 0 -m 0770 /export/coordinator /export/invitations \
+  && install -d -o 10001 -g 0 -m 0775 /export/prometheus
 USER 10001:10001
 COPY --from=build /main/tools/cli ./
 ENTRYPOINT ["node", "/app/main.js"]

@@ -36,6 +36,8 @@ spec:
             - { name: SECAGG_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: SECAGG_HOST, value: 127.0.0.1 }
             - { name: SECAGG_DATA_DIR, value: /var/lib/secagg/node/data }
+            - { name: SECAGG_MONITOR_TOKEN_FILE, value: /etc/secagg/monitor/token }
+            - { name: SECAGG_GROUP_ACCESS, value: 'true' }
           resources: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 1Gi } }
           securityContext:
             runAsNonRoot: true
@@ -45,7 +47,10 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           volumeMounts:
             - { name: secagg-invitations, mountPath: /etc/secagg/invitations, readOnly: true }
+            - { name: secagg-monitor, mountPath: /etc/secagg/monitor, readOnly: true }
             # Replace `data` with the name of one of your volumeClaimTemplates.
             - { name: data, mountPath: /var/lib/secagg, subPath: secagg }
       volumes:
         - { name: secagg-invitations, secret: { secretName: secagg-invitations, optional: true } }
+        # The key `token` lets Prometheus read results and estimates.
+        - { name: secagg-monitor, secret: { secretName: secagg-monitor, defaultMode: 0400, optional: true } }

@@ -1,5 +1,8 @@
 # Sample Prometheus configuration for one fleet whose services set monitorPort. Replace the targets with your own. Each
 # owner should scrape only their own nodes (docs/reference/monitoring.md, "Metrics").
+#
+# For targets on other machines, add the token in their monitorTokenFile to each job:
+#   authorization: { credentials_file: /etc/prometheus/monitor.key }
 global:
   scrape_interval: 30s
   evaluation_interval: 30s

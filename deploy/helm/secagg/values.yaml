@@ -97,5 +97,10 @@ networkPolicy:
   # NetworkPolicy peers that are allowed to reach a shared node's API. The default is every pod in the namespace.
   gateways: [{ podSelector: {} }]
 
-# Creates a ServiceMonitor and a PrometheusRule for the Prometheus Operator.
-monitoring: { enabled: false, labels: {} }
+monitoring:
+  # Creates a ServiceMonitor and a PrometheusRule for the Prometheus Operator.
+  enabled: false
+  labels: {}
+  # Name of the Secret whose key `token` lets Prometheus read results and estimates. The default is RELEASE-monitor,
+  # which the chart generates if `enabled` is true. Set it if you use `helm template`, which cannot retain a token.
+  tokenSecret: ''

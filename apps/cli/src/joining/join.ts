@@ -18,6 +18,7 @@ import { listGatewayLines, locateGatewayLines, saveGatewayLines } from './gatewa
 import { getInvitedId } from '../invitation-format/invitation-file';
 import { chooseDirectory, hasUsed, type JoinSource } from './join-source';
 import { markLostLedger } from './lost-ledger';
+import { chooseMonitorToken, createMonitorToken } from './monitor-token';
 import {
   describeCeiling,
   getConfigPath,
@@ -185,12 +186,15 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       ...unit,
       ...measures,
       ...chooseRowLimit(policy, before),
+      // A member's Prometheus may already rely on the open port.
+      ...(!isMember && chooseMonitorToken(present, before)),
       ...options.settings,
       ...optIn?.save(),
       ...(isLifetime && { budgetWindowDays: 0 }),
     };
     const built = buildSettings(before, { id, cluster, clusterName: token.cluster_name }, changes);
     const settings = policy && (!before || wasStandalone) ? recordConsent(present, policy, built) : built;
+    createMonitorToken(directory, settings);
     writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
     if (policy) warnings.push(...listRequiredConsent(policy), ...warnAboutSignals(policy, settings));

@@ -12,6 +12,7 @@ import { summariseRequests } from '../monitoring/request-summary';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
+import { checkMonitorExposure } from '../warnings/monitor-exposure';
 import { listProblems } from '../warnings/problems';
 
 const PARTICIPATIONS_SHOWN = 20;
@@ -89,7 +90,11 @@ async function buildStatus({ router, participant, readiness, member, features }:
   for (const feature of features) Object.assign(status, await feature.getStatus?.());
   const state = known ? getRouterState(router) : undefined;
   const note = describeMissingPeriods(state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster));
-  const exposure = [...router.exposure.listProblems(), ...(note ? [note] : [])];
+  const exposure = [
+    ...router.exposure.listProblems(),
+    ...(note ? [note] : []),
+    ...checkMonitorExposure(config, state?.view),
+  ];
   const requests = await describeRequests(router, status);
   return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, exposure) };
 }

@@ -25,6 +25,15 @@ securityContext:
   seccompProfile: { type: RuntimeDefault }
 {{- end }}
 
+{{- define "secagg.monitorSecret" -}}
+{{ .Values.monitoring.tokenSecret | default (printf "%s-monitor" .Release.Name) }}
+{{- end }}
+
+{{/* The Secret is optional. Without it, the monitor port shows results only inside the pod. */}}
+{{- define "secagg.monitorVolume" -}}
+{ name: secagg-monitor, secret: { secretName: {{ include "secagg.monitorSecret" . }}, defaultMode: 0400, optional: true } }
+{{- end }}
+
 {{- define "secagg.restrictions" -}}
 securityContext:
   readOnlyRootFilesystem: true

@@ -23,6 +23,7 @@ SECAGG_ALLOWED_HOSTS: '*'
 SECAGG_HOST: 127.0.0.1
 {{- end }}
 SECAGG_MONITOR_PORT: '9500'
+SECAGG_MONITOR_TOKEN_FILE: /etc/secagg/monitor/token
 SECAGG_GROUP_ACCESS: 'true'
 {{- if .node.identity }}
 SECAGG_IDENTITY_KEY_FILE: /etc/secagg/identity/identity.key
@@ -114,6 +115,7 @@ volumeMounts:
   {{- if .node.shared }}
   - { name: secagg-token, mountPath: /etc/secagg/token, readOnly: true }
   {{- end }}
+  - { name: secagg-monitor, mountPath: /etc/secagg/monitor, readOnly: true }
   - { name: data, mountPath: /var/lib/secagg }
   {{- with concat (.root.Values.node.extraVolumeMounts | default list) (.node.extraVolumeMounts | default list) }}
   {{- toYaml . | nindent 2 }}

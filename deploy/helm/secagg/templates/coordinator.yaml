@@ -50,6 +50,7 @@ spec:
             - { name: SECAGG_ID, value: {{ include "secagg.string" .id | quote }} }
             - { name: SECAGG_CONFIG, value: /etc/secagg/config/coordinator.json }
             - { name: SECAGG_MONITOR_PORT, value: '9400' }
+            - { name: SECAGG_MONITOR_TOKEN_FILE, value: /etc/secagg/monitor/token }
             - { name: SECAGG_GROUP_ACCESS, value: 'true' }
             {{- if .directorySecret }}
             {{- if .sealed }}
@@ -76,6 +77,7 @@ spec:
             - { name: identity, mountPath: /etc/secagg/identity, readOnly: true }
             - { name: documents, mountPath: /etc/secagg/documents, readOnly: true }
             {{- end }}
+            - { name: secagg-monitor, mountPath: /etc/secagg/monitor, readOnly: true }
             {{- with .extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -87,6 +89,7 @@ spec:
         - { name: identity, secret: { secretName: {{ .identity }}, defaultMode: 0400 } }
         - { name: documents, configMap: { name: {{ $.Values.documents }} } }
         {{- end }}
+        - {{ include "secagg.monitorVolume" $ }}
         {{- with .extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

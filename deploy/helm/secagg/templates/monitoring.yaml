@@ -1,4 +1,16 @@
 {{- if .Values.monitoring.enabled }}
+{{- $secret := include "secagg.monitorSecret" $ }}
+{{- if not .Values.monitoring.tokenSecret }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $secret }}
+  labels: {{- include "secagg.labels" $ | nindent 4 }}
+data:
+  # An upgrade retains the token.
+  token: {{ dig "data" "token" (randAlphaNum 43 | b64enc) (lookup "v1" "Secret" .Release.Namespace $secret) | quote }}
+---
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -11,7 +23,10 @@ spec:
   jobLabel: app.kubernetes.io/component
   selector:
     matchLabels: {{- include "secagg.labels" $ | nindent 6 }}
-  endpoints: [{ port: monitor, interval: 30s }]
+  endpoints:
+    - port: monitor
+      interval: 30s
+      authorization: { credentials: { name: {{ $secret }}, key: token } }
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

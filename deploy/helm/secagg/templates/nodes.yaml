@@ -58,6 +58,7 @@ spec:
         {{- with $node.shared }}
         - { name: secagg-token, secret: { secretName: {{ .tokenSecret }}, defaultMode: 0400 } }
         {{- end }}
+        - {{ include "secagg.monitorVolume" $ }}
         {{- with concat ($.Values.node.extraVolumes | default list) ($node.extraVolumes | default list) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

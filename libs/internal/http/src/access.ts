@@ -64,7 +64,8 @@ export function requireLogin(
 }
 
 /** Strips the port, any IPv6 brackets and a trailing dot from a Host header. */
-const parseHostname = (host: string): string => withoutDot(host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'));
+export const parseHostname = (host: string): string =>
+  withoutDot(host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1'));
 
 /** Strips the trailing dot of a fully qualified name. */
 const withoutDot = (name: string): string => name.replace(/\.$/, '');

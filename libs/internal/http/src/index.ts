@@ -17,6 +17,7 @@ export { type DirectCaller } from './direct-caller';
 export { httpServers } from './servers';
 export { limitsSchema } from './limits';
 export { Logins, type Session, sessionOperations } from './logins';
+export { restrictResults } from './monitor-access';
 export { getOpenApi } from './openapi';
 export {
   type Audience,

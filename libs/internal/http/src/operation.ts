@@ -19,6 +19,8 @@ export interface Call<Path = Readonly<Record<string, unknown>>, Query = Readonly
   readonly target?: string;
   /** Whether the request arrived on the monitor port, which requires no credentials. */
   readonly isFromMonitor?: boolean;
+  /** The address at the other end of the TCP connection, whatever any proxy reports. */
+  readonly peerAddress?: string | undefined;
   /** The body's media type, which is one of those that the operation declares. */
   readonly contentType: string;
   /** Aborts when the client disconnects or the service shuts down. Every wait should observe it. */

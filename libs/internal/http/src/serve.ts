@@ -265,6 +265,7 @@ function createCall(
     headers: request.headers,
     target: `${request.url.split('?', 1)[0]}?${query.toString()}`,
     isFromMonitor: access.isMonitor === true,
+    peerAddress: request.socket.remoteAddress,
     contentType: type,
     address,
     countRouter: (id) => admission.countRouter(id, address),

@@ -11,6 +11,7 @@ import { type Access, createAccess, withEarlyRejection } from './access';
 import { Admission, WorkQueue } from './admission';
 import { DirectCaller } from './direct-caller';
 import { type Limits } from './limits';
+import { restrictResults } from './monitor-access';
 import { type Operation } from './operation';
 import { problemReply, sendProblem } from './problem';
 import { rejectBody } from './request-body';
@@ -20,6 +21,8 @@ import { createListener, type ServeOptions } from './serve';
 interface Settings extends Where {
   readonly monitorHost: string;
   readonly monitorPort?: number | undefined;
+  readonly monitorTokenFile?: string | undefined;
+  readonly groupAccess?: boolean;
   readonly allowedHosts: readonly string[];
   readonly limits: Limits;
 }
@@ -88,15 +91,24 @@ export function httpServers(
       port === undefined
         ? undefined
         : // Accept any host, because monitors reach pods by address or by generated names.
-          serving(forMonitors(operations), { allowedHosts: ['*'], isMonitor: true }, { host, port, settings }),
+          serving(
+            forMonitors(operations, config, log),
+            { allowedHosts: ['*'], isMonitor: true },
+            { host, port, settings },
+          ),
   };
 }
 
-/** Selects the probes and metrics, and exempts them from login. They are safe to expose to monitoring systems. */
-const forMonitors = (operations: readonly Operation[]): Operation[] =>
-  operations
+/** Selects the probes and metrics, and exempts them from login. */
+function forMonitors(operations: readonly Operation[], config: Settings, log: Logger): Operation[] {
+  const { monitorTokenFile: file, groupAccess } = config;
+  return operations
     .filter(({ id }) => ['get-health', 'get-readiness', 'get-store-readiness', 'get-metrics'].includes(id))
-    .map((operation) => ({ ...operation, withoutLogin: true }));
+    .map((operation) => ({ ...operation, withoutLogin: true }))
+    .map((operation) =>
+      operation.id === 'get-metrics' && file ? restrictResults(operation, file, groupAccess, log) : operation,
+    );
+}
 
 interface HttpServerOptions extends ServeOptions {
   readonly limits: Limits;

@@ -138,6 +138,10 @@ export const processFields = {
     .optional()
     .describe('additional port that serves only /healthz, /readyz and /metrics, without a token'),
   monitorHost: listenHost.default('::').describe('listen address for monitorPort; :: also accepts IPv4'),
+  monitorTokenFile: path(
+    'file with a read-only bearer token (at least 16 characters, mode 0600 or 0400); if set, monitorPort serves ' +
+      'results and estimates only on loopback or with this token',
+  ).optional(),
   groupAccess: z
     .boolean()
     .default(false)

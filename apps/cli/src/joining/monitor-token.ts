@@ -1,0 +1,18 @@
+/** Keeps a new node's monitor port from showing results that only the fleet's members may read. */
+import { join } from 'node:path';
+import { systemRandom } from '@secagg/host';
+import { type FleetView, hex } from '@secagg/protocol';
+import { isWritten, writeSecret } from '../files';
+import { type NodeSettings } from '../node/node-directory';
+
+/** The extension makes Git ignore the file. */
+const TOKEN_FILE = 'monitor.key';
+
+export const chooseMonitorToken = ({ policy }: FleetView, settings: NodeSettings | undefined): NodeSettings =>
+  policy.readers === 'members' && settings?.monitorTokenFile === undefined ? { monitorTokenFile: TOKEN_FILE } : {};
+
+/** Generates the token, unless it exists or the owner has chosen another file. */
+export function createMonitorToken(directory: string, { monitorTokenFile }: NodeSettings): void {
+  const path = join(directory, TOKEN_FILE);
+  if (monitorTokenFile === TOKEN_FILE && !isWritten(path)) writeSecret(path, Buffer.from(`${hex(systemRandom(32))}\n`));
+}
