@@ -20,6 +20,7 @@ export class PairMatcher {
   private readonly models: ReadonlyMap<string, readonly string[]>;
   private readonly tasks: ReadonlyMap<string, readonly string[]>;
   private readonly cache = new Map<string, string>();
+  private readonly modelCache = new Map<string, string | undefined>();
 
   constructor({ models, tasks }: Pick<SignedPairs, 'models' | 'tasks'>) {
     this.models = indexNames(models, (model) => parseModelId(model).name);
@@ -43,10 +44,19 @@ export class PairMatcher {
     const cached = this.cache.get(key);
     if (cached !== undefined) return cached;
     const colon = key.lastIndexOf(':');
-    const model = isWatchKey(key) ? undefined : this.matchModel(key.slice(0, colon));
+    const model = isWatchKey(key) ? undefined : this.matchCachedModel(key.slice(0, colon));
     const matched = model === undefined ? key : joinKey(model, this.matchTask(key.slice(colon + 1)));
     if (this.cache.size >= MAX_CACHED_KEYS) this.cache.clear();
     this.cache.set(key, matched);
+    return matched;
+  }
+
+  /** Matches a model only once, even if each of its requests has another task label. */
+  private matchCachedModel(model: string): string | undefined {
+    if (this.modelCache.has(model)) return this.modelCache.get(model);
+    const matched = this.matchModel(model);
+    if (this.modelCache.size >= MAX_CACHED_KEYS) this.modelCache.clear();
+    this.modelCache.set(model, matched);
     return matched;
   }
 

@@ -67,10 +67,10 @@ function raiseShares(shares: readonly number[], demands: readonly number[], tota
 export function trimLargest<Row extends DrawnRow>(
   rows: readonly Row[],
   total: number,
-  getBucket: (key: string) => string = (key) => key,
+  getBucket: (row: Row) => string = ({ key }) => key,
 ): readonly Row[] {
   if (rows.length <= total) return rows;
-  const buckets = groupRows(rows, ({ key }) => getBucket(key))
+  const buckets = groupRows(rows, getBucket)
     .sort(([a], [b]) => compareKeys(a, b))
     .map(([, bucket]) => bucket);
   let shares = buckets.map(() => 0);

@@ -24,8 +24,18 @@ export class PairBuckets {
 
   /** All names that count as one pair share its bucket. */
   getBucket(servedKey: string): string {
-    const key = this.matcher?.matchKey(servedKey);
-    return key !== undefined && (this.keys.has(key) || isWatchKey(key)) ? key : UNLISTED;
+    return this.matcher ? this.getMatchedBucket(this.matcher.matchKey(servedKey)) : UNLISTED;
+  }
+
+  /** Returns the bucket of a key that was already matched with the signed pairs. */
+  getMatchedBucket(key: string): string {
+    return this.keys.has(key) || isWatchKey(key) ? key : UNLISTED;
+  }
+
+  /** Returns true if a round with these keys matches every name as the buckets do. */
+  matchesLike(roundKeys: readonly string[]): boolean {
+    const pairs = roundKeys.filter((key) => !isWatchKey(key));
+    return this.signed !== undefined && pairs.length === this.keys.size && pairs.every((key) => this.keys.has(key));
   }
 
   isUnlisted(key: string): boolean {
@@ -35,7 +45,7 @@ export class PairBuckets {
   /** Divides rows into those that a store of this size retains, and those that it evicts. */
   divide(rows: readonly DrawnRow[], size: number): Record<'retained' | 'spare', readonly DrawnRow[]> {
     if (rows.length <= size) return { retained: rows, spare: [] };
-    const retained = trimLargest(rows, size, (key) => this.getBucket(key));
+    const retained = trimLargest(rows, size, ({ key }) => this.getBucket(key));
     const ids = new Set(retained.map(({ id }) => id));
     return { retained, spare: rows.filter(({ id }) => !ids.has(id)) };
   }

@@ -2,7 +2,7 @@
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Warning } from '@secagg/node-feature/warning';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
-import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows } from '@secagg/schema/internal';
+import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows, trimLargest } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PairName } from '../../store/observations/observations';
 import { COIN_RANGE } from '../../store/observations/ranking-ids';
@@ -41,7 +41,16 @@ const describeNodeLimit = (omitted: number, limit: number): Warning => ({
       : "to count more, ask the fleet's operator for a longer durationMs, and then raise maxRequestsPerRound",
 });
 
-/** @param keys the keys that the round counts */
+/** A waiting row under the key of the pair that its names match. */
+interface MatchedRow extends DrawnRow {
+  readonly servedKey: string;
+}
+
+/**
+ * Reads every waiting row, so the send slot allows for a full store. Matching a name costs more than all other steps
+ * together, and each row may have a name of its own. Each row is therefore matched only once.
+ * @param keys the keys that the round counts
+ */
 export function samplePairs(
   { observations, buckets }: Pick<ObservationTables, 'observations' | 'buckets'>,
   { layout, start_ms: startMs }: RoundConfig,
@@ -50,31 +59,36 @@ export function samplePairs(
   limits: RowLimits,
 ): Sample {
   const { maxDraw = Infinity, retainedRows = Infinity } = limits;
-  const waiting = observations.waiting.listDraws(afterId, limits.requestsPerRequester < Number.MAX_SAFE_INTEGER);
+  const matchKey = createRoundMatcher(layout);
+  const waiting = observations.waiting
+    .listDraws(afterId, limits.requestsPerRequester < Number.MAX_SAFE_INTEGER)
+    .map(({ id, key, draw, requester }): MatchedRow => ({ id, key: matchKey(key), draw, requester, servedKey: key }));
+  // The store may already have the pairs of a later policy.
+  const getBucket = buckets.matchesLike(layout.keys)
+    ? ({ key }: MatchedRow) => buckets.getMatchedBucket(key)
+    : ({ servedKey }: MatchedRow) => buckets.getBucket(servedKey);
   // Ignore what the next eviction would remove, or the one request that triggers it would change many rows.
-  const { retained, spare } = buckets.divide(waiting, retainedRows);
+  const retained = trimLargest(waiting, retainedRows, getBucket);
   const earlier = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(afterId, startMs));
   // Releases before 0.5 accepted requests under the reserved keys, and those must not count as verdicts.
   const drawBounds = new Map(keys.map((key) => [key, isWatchKey(key) ? -COIN_RANGE : Infinity]));
-  const matchKey = createRoundMatcher(layout);
   const isUsable = ({ id, key, draw }: DrawnRow): boolean =>
-    draw < (drawBounds.get(matchKey(key)) ?? -Infinity) && !earlier.has(id);
-  const usable = retained.filter(isUsable);
-  const candidates = usable.filter(({ draw }) => draw <= maxDraw).map((row) => ({ ...row, key: matchKey(row.key) }));
+    draw < (drawBounds.get(key) ?? -Infinity) && !earlier.has(id);
+  const candidates = retained.filter((row) => row.draw <= maxDraw && isUsable(row));
   const { selected, overNodeLimit } = selectRows(layout, candidates, limits);
   const ids = selected.map(({ id }) => id);
   const pairs = new Map(keys.map((key) => [key, splitSignalKey(key)]));
   const names = new Map(selected.map(({ id, key }) => [id, pairs.get(key) as PairName]));
   const warning = overNodeLimit > 0 ? describeNodeLimit(overNodeLimit, limits.maxRequests) : undefined;
-  if (startMs === undefined) {
-    const claimed = { served: [...new Set(waiting.filter(isUsable).map(({ key }) => key))] };
-    return { ids, names, claimed, warning, counts: undefined, leftovers: spare.filter((row) => !isUsable(row)) };
+  const usable = waiting.filter(isUsable);
+  if (startMs !== undefined) {
+    const unlisted = waiting.length - earlier.size - usable.length;
+    return { ids, names, warning, counts: { earlier: earlier.size, listed: usable.length, unlisted } };
   }
-  const listed = usable.length + spare.filter(isUsable).length;
-  return {
-    ids,
-    names,
-    warning,
-    counts: { earlier: earlier.size, listed, unlisted: waiting.length - earlier.size - listed },
-  };
+  const retainedUnusable = new Set(retained.filter((row) => !isUsable(row)));
+  const leftovers = waiting
+    .filter((row) => !isUsable(row) && !retainedUnusable.has(row))
+    .map(({ id, servedKey, draw }) => ({ id, key: servedKey, draw }));
+  const claimed = { served: [...new Set(usable.map(({ servedKey }) => servedKey))] };
+  return { ids, names, claimed, warning, counts: undefined, leftovers };
 }
