@@ -3,13 +3,13 @@
  *
  *   node .ci/summary.mjs DIRECTORY CHECK...
  *
- * The directory contains Jest's report in test.json, and the exit status of each step in STEP.status. Each check counts
- * as one test. If Jest crashes or runs no tests, that counts as one failure.
+ * The directory contains Jest's report in test.json, each spec's CPU time in cpu.jsonl, and the exit status of each step
+ * in STEP.status. Each check counts as one test. If Jest crashes or runs no tests, that counts as one failure.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 
-const SLOWEST = 25;
+const LARGEST = 25;
 const MESSAGE_LINES = 12;
 const [directory, ...checks] = process.argv.slice(2);
 
@@ -20,7 +20,6 @@ function read(name) {
 
 const hasSucceeded = (step) => read(`${step}.status`).trim() === '0';
 const getPath = (spec) => relative(process.cwd(), spec.name);
-const getSeconds = (spec) => (spec.endTime - spec.startTime) / 1000;
 
 function listFailures(spec) {
   if (spec.status !== 'failed') return [];
@@ -34,6 +33,15 @@ function describeError({ assertionResults, message = '' }) {
   return error.split('\n').slice(0, MESSAGE_LINES).join('\n');
 }
 
+function printCpuTimes() {
+  const specs = (read('cpu.jsonl').match(/.+/g) ?? []).map((line) => JSON.parse(line));
+  if (specs.length === 0) return console.log('\nThe CPU time of the specs was not measured.');
+  const total = specs.reduce((sum, { seconds }) => sum + seconds, 0);
+  console.log(`\nCPU time of ${specs.length} specs and their child processes: ${total.toFixed(0)} s. The largest are:`);
+  for (const spec of specs.sort((a, b) => b.seconds - a.seconds).slice(0, LARGEST))
+    console.log(`${spec.seconds.toFixed(0).padStart(6)} s  ${getPath(spec)}`);
+}
+
 const countSkipped = (spec) => spec.assertionResults.filter(({ status }) => status === 'pending').length;
 
 const { testResults = [], numPassedTests = 0 } = JSON.parse(read('test.json') || '{}');
@@ -42,9 +50,7 @@ if (failedTests.length === 0 && (numPassedTests === 0 || !hasSucceeded('test')))
   failedTests.push('npm test did not finish');
 const failures = [...checks.filter((check) => !hasSucceeded(check)), ...failedTests];
 
-console.log('\nSlowest spec files (wall-clock time):');
-for (const spec of testResults.sort((a, b) => getSeconds(b) - getSeconds(a)).slice(0, SLOWEST))
-  console.log(`${getSeconds(spec).toFixed(0).padStart(6)} s  ${getPath(spec)}`);
+printCpuTimes();
 console.log();
 for (const spec of testResults.filter(({ status }) => status === 'failed'))
   console.log(`First error in ${getPath(spec)}:\n${describeError(spec)}\n`);

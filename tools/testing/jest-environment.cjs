@@ -1,11 +1,14 @@
 /**
  * Jest's Node.js environment, with ordinary globals, and with each module compiled once per worker instead of once per
- * spec file. Every spec still evaluates its own copy of each module in its own context.
+ * spec file. Every spec still evaluates its own copy of each module in its own context. With the option `cpuLog`, it
+ * appends each spec's CPU time to that file.
  */
 const { AsyncLocalStorage } = require('node:async_hooks');
+const { appendFileSync } = require('node:fs');
 const { setFlagsFromString } = require('node:v8');
 const vm = require('node:vm');
 const { TestEnvironment } = require('jest-environment-node');
+const { readCpuSeconds } = require('./cpu-time.cjs');
 
 // Optimise only very hot functions, because most specs finish before the compiler's work has paid off. Later
 // versions of Node.js do not have this flag.
@@ -50,6 +53,10 @@ AsyncLocalStorage.prototype.run = function (...args) {
 };
 
 module.exports = class extends TestEnvironment {
+  #cpuLog;
+  #path;
+  #startSeconds = readCpuSeconds();
+
   constructor(config, context) {
     // Jest's own context sends every read of a global, such as `Math` or `Buffer`, through a slow proxy.
     vm.createContext = () => createContext(vm.constants.DONT_CONTEXTIFY);
@@ -57,11 +64,16 @@ module.exports = class extends TestEnvironment {
     vm.createContext = createContext;
     // Coverage is reported by character offset, which the wrapper would shift.
     if (!config.globalConfig.collectCoverage) vm.compileFunction = compileOnce;
+    this.#cpuLog = config.projectConfig.testEnvironmentOptions.cpuLog;
+    this.#path = context.testPath;
   }
 
   async teardown() {
     await super.teardown();
     for (const storage of storages) storage.disable();
     storages.clear();
+    if (this.#cpuLog === undefined || this.#startSeconds === undefined) return;
+    const seconds = readCpuSeconds() - this.#startSeconds;
+    appendFileSync(this.#cpuLog, `${JSON.stringify({ name: this.#path, seconds })}\n`);
   }
 };

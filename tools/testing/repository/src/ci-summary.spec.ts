@@ -6,13 +6,12 @@ import { root } from './tree';
 
 const CHECKS = ['install', 'build', 'lint', 'typecheck'];
 
-const createSpec = (name: string, seconds: number, status = 'passed') => ({
+const createSpec = (name: string, status = 'passed') => ({
   name: join(root, name),
   status,
-  startTime: 0,
-  endTime: 1000 * seconds,
   assertionResults: [{ status, fullName: 'adds', failureMessages: status === 'failed' ? ['expected 2, got 3'] : [] }],
 });
+const createCpuLine = (name: string, seconds: number) => `${JSON.stringify({ name: join(root, name), seconds })}\n`;
 const createReport = (...testResults: object[]) => JSON.stringify({ numPassedTests: 10, testResults });
 
 /** Summarises a successful run in which some files have been replaced. */
@@ -20,7 +19,8 @@ function summarise(changes: Record<string, string>): { status: number | null; li
   const directory = mkdtempSync(join(tmpdir(), 'secagg-summary-'));
   const files = {
     ...Object.fromEntries([...CHECKS, 'test'].map((step) => [`${step}.status`, '0\n'])),
-    'test.json': createReport(createSpec('fast.spec.ts', 1), createSpec('slow.spec.ts', 9)),
+    'test.json': createReport(createSpec('fast.spec.ts'), createSpec('slow.spec.ts')),
+    'cpu.jsonl': createCpuLine('fast.spec.ts', 1) + createCpuLine('slow.spec.ts', 9),
     ...changes,
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
@@ -30,25 +30,34 @@ function summarise(changes: Record<string, string>): { status: number | null; li
 }
 
 describe('the summary of .ci/run', () => {
-  it('lists the slowest specs and ends with the totals', () => {
+  it('lists the CPU times and ends with the totals', () => {
     expect(summarise({})).toEqual({
       status: 0,
-      lines: [expect.stringContaining('Slowest'), '9 s  slow.spec.ts', '1 s  fast.spec.ts', '14 passed, 0 failed'],
+      lines: [
+        expect.stringMatching(/of 2 specs .*: 10 s/),
+        '9 s  slow.spec.ts',
+        '1 s  fast.spec.ts',
+        '14 passed, 0 failed',
+      ],
     });
+  });
+
+  it('reports no CPU time if none was measured', () => {
+    expect(summarise({ 'cpu.jsonl': '' }).lines[0]).toBe('The CPU time of the specs was not measured.');
   });
 
   it.each([
     ['failed', 'expected 2, got 3'],
     ['pending', 'SKIPPED 1 in a.spec.ts'],
   ])('gives the details of a %s test', (status, line) => {
-    expect(summarise({ 'test.json': createReport(createSpec('a.spec.ts', 1, status)) }).lines).toContain(line);
+    expect(summarise({ 'test.json': createReport(createSpec('a.spec.ts', status)) }).lines).toContain(line);
   });
 
   it.each([
-    ['a failed test', { 'test.json': createReport(createSpec('a.spec.ts', 1, 'failed')) }, 'a.spec.ts: adds'],
+    ['a failed test', { 'test.json': createReport(createSpec('a.spec.ts', 'failed')) }, 'a.spec.ts: adds'],
     [
       'a spec that does not load',
-      { 'test.json': createReport({ ...createSpec('a.spec.ts', 1, 'failed'), assertionResults: [] }) },
+      { 'test.json': createReport({ ...createSpec('a.spec.ts', 'failed'), assertionResults: [] }) },
       'a.spec.ts',
     ],
     ['a suite without a report', { 'test.json': '' }, 'npm test did not finish'],
