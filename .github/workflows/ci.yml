@@ -57,6 +57,10 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --system --add safe.directory '*'
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       # One spec measures timing, so the specs run one at a time.
       - run: .ci/run scheduled --runInBand
       - run: npm run soak

@@ -1,13 +1,14 @@
-/** Runs today's `@secagg/ai-sdk` against the node of every release. */
+/** Runs today's `@secagg/ai-sdk` against released nodes. */
 import { createOpenAI } from '@ai-sdk/openai';
 import { createRoutedModel } from '@secagg/ai-sdk';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
+import { selectVersions } from '@secagg/testbed/versions';
 import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
 import { until } from '@secagg/test-support/wait';
 import { streamText } from 'ai';
 import { TrialFleet } from '../support/trial-fleet';
 
-describe.each(RELEASES)('with the node of %s', (release) => {
+describe.each(selectVersions(RELEASES))('with the node of %s', (release) => {
   const fleet = new TrialFleet(['router-0']);
   const controller = new AbortController();
   let provider: Provider;

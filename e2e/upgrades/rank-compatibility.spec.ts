@@ -1,7 +1,8 @@
-/** Runs the routing calls of every released client against today's node, and of today's client against every node. */
+/** Runs the routing calls of released clients against today's node, and of today's client against released nodes. */
 import * as currentClient from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractClient, extractRelease, RELEASES } from '@secagg/testbed/last-release';
+import { selectVersions } from '@secagg/testbed/versions';
 import { TrialFleet } from '../support/trial-fleet';
 
 type Client = currentClient.RouterNodeClient;
@@ -35,7 +36,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
 /** Repeats each request often enough that some of them are scored and explore. */
 const REPEATS = 100;
 
-const pairs = RELEASES.flatMap((release) => [
+const pairs = selectVersions(RELEASES).flatMap((release) => [
   { release, client: release, node: 'today' },
   { release, client: 'today', node: release },
 ]);

@@ -3,28 +3,43 @@
  *
  *   node tools/testing/run-jest.mjs unit|services|all [--tier=core|extended|all|scheduled] [JEST_ARGUMENT...]
  *
- * `unit` also runs service specs if the arguments name them. `--tier` selects one of CI's tiers, which contain both
- * unit and service specs. Without a tier, slow specs run only if an argument contains `slow`.
+ * Without arguments, `unit` runs the quick tests of the product. Arguments can name any other spec, but slow and
+ * scheduled specs run only if an argument contains `slow` or `scheduled`. `--tier` selects one of CI's tiers.
  */
+import { execFileSync } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { run } from 'jest';
-import { readSpecList } from './spec-lists.cjs';
+import { matchPaths, readSpecList } from './spec-lists.cjs';
 
 /** These specs take minutes each. */
 const slowSpecs = '\\.slow\\.spec\\.ts$';
-/** These slow specs are too long for every run, or measure the timing of an otherwise idle machine. */
-const scheduledSpecs = '/(busy-week|year|rlwe/timing)\\.slow\\.spec\\.ts$';
-/** These specs start services as separate processes. */
+/** These specs are too long for every run, repeat a study's figures, or measure the timing of an idle machine. */
+const scheduledSpecs = '\\.scheduled\\.spec\\.ts$';
+/** These specs start services. */
 const serviceSpecs =
   '/e2e/|/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate))/test/';
+/** These specs test the project's own harnesses, studies and build scripts. */
+const toolSpecs = '<rootDir>/(tools|libs/support)/';
+/** The only service spec of the quick tests. */
+const auditedRound = '/e2e/fleets/recommended-fleet\\.spec\\.ts$';
+
 const readExtendedSpecs = () => readSpecList('extended-specs.txt');
+const allExcept = (...patterns) => `^(?!.*(${patterns.join('|')}))`;
+
+/** Finds the specs that the scheduled tier repeats with a new seed, or with the versions that other tiers omit. */
+function findVariableSpecs() {
+  const imports = "from '(fast-check|@secagg/testbed/(node-versions|versions))'";
+  const args = ['grep', '--untracked', '--files-with-matches', '--extended-regexp', imports, '*.spec.ts'];
+  return matchPaths(execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n'));
+}
 
 /** For each tier, returns the patterns of the specs outside it. Ignoring those lets path arguments narrow the tier. */
 const ignoredByTier = {
-  core: () => [slowSpecs, readExtendedSpecs()],
-  extended: () => [scheduledSpecs, `^(?!.*(${slowSpecs}|${readExtendedSpecs()}))`],
+  core: () => [scheduledSpecs, slowSpecs, readExtendedSpecs()],
+  extended: () => [allExcept(slowSpecs, readExtendedSpecs())],
   all: () => [scheduledSpecs],
-  scheduled: () => [`^(?!.*${scheduledSpecs})`],
+  scheduled: () => [allExcept(scheduledSpecs, findVariableSpecs())],
 };
 
 process.chdir(join(import.meta.dirname, '../..'));
@@ -34,14 +49,21 @@ const tier = options.find((option) => option.startsWith('--tier='))?.slice('--ti
 if (tier !== undefined && !Object.hasOwn(ignoredByTier, tier))
   throw new Error(`invalid --tier: expected core, extended, all or scheduled, got ${tier}`);
 const args = options.filter((option) => !option.startsWith('--tier='));
-const namesSpecs = args.some((arg) => !arg.startsWith('-'));
-const unitOnly = suite === 'unit' && !namesSpecs && tier === undefined;
-const wantsSlow = args.some((arg) => arg.includes('slow') || arg === '--testPathPatterns=adversary');
-const ignored = [
-  '/node_modules/',
-  ...(tier === undefined ? (wantsSlow ? [] : [slowSpecs]) : ignoredByTier[tier]()),
-  ...(unitOnly ? [serviceSpecs] : []),
-];
+const isQuick = suite === 'unit' && tier === undefined && args.every((arg) => arg.startsWith('-'));
+
+function listIgnored() {
+  if (tier !== undefined) return ignoredByTier[tier]();
+  if (isQuick) return [...ignoredByTier.core(), toolSpecs, `${allExcept(auditedRound)}.*(${serviceSpecs})`];
+  const wantsSlow = args.some((arg) => arg.includes('slow') || arg === '--testPathPatterns=adversary');
+  const wantsScheduled = args.some((arg) => arg.includes('scheduled'));
+  return [...(wantsSlow ? [] : [slowSpecs]), ...(wantsScheduled ? [] : [scheduledSpecs])];
+}
+
+if (tier === 'scheduled') {
+  process.env.TEST_VERSIONS ??= 'between';
+  process.env.TEST_PROPERTY_SEED ??= String(randomInt(2 ** 31));
+  console.error(`Property tests use TEST_PROPERTY_SEED=${process.env.TEST_PROPERTY_SEED}`);
+}
 
 // Give the workers a large young generation, because most allocations in specs are short-lived. Collector threads would
 // only add overhead, because the workers already keep every core busy.
@@ -49,10 +71,10 @@ process.execArgv.push('--min-semi-space-size=32', '--max-semi-space-size=64', '-
 await run([
   '--config=jest.config.cjs',
   // Service specs mostly wait, but with more than three workers they miss their deadlines on two cores.
-  ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${unitOnly ? 2 : 3}`]),
+  ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${isQuick ? 2 : 3}`]),
   ...(tier === 'all' || tier === 'extended' ? ['--runner=<rootDir>/tools/testing/runner.cjs'] : []),
   ...(suite === 'services' ? [`--testPathPatterns=${serviceSpecs}`] : []),
   ...args,
   // This option must come last, because Jest treats any following arguments as more patterns.
-  `--testPathIgnorePatterns=${ignored.join('|')}`,
+  `--testPathIgnorePatterns=${['/node_modules/', ...listIgnored()].join('|')}`,
 ]);

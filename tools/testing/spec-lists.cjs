@@ -1,12 +1,15 @@
 const { existsSync, readFileSync } = require('node:fs');
 const { join } = require('node:path');
 
+/** Returns a pattern that matches the given paths, which are relative to the workspace. */
+const matchPaths = (paths) => `/(${paths.join('|').replaceAll('.', '\\.')})$`;
+
 /** Returns a pattern that matches the specs that a file in this directory lists. */
 function readSpecList(name) {
   const paths = readFileSync(join(__dirname, name), 'utf8').match(/^[^#\s]+/gm);
   const missing = paths.filter((path) => !existsSync(join(__dirname, '../..', path)));
   if (missing.length > 0) throw new Error(`tools/testing/${name} lists files that do not exist: ${missing.join(', ')}`);
-  return `/(${paths.join('|').replaceAll('.', '\\.')})$`;
+  return matchPaths(paths);
 }
 
-module.exports = { readSpecList };
+module.exports = { matchPaths, readSpecList };

@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
-import { relative } from 'node:path';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { basename, relative } from 'node:path';
 import { parse } from 'yaml';
 import { readText, root } from './tree';
 
@@ -23,9 +23,9 @@ describe('the jobs of the GitHub workflow', () => {
     scheduled = steps.flatMap((step) => /^\.ci\/run (.*)/.exec(step.run ?? '')?.[1] ?? []).flatMap(listSpecs);
   });
 
-  it('run every spec exactly once', () => {
+  it('run every spec', () => {
     const specs = run('git', 'ls-files', '--cached', '--others', '--exclude-standard', '*.spec.ts');
-    expect([...onEveryChange, ...scheduled].sort()).toEqual(specs.sort());
+    expect([...new Set([...onEveryChange, ...scheduled])].sort()).toEqual(specs.sort());
   });
 
   it('check every change with the same specs as the full run', () => {
@@ -33,7 +33,37 @@ describe('the jobs of the GitHub workflow', () => {
   });
 
   it('check every change with the adversary and outside-project specs', () => {
-    expect(scheduled.filter((path) => /adversary|outside-projects/.test(path))).toEqual([]);
+    const omitted = scheduled.filter((path) => !onEveryChange.includes(path));
+    expect(omitted.filter((path) => /adversary|outside-projects/.test(path))).toEqual([]);
+  });
+
+  it('repeat the property tests and the version matrices every week', () => {
+    const names = [
+      'canonical-cbor.spec.ts',
+      'hook-proxy.spec.ts',
+      'node-versions.spec.ts',
+      'rank-compatibility.spec.ts',
+    ];
+    expect(scheduled.map((path) => basename(path))).toEqual(expect.arrayContaining(names));
+  });
+});
+
+describe('npm test without arguments', () => {
+  it('runs unit tests of the product, and the recommended fleet', () => {
+    const paths = run(process.execPath, 'tools/testing/run-jest.mjs', 'unit', '--listTests');
+    const others = paths.map((path) => relative(root, path)).filter((path) => !/^(apps\/.*\/src|libs)\//.test(path));
+    expect(others).toEqual(['e2e/fleets/recommended-fleet.spec.ts']);
+  });
+});
+
+describe('the scheduled tier', () => {
+  it('prints a new seed each time', () => {
+    const args = ['tools/testing/run-jest.mjs', 'unit', '--tier=scheduled', '--version'];
+    const options = { cwd: root, env: { PATH: process.env.PATH }, encoding: 'utf8' } as const;
+    const seeds = [0, 1].map(
+      () => /TEST_PROPERTY_SEED=(\d+)/.exec(spawnSync(process.execPath, args, options).stderr)?.[1],
+    );
+    expect(seeds[0]).not.toBe(seeds[1]);
   });
 });
 

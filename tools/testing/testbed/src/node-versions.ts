@@ -2,6 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { selectVersions } from './versions';
 
 const tools = join(homedir(), '.cache/secagg-tools');
 
@@ -11,8 +12,12 @@ export interface NodeVersion {
   readonly program: string;
 }
 
-/** Every installed major version, except the version that runs the tests. */
-export const otherNodeVersions: readonly NodeVersion[] = (existsSync(tools) ? readdirSync(tools) : [])
+const installed: readonly NodeVersion[] = (existsSync(tools) ? readdirSync(tools) : [])
   .filter((name) => /^node-\d+$/.test(name))
   .map((name) => ({ major: Number(name.slice('node-'.length)), program: join(tools, name, 'bin/node') }))
-  .filter(({ major }) => major !== parseInt(process.versions.node, 10));
+  .sort((a, b) => a.major - b.major);
+
+/** The major versions that this tier tests, except the version that runs the tests. */
+export const otherNodeVersions: readonly NodeVersion[] = selectVersions(installed).filter(
+  ({ major }) => major !== parseInt(process.versions.node, 10),
+);
