@@ -117,7 +117,7 @@ describe.each(formats)('a body of $type for $path', ({ path, type, create, obser
         expect(await countWaiting()).toBe(before + observations);
       },
     );
-    await fc.assert(property, { seed: 52, numRuns: 25 });
+    await fc.assert(property, { numRuns: 25 });
   });
 
   it.each(['shorter', 'longer'])('is not processed if it is %s than declared', async (kind) => {
@@ -128,7 +128,7 @@ describe.each(formats)('a body of $type for $path', ({ path, type, create, obser
       const response = await send([...head, `content-length: ${declared}`], split(body, at), { ends: true });
       expect(response).toMatch(/^HTTP\/1.1 400/);
     });
-    await fc.assert(property, { seed: 52, numRuns: 5 });
+    await fc.assert(property, { numRuns: 5 });
     // Wait for a later body to be stored, because the response to a rejected body may precede its processing.
     const body = Buffer.from(create());
     await send([...head, `content-length: ${body.length}`], [body]);

@@ -157,7 +157,7 @@ describe.each(libraries)('Ed25519 with $library', ({ ed25519 }) => {
         expect(verdict).toBe(sodium.crypto_sign_verify_detached(mangled, text, claimed));
         if (damage === 0) expect(verdict).toBe(true);
       }),
-      { numRuns: 300, seed: 371 },
+      { numRuns: 300 },
     );
   });
 

@@ -196,7 +196,7 @@ describe('priorOf', () => {
           expect(given.success.alpha + given.success.beta).toBeLessThanOrEqual(Math.max(maxMass, 2) + 0.03);
         },
       ),
-      { numRuns: 300, seed: 5 },
+      { numRuns: 300 },
     );
   });
 

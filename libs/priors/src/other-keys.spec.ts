@@ -131,7 +131,7 @@ it('returns finite distributions for arbitrary noisy sums', () =>
         expect(item.correlation).toBeLessThan(1);
       }
     }),
-    { numRuns: 200, seed: 5 },
+    { numRuns: 200 },
   ));
 
 it('handles hundreds of models', () => {

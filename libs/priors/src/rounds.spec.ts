@@ -92,7 +92,7 @@ it('does not materially widen the posterior when consistent evidence is added', 
       const [before, after] = [rounds.slice(1), rounds].map((all) => publishedPriors(all, NOW_MS, options)[0].success);
       expect(spread(after)).toBeLessThan(1.03 * spread(before));
     }),
-    { numRuns: 15, seed: 5 },
+    { numRuns: 15 },
   ));
 
 it('gives the same result for any order of rounds', () =>
@@ -103,5 +103,5 @@ it('gives the same result for any order of rounds', () =>
       expect(other.success.alpha / one.success.alpha).toBeCloseTo(1, 9);
       expect(other.success.beta / one.success.beta).toBeCloseTo(1, 9);
     }),
-    { numRuns: 5, seed: 5 },
+    { numRuns: 5 },
   ));

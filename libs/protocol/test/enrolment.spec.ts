@@ -114,7 +114,6 @@ describe('an invitation', () => {
         expect(parseInvitation(text)).toEqual(whole);
         expect(catchCode(() => parseInvitation(text.slice(0, cut % text.length)))).toBe('malformed');
       }),
-      { seed: 1 },
     );
   });
 
@@ -125,7 +124,7 @@ describe('an invitation', () => {
     );
     fc.assert(
       fc.property(text, (other) => expect(catchCode(() => parseInvitation(other))).toBe('malformed')),
-      { seed: 1, numRuns: 500 },
+      { numRuns: 500 },
     );
   });
 

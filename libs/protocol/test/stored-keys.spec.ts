@@ -53,7 +53,7 @@ describe('stored keys', () => {
       expect(() => parseRouterKeys(damaged)).toThrow(SecaggError);
       expect(() => parseRouterKeys(damaged)).not.toThrow(/[\w+/]{20}/);
     });
-    fc.assert(property, { seed: 1, numRuns: 200 });
+    fc.assert(property, { numRuns: 200 });
   });
 });
 

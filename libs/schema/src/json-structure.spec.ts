@@ -14,7 +14,6 @@ it('accepts any JSON up to the limit and rejects one more level', () => {
       expect(check(text)).not.toThrow();
       expect(check(wrap(text, 1))).toThrow('the body is nested too deeply (limit: 128 levels)');
     }),
-    { seed: 1 },
   );
 });
 

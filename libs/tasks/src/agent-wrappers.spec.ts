@@ -36,7 +36,6 @@ it('removes a reminder with arbitrary content', () => {
       const message = `<system-reminder>${before}</system-reminder>${WORDS}<system-reminder>${after}</system-reminder>`;
       expect(stripAgentWrappers(message)).toBe(WORDS);
     }),
-    { seed: 1 },
   );
 });
 

@@ -86,6 +86,5 @@ it('returns a task or undefined for arbitrary JSON', () => {
     fc.property(request, (value) => {
       expect([...TASKS, undefined]).toContain(findTask(value, TASKS));
     }),
-    { seed: 1 },
   );
 });

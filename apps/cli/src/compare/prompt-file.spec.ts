@@ -7,7 +7,7 @@ import { parsePrompts } from './prompt-file';
 import { MAX_ROW_LENGTH } from './prompt-row';
 import { PromptSample } from './prompt-sample';
 
-const SEEDED = { seed: 106, numRuns: 300 };
+const RUNS = { numRuns: 300 };
 /** Small chunks put a boundary inside signatures, characters, escapes and line breaks. */
 const split = (bytes: Buffer, size: number) =>
   Readable.from(
@@ -47,7 +47,7 @@ describe('a prompt file', () => {
           expect((await listTexts(encode(title + rows.join('\n')))).sort()).toEqual([...texts].sort());
         },
       ),
-      SEEDED,
+      RUNS,
     );
   });
 
@@ -71,7 +71,7 @@ describe('a prompt file', () => {
           expect((await listTexts(encode(file))).sort()).toEqual([...texts].sort());
         },
       ),
-      SEEDED,
+      RUNS,
     );
   });
 
@@ -89,7 +89,7 @@ describe('a prompt file', () => {
         return error instanceof InvalidValueError;
       }
     };
-    await fc.assert(fc.asyncProperty(files, isHandled), SEEDED);
+    await fc.assert(fc.asyncProperty(files, isHandled), RUNS);
   });
 
   it('retains unquoted commas in a single column', async () => {
@@ -216,7 +216,7 @@ describe('a large file', () => {
         for (const prompt of shuffled) sample.add(prompt);
         expect(sample.finish()).toEqual({ prompts: all.slice(0, 10), unsampled: 40 });
       }),
-      SEEDED,
+      RUNS,
     );
   });
 });

@@ -22,7 +22,7 @@ it('expands to the same signed token as the long form', () => {
     for (const text of [formatShortInvitation(token), invitationText(token)])
       expect(invitationText(parseAnyInvitation(` ${text}\r\n`))).toBe(invitationText(token));
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  fc.assert(property, { numRuns: 50 });
 });
 
 describe.each([short, invitationText(parseAnyInvitation(short))])('form %#', (text) => {

@@ -31,7 +31,7 @@ it('moves the encoded vector by at most the sensitivity per example', () => {
       expect(Math.max(...b.map(Math.abs))).toBeLessThanOrEqual(shape.maxExamples * n);
     },
   );
-  fc.assert(property, { seed: 56, numRuns: 500 });
+  fc.assert(property, { numRuns: 500 });
 });
 
 it('scales only the examples that exceed the bound', () => {

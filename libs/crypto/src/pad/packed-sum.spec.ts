@@ -30,7 +30,7 @@ describe('PackedSum', () => {
         }
         return Buffer.from(sum.toPacked()).equals(pack(expected, bits));
       }),
-      { seed: bits, numRuns: 12 },
+      { numRuns: 12 },
     );
   });
 

@@ -63,7 +63,7 @@ it('accepts traffic at both limits for any weights and bounds', () => {
       const terms = planTerms(fields, requests, Math.min(requests, scoreLimit), noise);
       expectAccepted(terms, createVector(terms, requests, terms.maxScored));
     }),
-    { seed: 47, numRuns: 20 },
+    { numRuns: 20 },
   );
 });
 

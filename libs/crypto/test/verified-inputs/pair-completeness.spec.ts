@@ -62,7 +62,7 @@ it('proves no data, and any request or comparison up to its limit', () => {
       );
       expectProvable(terms, repeated);
     }),
-    { seed: 126, numRuns: 100 },
+    { numRuns: 100 },
   );
 });
 
@@ -99,6 +99,6 @@ it('proves exact, rounded and scaled signals', () => {
       const privacy = { unit: 'request', clip_norm: 1, noise_variance_numerator: variance.numerator } as const;
       expectProvable(terms, encodeAndReport({ layout, privacy }, addTotals(parts), random).vector);
     }),
-    { seed: 126, numRuns: 200 },
+    { numRuns: 200 },
   );
 });

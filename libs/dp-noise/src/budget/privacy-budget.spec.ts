@@ -4,7 +4,7 @@ import { chiSquareTail } from '../../test/support/statistics';
 import { applyLedgerEvent, DAY_MS, emptyLedger, ledgerBalance, ledgerFromJSON, PrivacyBudget } from '../index';
 
 const NOON = Date.UTC(2026, 0, 1, 12);
-const seeded = { seed: 1, numRuns: 100 };
+const runs = { numRuns: 100 };
 
 function createRandom(): (length: number) => Uint8Array {
   let counter = 0;
@@ -111,7 +111,7 @@ describe('spend', () => {
         budget = PrivacyBudget.fromJSON(JSON.stringify(budget), options);
       }
     });
-    fc.assert(property, { ...seeded, numRuns: 20 });
+    fc.assert(property, { ...runs, numRuns: 20 });
   });
 
   it('reports when an exhausted window refills', () => {
@@ -226,7 +226,7 @@ describe('a stored budget', () => {
       }
       expect(outcome).toEqual(json);
     });
-    fc.assert(property, seeded);
+    fc.assert(property, runs);
   });
 });
 

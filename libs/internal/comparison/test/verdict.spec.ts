@@ -59,7 +59,7 @@ describe('when an answer contains a verdict', () => {
       fc.property(fc.array(pieces, { maxLength: 4 }), prefixes, fc.nat(2), (parts, prefix, start) => {
         expect(parseVerdict(prefix + parts.slice(start).join(''), [parts.join('')])).toBeUndefined();
       }),
-      { seed: 117, numRuns: 1000 },
+      { numRuns: 1000 },
     );
   });
 });

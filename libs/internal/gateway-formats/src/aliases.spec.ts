@@ -38,7 +38,7 @@ it('matches like regular expressions, with exact names first', () => {
       const rules = Object.fromEntries(from.map((pattern, i) => [pattern, `${i}-${pattern.includes('*') ? '*' : ''}`]));
       expect(createAliases({ models: rules, tasks: {} }).model(name)).toBe(expected?.to ?? name);
     }),
-    { seed: 1, numRuns: 1000 },
+    { numRuns: 1000 },
   );
 });
 
@@ -56,7 +56,7 @@ it('rejects any rules that would rename a name twice', () => {
       for (const target of Object.values((value as { models?: Record<string, string> }).models ?? {}))
         if (!target.includes('*')) expect(model(target)).toBe(target);
     }),
-    { seed: 1, numRuns: 1000 },
+    { numRuns: 1000 },
   );
 });
 

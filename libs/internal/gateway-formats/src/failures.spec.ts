@@ -81,5 +81,4 @@ it('returns a boolean for arbitrary JSON', () =>
       for (const response of [a, { [field]: a }, { [field]: [a, b] }, [a, b]])
         expect(typeof isUseless(response, { tools: b, json: true })).toBe('boolean');
     }),
-    { seed: 1 },
   ));

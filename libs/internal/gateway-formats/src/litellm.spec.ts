@@ -337,6 +337,6 @@ it('agrees with the observation schema for arbitrary names', () => {
         taken(() => parseObservation({ ...observation, model, task: task.trim(), latency_s })),
       );
     }),
-    { seed: 1, numRuns: 1000 },
+    { numRuns: 1000 },
   );
 });

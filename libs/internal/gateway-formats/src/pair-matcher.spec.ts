@@ -45,5 +45,5 @@ it('retains listed names, and ignores the order of the list', () => {
     expect(listed.map((model) => first.matchModel(model))).toEqual(listed);
     expect(first.matchModel(reported)).toBe(second.matchModel(reported));
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  fc.assert(property, { numRuns: 300 });
 });

@@ -79,7 +79,7 @@ describe('when one request is added to a signal', () => {
       const layout = createLayout(options);
       expect(measureEffect(layout, others, added, field)).toBeLessThanOrEqual(requestNorm(layout));
     });
-    fc.assert(property, { seed: 56, numRuns: 600 });
+    fc.assert(property, { numRuns: 600 });
   });
 
   it('moves a vector that is scaled down by at most twice that', () => {
@@ -87,7 +87,7 @@ describe('when one request is added to a signal', () => {
       const layout = createLayout(options, 10);
       expect(measureEffect(layout, others, added, field)).toBeLessThanOrEqual(2 * requestNorm(layout));
     });
-    fc.assert(property, { seed: 56, numRuns: 300 });
+    fc.assert(property, { numRuns: 300 });
   });
 
   it('does not change the rounding of every key in a coarse layout', () => {
@@ -153,7 +153,7 @@ it('encodes the same sums as the individual requests', () => {
       expect(Math.abs(value - expected[i])).toBeLessThanOrEqual(tolerance);
     });
   });
-  fc.assert(property, { seed: 56, numRuns: 100 });
+  fc.assert(property, { numRuns: 100 });
 });
 
 describe('with a signal that has every field', () => {

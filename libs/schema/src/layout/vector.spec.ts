@@ -11,7 +11,7 @@ import {
   vectorToBytes,
 } from './vector';
 
-const SEEDED = { seed: 65, numRuns: 300 };
+const RUNS = { numRuns: 300 };
 const anyVector = fc.float64Array({ minLength: 1, maxLength: 40, noNaN: true, noDefaultInfinity: true });
 const squaredNorm = (units: Float64Array) => units.reduce((sum, value) => sum + BigInt(value) ** 2n, 0n);
 
@@ -34,7 +34,7 @@ describe('encodeVector', () => {
       const encoded = encodeVector(createVectorLayout({ length: vector.length, l2Bound: 0.1 }, units), vector);
       expect(squaredNorm(encoded)).toBeLessThanOrEqual(BigInt(units) ** 2n);
     });
-    fc.assert(property, SEEDED);
+    fc.assert(property, RUNS);
   });
 
   it('rounds towards zero if rounding up would exceed the bound', () => {
@@ -50,7 +50,7 @@ describe('encodeVector', () => {
       const errors = decodeVector(layout, encodeVector(layout, vector)).map((value, i) => Math.abs(value - vector[i]));
       expect(Math.max(...errors)).toBeLessThan(getVectorResolution(layout));
     });
-    fc.assert(property, SEEDED);
+    fc.assert(property, RUNS);
   });
 
   it('preserves the direction of a vector whose norm overflows', () => {
@@ -74,7 +74,7 @@ describe('binary vectors', () => {
     const property = fc.property(anyVector, (vector) => {
       expect(vectorFromBytes(Uint8Array.from([0, ...vectorToBytes(vector)]).subarray(1))).toEqual(vector);
     });
-    fc.assert(property, SEEDED);
+    fc.assert(property, RUNS);
   });
 
   it('are little-endian', () => {

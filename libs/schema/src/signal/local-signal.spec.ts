@@ -20,7 +20,7 @@ it('drops an idle pair whatever its name and means', () => {
     expect(signal.reward_signals).toEqual({ 'm:t': entry });
     expect([notes[0].code, warning]).toEqual(['signal_idle_pairs', undefined]);
   });
-  fc.assert(property, { seed: 1 });
+  fc.assert(property);
 });
 
 it.each(['', 'm', 'm:', ':t', 'm\n:t', '__proto__', `${'m'.repeat(199)}:t`])('drops invalid name %#', (name) => {

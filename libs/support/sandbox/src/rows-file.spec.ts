@@ -76,7 +76,6 @@ describe('CSV', () => {
         const text = rows.map((row) => row.join(delimiter)).join(end);
         expect(observations('a.csv', text).map(({ task }) => task)).toEqual(names);
       }),
-      { seed: 1 },
     );
   });
 

@@ -169,7 +169,7 @@ describe('a ranking id', () => {
     const foreign = fc.constant(new RankingIds(new Uint8Array(32)).create('a', 0, nowMs));
     fc.assert(
       fc.property(fc.oneof(altered, foreign, fc.string()), (id) => rankingIds.read(id, 'a') === undefined),
-      { seed: 1, numRuns: 500 },
+      { numRuns: 500 },
     );
     expect(rankingIds.read(bytes.toString('base64url'), 'a')).toMatchObject({ coin: 0, rankedAtMs: nowMs });
   });

@@ -191,7 +191,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
           }
         });
       }),
-      { numRuns: 60, seed: 1 },
+      { numRuns: 60 },
     );
     expect(reused).toBeGreaterThan(0);
   });

@@ -27,7 +27,7 @@ describe('whatever one caller reports', () => {
         expect(Math.abs(pooled.mean - mean)).toBeLessThan(maxShift);
         expect(pooled.count).toBeLessThanOrEqual(300.001);
       }),
-      { seed: 1, numRuns: 2000 },
+      { numRuns: 2000 },
     );
   });
 
@@ -37,7 +37,7 @@ describe('whatever one caller reports', () => {
         const { mean } = pool([amount(100, 1), amount(count, 10 ** (exponent / 10))], 'amount', exceptFirst);
         expect(Math.abs(mean - 1)).toBeLessThan(0.12);
       }),
-      { seed: 1, numRuns: 2000 },
+      { numRuns: 2000 },
     );
   });
 

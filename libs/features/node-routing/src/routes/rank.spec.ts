@@ -65,7 +65,7 @@ it('parses ranking requests identically with the compiled schema', () => {
       expect(inspect(actual.data, { depth: null })).toBe(inspect(expected.data, { depth: null }));
       outcomes.add(expected.success);
     }),
-    { seed: 1, numRuns: 1000 },
+    { numRuns: 1000 },
   );
   expect(outcomes.size).toBe(2);
 });

@@ -171,7 +171,7 @@ it('yields to the event loop while reading', async () => {
 });
 
 describe('with arbitrary bodies and chunk sizes', () => {
-  const run = { seed: 1, numRuns: 300 };
+  const run = { numRuns: 300 };
   const sizes = fc.integer({ min: 1, max: 40 });
 
   it('parses an array exactly as JSON.parse does', () =>

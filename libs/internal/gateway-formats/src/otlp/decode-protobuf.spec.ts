@@ -84,6 +84,5 @@ it('either decodes arbitrary bytes or rejects them as malformed', async () => {
         if (!Array.isArray(outcome) && !(outcome instanceof SecaggError && outcome.code === 'malformed')) throw outcome;
       },
     ),
-    { seed: 1 },
   );
 });

@@ -316,7 +316,7 @@ it('either maps arbitrary attributes or rejects them as invalid', () => {
       const rows = catchRejection(() => map(values));
       expect(Array.isArray(rows) || (rows as { code: string }).code === 'invalid').toBe(true);
     }),
-    { seed: 1, numRuns: 500 },
+    { numRuns: 500 },
   );
 });
 

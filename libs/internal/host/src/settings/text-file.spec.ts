@@ -3,7 +3,7 @@ import { parseJsonFile } from './text-file';
 import { InvalidValueError } from './text-value';
 
 const parse = (text: string, encoding: BufferEncoding = 'utf8'): unknown => parseJsonFile(Buffer.from(text, encoding));
-const seeded = { seed: 1, numRuns: 300 };
+const runs = { numRuns: 300 };
 
 describe('encodings', () => {
   it('accepts UTF-8 with a byte order mark', () => {
@@ -40,7 +40,7 @@ describe('duplicate keys', () => {
         const literal = JSON.stringify(key);
         expect(() => parse(`[{${literal}: ${value}, ${literal}: 0}]`)).toThrow(' twice, at line 1, column 3 and ');
       }),
-      seeded,
+      runs,
     );
   });
 });
@@ -61,7 +61,7 @@ describe('arbitrary input', () => {
       fc.property(fc.json({ maxDepth: 6, stringUnit: 'binary' }), (text) => {
         expect(parse(text)).toEqual(JSON.parse(text));
       }),
-      seeded,
+      runs,
     );
   });
 
@@ -76,7 +76,7 @@ describe('arbitrary input', () => {
           expect(error).toBeInstanceOf(InvalidValueError);
         }
       }),
-      seeded,
+      runs,
     );
   });
 });

@@ -78,7 +78,7 @@ it('covers all earlier nodes of a name in every later window', () => {
       for (const window of [{ days: 1 }, { days: 30 }, 'lifetime'] as const)
         expect(getSpent(bound, atMs, window)).toBeGreaterThanOrEqual(getSpent(ledger, atMs, window));
   });
-  fc.assert(property, { seed: 135, numRuns: 60 });
+  fc.assert(property, { numRuns: 60 });
 });
 
 it('lets a default fleet of any age continue without skipping rounds', () => {
