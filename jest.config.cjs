@@ -12,6 +12,7 @@ const directory = mkdtempSync(join(hasFreeSpace(memory) ? memory : tmpdir(), 'se
 chmodSync(directory, 0o755);
 process.env.TMPDIR = directory;
 process.env.TEST_PORT_CLAIMS = mkdtempSync(join(directory, 'ports-'));
+process.env.TEST_TARBALLS = join(directory, 'tarballs');
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 
 module.exports = {

@@ -4,28 +4,35 @@
  * dependencies from the workspace. Only declared dependencies are linked, so a missing declaration still fails.
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { root } from '../../declarations.mjs';
+import { withLock } from '../../lock.mjs';
 import { libraries } from '../../published-libraries.mjs';
 import { buildLibrary } from './library.mjs';
 
 const [project, ...selected] = process.argv.slice(2);
 const names = selected.length > 0 ? selected : ['secagg', ...libraries];
-const staging = resolve(project, '.packed');
+/** The specs of one Jest run share this directory, so that each package is packed only once. */
+const staging = process.env.TEST_TARBALLS ?? resolve(project, '.packed');
 const getDirectory = (name) => (name === 'secagg' ? root : join(staging, name));
+const getTarball = (name) => join(staging, `${name}.tgz`);
 const getTarget = (name) => resolve(project, 'node_modules', name);
 
-mkdirSync(staging, { recursive: true });
-for (const name of names) if (name !== 'secagg') await buildLibrary(name, getDirectory(name));
-const args = ['pack', ...names.map(getDirectory), '--silent', '--ignore-scripts', '--pack-destination', staging];
-const tarballs = execFileSync('npm', args, { cwd: root, encoding: 'utf8' }).trim().split('\n').slice(-names.length);
+await withLock(join(staging, 'lock'), async () => {
+  const missing = names.filter((name) => !existsSync(getTarball(name)));
+  if (missing.length === 0) return;
+  for (const name of missing) if (name !== 'secagg') await buildLibrary(name, getDirectory(name));
+  const args = ['pack', ...missing.map(getDirectory), '--silent', '--ignore-scripts', '--pack-destination', staging];
+  const files = execFileSync('npm', args, { cwd: root, encoding: 'utf8' }).trim().split('\n').slice(-missing.length);
+  for (const [i, name] of missing.entries()) renameSync(join(staging, files[i]), getTarball(name));
+});
 
 const dependencies = new Set();
-for (const [i, name] of names.entries()) {
+for (const name of names) {
   const target = getTarget(name === 'secagg' ? name : `@secagg/${name}`);
   mkdirSync(target, { recursive: true });
-  execFileSync('tar', ['-xzf', join(staging, tarballs[i]), '-C', target, '--strip-components=1']);
+  execFileSync('tar', ['-xzf', getTarball(name), '-C', target, '--strip-components=1']);
   const manifest = JSON.parse(readFileSync(join(target, 'package.json'), 'utf8'));
   const declared = { ...manifest.dependencies, ...manifest.optionalDependencies, ...manifest.peerDependencies };
   for (const dependency of Object.keys(declared)) dependencies.add(dependency);
