@@ -24,13 +24,11 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   },
   'replica-test': { args: '--routers 12 --rounds 1 --seed 1 --sending-ms 2000', prints: /Tests: +\d+ passed/ },
   'crash-test': { args: '--kills 1 --seed 1', prints: /^failures +0$/m },
-  simulator: { args: '--seed 1', prints: /^digest +\w+/m },
+  // simulator.spec.ts runs seeds with the same program.
+  simulator: { args: '--help', prints: /Usage: / },
   // After 30 rounds, the services reach the soak's retention limits and start to delete data.
   soak: { args: '--rounds 40', prints: /^rounds +\d+, [1-9]\d with a result/m },
   secagg: { args: '--help', prints: /Usage: secagg/ },
-  settings: { args: '--check', prints: NOTHING },
-  reference: { args: '--check', prints: NOTHING },
-  metrics: { args: '--check', prints: NOTHING },
   // A real run would rewrite the reports while lint, which runs the same program, compares them.
   api: { args: '--help', prints: /Usage: api-report/ },
   docs: { prints: /html generated at/ },
@@ -43,6 +41,9 @@ export const RUN_ELSEWHERE: Readonly<Record<string, readonly [file: string, text
   typecheck: ['.ci/run', 'checks=(typecheck lint)'],
   build: ['tools/testing/repository/test/npm-scripts.spec.ts', 'npm run build'],
   demo: ['apps/cli/demo/test/demo.spec.ts', "command = 'npm run demo'"],
+  settings: ['e2e/manual/settings-table.spec.ts', "settings-table.mjs', ['--check']"],
+  reference: ['e2e/manual/settings-table.spec.ts', "reference-tables.mjs', ['--check']"],
+  metrics: ['tools/testing/deploy/src/alerts.spec.ts', "metrics-table.mjs'), '--check'"],
   release: ['tools/testing/repository/src/release.spec.ts', "'run', 'release'"],
   pack: ['tools/build/packages/test/outside-projects.slow.spec.ts', "'npm', 'run', 'pack'"],
 };
