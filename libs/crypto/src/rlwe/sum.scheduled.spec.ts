@@ -1,6 +1,6 @@
 /**
  * Sums 100 and 5,000 contributions of extreme values at every boundary length. This takes about a minute on an idle
- * machine. Run it with `npm test -- sum.slow`.
+ * machine. Run it with `npm test -- sum.scheduled`.
  */
 import { randomBytes } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
