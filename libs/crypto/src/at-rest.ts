@@ -1,5 +1,6 @@
 import { xchacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { type PartyId, type RandomBytes, SecaggError } from '@secagg/schema';
+import { checkBytes, drawBytes } from '@secagg/schema/internal';
 import { domainMessage } from './transcript/hashing';
 import { preferLibsodium, type Libsodium } from './libsodium';
 import { loadWasmCipher, type XChaCha20Poly1305 } from './libsodium-wasm';
@@ -57,11 +58,13 @@ export interface AtRest {
  * ```
  */
 export function atRest(key: Uint8Array, random: RandomBytes): AtRest {
+  checkBytes('key', key);
   checkLength('at-rest key', key, keyLength, 'invalid');
   return {
     seal: (plaintext, context) => {
+      checkBytes('plaintext', plaintext);
       const associated = associatedData(context);
-      const nonce = random(nonceLength);
+      const nonce = drawBytes(random, nonceLength);
       const ciphertext = xChaCha20Poly1305().seal(key, nonce, associated, plaintext);
       // Build the blob in a single array that its owner can wipe. Buffer.concat would leave a second copy behind.
       const blob = new Uint8Array(1 + nonceLength + ciphertext.length);
@@ -71,6 +74,7 @@ export function atRest(key: Uint8Array, random: RandomBytes): AtRest {
       return blob;
     },
     open: (blob, context) => {
+      checkBytes('blob', blob);
       if (blob.length < atRestOverhead || blob[0] !== version)
         throw new SecaggError('cannot_open', 'the sealed blob is truncated or has an unknown version');
       const nonce = blob.subarray(1, 1 + nonceLength);
@@ -156,12 +160,16 @@ export const sealedIdentityLength = seedLength + atRestOverhead;
 const getIdentityContext = (id: PartyId): string => `identity-key/${id}`;
 
 /** Encrypts a party's Ed25519 seed for storage in a key file. */
-export const sealIdentityKey = (storeKey: AtRest, seed: Uint8Array, id: PartyId): Uint8Array =>
-  storeKey.seal(seed, getIdentityContext(id));
+export const sealIdentityKey = (storeKey: AtRest, seed: Uint8Array, id: PartyId): Uint8Array => {
+  checkBytes('seed', seed);
+  return storeKey.seal(seed, getIdentityContext(id));
+};
 
 /**
  * Decrypts a party's Ed25519 seed.
  * @throws SecaggError `cannot_open` if the store key or the party is wrong, or the data is corrupted.
  */
-export const openIdentityKey = (storeKey: AtRest, sealed: Uint8Array, id: PartyId): Uint8Array =>
-  storeKey.open(sealed, getIdentityContext(id));
+export const openIdentityKey = (storeKey: AtRest, sealed: Uint8Array, id: PartyId): Uint8Array => {
+  checkBytes('sealed', sealed);
+  return storeKey.open(sealed, getIdentityContext(id));
+};

@@ -1,4 +1,5 @@
 import { createHmac } from 'node:crypto';
+import { checkByteList, checkBytes } from '@secagg/schema/internal';
 
 /**
  * Computes HMAC-SHA256 (RFC 2104) over the concatenation of `parts`.
@@ -7,6 +8,8 @@ import { createHmac } from 'node:crypto';
  * @returns 32 bytes, owned by the caller.
  */
 export function hmacSha256(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
+  checkBytes('key', key);
+  checkByteList('parts', parts);
   const mac = createHmac('sha256', key);
   for (const part of parts) mac.update(part);
   const digest = mac.digest();
@@ -24,6 +27,8 @@ export function hmacSha256(key: Uint8Array, ...parts: readonly Uint8Array[]): Ui
  * @returns A 32-byte pseudorandom key.
  */
 export function hkdfExtract(salt: Uint8Array, ...inputKeyMaterial: readonly Uint8Array[]): Uint8Array {
+  checkBytes('salt', salt);
+  checkByteList('inputKeyMaterial', inputKeyMaterial);
   // HMAC pads keys with zeros to the block size, so an empty salt already equals the RFC's default of 32 zero bytes.
   return hmacSha256(salt, ...inputKeyMaterial);
 }
@@ -39,6 +44,8 @@ const hashLength = 32;
  * @throws RangeError if `length` is out of range or not an integer.
  */
 export function hkdfExpand(pseudoRandomKey: Uint8Array, info: Uint8Array, length: number): Uint8Array {
+  checkBytes('pseudoRandomKey', pseudoRandomKey);
+  checkBytes('info', info);
   if (!Number.isInteger(length) || length < 0 || length > 255 * hashLength) {
     throw new RangeError(`invalid HKDF-SHA256 output length: expected 0 to ${255 * hashLength} bytes, got ${length}`);
   }
@@ -56,8 +63,13 @@ export function hkdfExpand(pseudoRandomKey: Uint8Array, info: Uint8Array, length
   return output;
 }
 
-/** Computes HKDF-SHA256 by running HKDF-Extract and then HKDF-Expand. */
+/**
+ * Computes HKDF-SHA256 by running HKDF-Extract and then HKDF-Expand.
+ * @throws SecaggError `invalid` if an argument has the wrong type.
+ */
 export function hkdf(salt: Uint8Array, inputKeyMaterial: Uint8Array, info: Uint8Array, length: number): Uint8Array {
+  checkBytes('inputKeyMaterial', inputKeyMaterial);
+  checkBytes('info', info);
   const pseudoRandomKey = hkdfExtract(salt, inputKeyMaterial);
   const output = hkdfExpand(pseudoRandomKey, info, length);
   pseudoRandomKey.fill(0);

@@ -1,5 +1,6 @@
 import { createPublicKey, hash, sign, verify } from 'node:crypto';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
+import { checkBytes, drawBytes } from '@secagg/schema/internal';
 import { domainMessage } from './transcript/hashing';
 import { boundedCache } from './bounded-cache';
 import { preferLibsodium, type Libsodium } from './libsodium';
@@ -36,11 +37,14 @@ export interface IdentityKey {
  * ```
  */
 export function generateIdentityKey(random: RandomBytes): IdentityKey {
-  const secretKey = random(ed25519Lengths.secretKey);
+  const secretKey = drawBytes(random, ed25519Lengths.secretKey);
   return { publicKey: identityPublicKey(secretKey), secretKey };
 }
 
-export const identityPublicKey = (secretKey: Uint8Array): Uint8Array => ed25519().publicKey(secretKey);
+export const identityPublicKey = (secretKey: Uint8Array): Uint8Array => {
+  checkBytes('secretKey', secretKey);
+  return ed25519().publicKey(secretKey);
+};
 
 /**
  * Signs the deterministic encoding of a message:
@@ -53,10 +57,12 @@ export const identityPublicKey = (secretKey: Uint8Array): Uint8Array => ed25519(
  * object.
  *
  * @returns A deterministic 64-byte signature.
- * @throws SecaggError `invalid` if the secret key is not 32 bytes or has been wiped, or if the domain is not
- * well-formed Unicode.
+ * @throws SecaggError `invalid` if an argument has the wrong type, if the secret key is not 32 bytes or has been wiped,
+ * or if the domain is not well-formed Unicode.
  */
 export function signMessage(secretKey: Uint8Array, domain: MessageDomain, bytes: Uint8Array): Uint8Array {
+  checkBytes('secretKey', secretKey);
+  checkBytes('bytes', bytes);
   return ed25519().sign(secretKey, signedBytes(domain, bytes));
 }
 
@@ -64,7 +70,7 @@ export function signMessage(secretKey: Uint8Array, domain: MessageDomain, bytes:
  * Verifies a signature made by {@link signMessage}. Returns false, without throwing, for keys and signatures of the
  * wrong length, malleable signatures and small-order points.
  *
- * @throws SecaggError `invalid` if the domain is not well-formed Unicode.
+ * @throws SecaggError `invalid` if an argument has the wrong type, or if the domain is not well-formed Unicode.
  */
 export function verifyMessage(
   publicKey: Uint8Array,
@@ -72,6 +78,9 @@ export function verifyMessage(
   signature: Uint8Array,
   bytes: Uint8Array,
 ): boolean {
+  checkBytes('publicKey', publicKey);
+  checkBytes('signature', signature);
+  checkBytes('bytes', bytes);
   return ed25519().verify(publicKey, signedBytes(domain, bytes), signature);
 }
 

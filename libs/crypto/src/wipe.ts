@@ -1,4 +1,5 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { checkBytes, createTypeError } from '@secagg/schema/internal';
 
 /**
  * Handling of secrets in memory. V8 stores small typed arrays on its heap, and copies them whenever it moves them or
@@ -11,6 +12,7 @@ export const secretBytes = (length: number): Uint8Array => new Uint8Array(new Ar
 
 /** Copies a secret into memory allocated by {@link secretBytes}. */
 export function copySecret(secret: Uint8Array): Uint8Array {
+  checkBytes('secret', secret);
   const copy = secretBytes(secret.length);
   copy.set(secret);
   return copy;
@@ -21,9 +23,13 @@ export function copySecret(secret: Uint8Array): Uint8Array {
  *
  * Only the given memory is wiped. This does not reach strings, copies made by the runtime, or node:crypto key objects,
  * which OpenSSL wipes on garbage collection.
+ * @throws SecaggError `invalid` for a value that cannot be wiped, such as a string.
  */
 export function wipe(...arrays: readonly (Uint8Array | Float64Array | undefined)[]): void {
-  for (const array of arrays) array?.fill(0);
+  for (const array of arrays) {
+    if (ArrayBuffer.isView(array)) array.fill(0);
+    else if (array !== undefined && array !== null) throw createTypeError('arrays', 'typed arrays', array);
+  }
 }
 
 /** The PKCS#8 header (RFC 8410) that precedes the 32-byte secret. */

@@ -1,4 +1,5 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
+export { checkByteList, checkBytes, createTypeError, drawBytes, isBytes } from './bytes';
 export {
   checkCluster,
   checkEntries,

@@ -47,6 +47,7 @@ import {
   type Work,
   workMessage,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
@@ -117,6 +118,7 @@ export class CoordinatorClient extends PartyClient {
    * @throws SecaggError if the evidence is invalid.
    */
   async sendEvidence(evidence: Uint8Array, call?: CallOptions): Promise<void> {
+    checkBytes('evidence', evidence);
     await this.post('/v1/evidence', evidence, MAX_EMPTY_BYTES, call);
   }
 
@@ -205,6 +207,7 @@ export class CoordinatorClient extends PartyClient {
    * retries if it receives no response.
    */
   async contribute(cluster: string, round: number, bytes: Uint8Array, call?: CallOptions): Promise<Signed> {
+    checkBytes('bytes', bytes);
     const { body } = await this.post(`${roundPath(cluster, round)}/contributions`, bytes, 4096, call);
     return signedMessage.decode(body);
   }

@@ -13,6 +13,7 @@ import {
   vectorToBytes,
   type VectorValues,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
@@ -320,6 +321,7 @@ export class RouterNodeClient extends PartyClient {
    * @throws SecaggError if the proof is invalid. The node's state is then unchanged.
    */
   async sendDecision(proof: Uint8Array, call?: CallOptions): Promise<AcceptedDecision> {
+    checkBytes('proof', proof);
     const { body } = await this.post('/v1/decisions', proof, MAX_JSON_BYTES, {
       timeoutMs: 30_000,
       ...call,

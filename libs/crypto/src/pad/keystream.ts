@@ -1,5 +1,6 @@
 import { createCipheriv } from 'node:crypto';
 import { SecaggError, type SubsetMask } from '@secagg/schema';
+import { checkByteList, checkBytes } from '@secagg/schema/internal';
 import { domainMessage, lengthPrefixed } from '../transcript/hashing';
 import { secretBytes } from '../wipe';
 import { padKernel } from '../kernel';
@@ -66,7 +67,11 @@ export function padContext(round: PadRound): (routerId: string) => RouterPad {
       const keys = hashSeeds('streamKeys', info, pieces, seeds);
       return seeds.map((_, i) => keys.subarray(DIGEST_BYTES * i, DIGEST_BYTES * (i + 1)));
     };
-    return { streamKeys, streamKey: (piece, seed) => streamKeys([piece], [seed])[0] };
+    const streamKey: RouterPad['streamKey'] = (piece, seed) => {
+      checkBytes('seed', seed);
+      return streamKeys([piece], [seed])[0];
+    };
+    return { streamKeys, streamKey };
   };
 }
 
@@ -116,6 +121,7 @@ export function hashSeeds(
   seeds: readonly Uint8Array[],
   kernel = padKernel(),
 ): Uint8Array {
+  checkByteList('seeds', seeds);
   if (seeds.length !== pieces.length || seeds.some((seed) => seed.length !== SEED_BYTES))
     throw new SecaggError('invalid', `expected one ${SEED_BYTES}-byte seed per piece`);
   const count = 4 * Math.ceil(pieces.length / 4);

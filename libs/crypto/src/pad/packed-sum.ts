@@ -1,3 +1,4 @@
+import { checkBytes } from '@secagg/schema/internal';
 import { padKernel } from '../kernel';
 import { type CiphertextSum } from '../suites/vector-cipher';
 import { checkPacked, packedLength, WordSum } from './words';
@@ -33,6 +34,7 @@ export class PackedSum implements CiphertextSum {
   }
 
   addPacked(addend: Uint8Array): void {
+    checkBytes('addend', addend);
     const { packed, topBits, bits } = this;
     checkPacked(addend, this.dimension, bits);
     const periodBytes = topBits.length;
@@ -54,6 +56,7 @@ export class PackedSum implements CiphertextSum {
   }
 
   subtractPacked(subtrahend: Uint8Array): void {
+    checkBytes('subtrahend', subtrahend);
     const negated = new WordSum(this.dimension, this.bits);
     negated.subtractPacked(subtrahend);
     this.addPacked(negated.toPacked());

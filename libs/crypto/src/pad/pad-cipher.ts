@@ -1,4 +1,5 @@
 import { SecaggError, type SubsetMask } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { type VectorCipher } from '../suites/vector-cipher';
 import { PackedSum } from './packed-sum';
 import { checkPacked, packedLength, WordSum } from './words';
@@ -17,7 +18,10 @@ export function padCipher(dimension: number, bits: number): VectorCipher {
     ciphertextBytes: packedLength(dimension, bits),
     newKeystreamSum: () => new WordSum(dimension, bits),
     encrypt: (pad, values, seeds) => encryptVector(pad, bits, values, seeds),
-    check: (ciphertext) => checkPacked(ciphertext, dimension, bits),
+    check: (ciphertext) => {
+      checkBytes('ciphertext', ciphertext);
+      checkPacked(ciphertext, dimension, bits);
+    },
     newSum: () => new PackedSum(dimension, bits),
     open: (sum, keystreams) => {
       const words = new WordSum(dimension, bits);

@@ -1,4 +1,5 @@
 import { SecaggError } from '@secagg/schema';
+import { checkByteList, checkBytes } from '@secagg/schema/internal';
 import { type Address, type Kernel, padKernel } from '../kernel';
 import { Keystream } from './keystream';
 import { checkLength } from '../check-length';
@@ -54,6 +55,7 @@ export function packedLength(dimension: number, bits: number): number {
  * @throws SecaggError `malformed` if the length is wrong, or `not_canonical` if a padding bit is set.
  */
 export function checkPacked(packed: Uint8Array, dimension: number, bits: number): void {
+  checkBytes('packed', packed);
   const length = packedLength(dimension, bits);
   checkLength('packed vector', packed, length, 'malformed');
   const paddingBits = 8 * length - dimension * bits;
@@ -219,11 +221,13 @@ export class WordSum {
    * @param key A 32-byte key from `RouterPad.streamKey`. The caller must wipe it.
    */
   addKeystream(key: Uint8Array): void {
+    checkBytes('key', key);
     this.addKeystreams([key]);
   }
 
   /** Adds the keystreams of several keys, which is faster than adding them one at a time. */
   addKeystreams(keys: readonly Uint8Array[]): void {
+    checkByteList('keys', keys);
     const bytes = 2 * this.streamLimbs;
     for (let next = 0; next < keys.length; next += STREAMS_PER_BATCH) {
       const streams = keys.slice(next, next + STREAMS_PER_BATCH).map((key) => new Keystream(key));

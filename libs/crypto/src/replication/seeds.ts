@@ -1,5 +1,6 @@
 import { timingSafeEqual } from 'node:crypto';
 import { type MemberIndex, type RandomBytes, SecaggError, type SubsetMask } from '@secagg/schema';
+import { checkBytes, drawBytes } from '@secagg/schema/internal';
 import { hashSeeds, SEED_BYTES } from '../pad/keystream';
 import { copySecret, secretBytes } from '../wipe';
 import { piecesHeldBy } from './committee';
@@ -17,7 +18,7 @@ export type Seeds = ReadonlyMap<SubsetMask, Uint8Array>;
  * @throws SecaggError `internal` if `random` returns the wrong number of bytes.
  */
 export function drawSeeds(pieces: readonly SubsetMask[], random: RandomBytes): Map<SubsetMask, Uint8Array> {
-  const drawn = random(SEED_BYTES * pieces.length);
+  const drawn = drawBytes(random, SEED_BYTES * pieces.length);
   if (drawn.length !== SEED_BYTES * pieces.length)
     throw new SecaggError('internal', 'the random source returned the wrong number of bytes');
   const seeds = copySeeds(pieces, drawn);
@@ -46,6 +47,7 @@ export function boxPlaintext(pieces: readonly SubsetMask[], member: MemberIndex,
     const seed = seeds.get(piece);
     if (seed?.length !== SEED_BYTES)
       throw new SecaggError('invalid', `the seed for piece ${piece} is missing or is not ${SEED_BYTES} bytes`);
+    checkBytes('seed', seed);
     plaintext.set(seed, SEED_BYTES * i);
   });
   return plaintext;
@@ -63,6 +65,7 @@ export function seedsFromPlaintext(
   member: MemberIndex,
   plaintext: Uint8Array,
 ): Map<SubsetMask, Uint8Array> {
+  checkBytes('plaintext', plaintext);
   const held = piecesHeldBy(member, pieces);
   checkLength('box', plaintext, SEED_BYTES * held.length, 'malformed');
   return copySeeds(held, plaintext);
@@ -95,6 +98,8 @@ export function commitmentOf(
   piece: SubsetMask,
   seed: Uint8Array,
 ): Uint8Array {
+  checkBytes('configHash', configHash);
+  checkBytes('seed', seed);
   return domainHash('pad/commitment', configHash, routerId, piece, seed);
 }
 
@@ -117,12 +122,14 @@ export function commitmentList(context: CommitmentContext, seeds: Seeds): Uint8A
 const noSeed = new Uint8Array(SEED_BYTES);
 
 /** Computes {@link commitmentOf} for several pieces in one fast batch, and concatenates the results. */
-const computeCommitments = (
+function computeCommitments(
   { configHash, routerId }: CommitmentContext,
   pieces: readonly SubsetMask[],
   seeds: readonly Uint8Array[],
-): Uint8Array =>
-  hashSeeds('commitments', domainMessage('pad/commitment', configHash, routerId, 0, noSeed), pieces, seeds);
+): Uint8Array {
+  checkBytes('configHash', configHash);
+  return hashSeeds('commitments', domainMessage('pad/commitment', configHash, routerId, 0, noSeed), pieces, seeds);
+}
 
 /**
  * Returns whether `seed` matches the list's commitment for this piece. The comparison runs in constant time.
@@ -135,6 +142,8 @@ export function matchesCommitment(
   piece: SubsetMask,
   seed: Uint8Array,
 ): boolean {
+  checkBytes('commitments', commitments);
+  checkBytes('seed', seed);
   return timingSafeEqual(
     findCommitment(context, commitments, piece),
     commitmentOf(context.configHash, context.routerId, piece, seed),
@@ -164,6 +173,8 @@ export function openBoxPlaintext(
   plaintext: Uint8Array,
   commitments: Uint8Array,
 ): Map<SubsetMask, Uint8Array> {
+  checkBytes('plaintext', plaintext);
+  checkBytes('commitments', commitments);
   const seeds = seedsFromPlaintext(context.pieces, member, plaintext);
   const held = [...seeds.keys()];
   const computed = computeCommitments(context, held, [...seeds.values()]);

@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
+import { checkBytes, drawBytes } from '@secagg/schema/internal';
 import { checkIntegers } from '../pad/words';
 import { MAX_SAMPLE, rlweParameters, type RlweShape, type RlweSuiteName } from './parameters';
 import { getRing } from './ring';
@@ -108,6 +109,8 @@ export function expandElement(
   element: number,
   p: number,
 ): Uint32Array {
+  checkBytes('epochHash', epochHash);
+  checkBytes('configHash', configHash);
   const { degree } = rlweParameters[suite];
   const context = domainMessage('rlwe/element', suite, epochHash, configHash, element, p);
   for (let spare = EXTRA_CANDIDATES; ; spare *= 2) {
@@ -180,7 +183,7 @@ export function gaussian(kernel: Kernel, n: number, random: RandomBytes): Addres
   const source = kernel.take(length);
   const entries = kernel.take(8 * table.length);
   kernel.longs(entries, table.length).set(table);
-  const bytes = random(length);
+  const bytes = drawBytes(random, length);
   kernel.bytes(source, length).set(bytes);
   bytes.fill(0);
   kernel.call.gaussian(out, source, n, entries, table.length);

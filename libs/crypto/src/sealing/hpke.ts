@@ -1,5 +1,6 @@
 import { type CipherGCMTypes, createCipheriv, createDecipheriv } from 'node:crypto';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
+import { checkBytes, drawBytes } from '@secagg/schema/internal';
 import { boundedCache } from '../bounded-cache';
 import { copySecret, wipe } from '../wipe';
 import { type Encapsulated, type Kem, type KemOpener, type KemRecipient } from './kem';
@@ -89,6 +90,7 @@ export interface Hpke {
 /** Builds an HPKE suite from a KEM and an AEAD, with HKDF-SHA256. */
 export function hpke(kem: Kem, aead: Aead): Hpke {
   const deriveMessageKeys = keySchedule(kem, aead);
+  const getRecipient = boundedCache(maxCachedRecipients, kem.recipient);
   const sealAll = (
     messages: readonly Omit<AddressedMessage, 'recipient'>[],
     info: Uint8Array,
@@ -104,7 +106,7 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
     return sealed;
   };
   const withSeed = <T>(random: RandomBytes, use: (seed: Uint8Array) => T): T => {
-    const seed = random(kem.encapsulationSeedLength);
+    const seed = drawBytes(random, kem.encapsulationSeedLength);
     try {
       return use(seed);
     } finally {
@@ -118,13 +120,19 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
     overhead: tagLength,
 
     generateKeyPair(random) {
-      const secretKey = random(kem.secretKeyLength);
+      const secretKey = drawBytes(random, kem.secretKeyLength);
       return { publicKey: kem.publicKey(secretKey), secretKey };
     },
 
-    recipient: boundedCache(maxCachedRecipients, kem.recipient),
+    recipient(publicKey) {
+      checkBytes('publicKey', publicKey);
+      return getRecipient(publicKey);
+    },
 
     seal(recipient, info, associatedData, plaintext, random) {
+      checkBytes('info', info);
+      checkBytes('associatedData', associatedData);
+      checkBytes('plaintext', plaintext);
       requireSameKem(kem, recipient.kemId);
       return withSeed(
         random,
@@ -133,6 +141,11 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
     },
 
     sealEach(info, messages, random) {
+      checkBytes('info', info);
+      for (const { associatedData, plaintext } of messages) {
+        checkBytes('associatedData', associatedData);
+        checkBytes('plaintext', plaintext);
+      }
       if (new Set(messages.map(({ recipient }) => recipient)).size !== messages.length)
         throw new SecaggError('invalid', 'two messages have the same recipient');
       for (const { recipient } of messages) requireSameKem(kem, recipient.kemId);
@@ -147,6 +160,10 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
     opener: kem.opener,
 
     open(opener, encapsulation, info, associatedData, ciphertext) {
+      checkBytes('encapsulation', encapsulation);
+      checkBytes('info', info);
+      checkBytes('associatedData', associatedData);
+      checkBytes('ciphertext', ciphertext);
       requireSameKem(kem, opener.kemId);
       const sharedSecret = opener.decapsulate(encapsulation);
       const [{ key, nonce }] = deriveMessageKeys([sharedSecret], info);

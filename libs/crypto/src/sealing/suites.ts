@@ -1,4 +1,5 @@
 import { SecaggError } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { aes256Gcm, type Hpke, hpke } from './hpke';
 import { xWing } from './x-wing';
 import { wipe } from '../wipe';
@@ -31,12 +32,16 @@ export const dhkemX25519: Kem = {
   encapsulationLength: x25519Length,
   encapsulationSeedLength: x25519Length,
   encapsulateEach: (recipients, seed) => withEphemeral(seed, (ephemeral) => encapsulateTo(recipients, ephemeral)),
-  publicKey: (secretKey) => x25519Secret(secretKey).publicKey,
+  publicKey: (secretKey) => {
+    checkBytes('secretKey', secretKey);
+    return x25519Secret(secretKey).publicKey;
+  },
   recipient,
   opener,
 };
 
 function recipient(publicKey: Uint8Array): KemRecipient {
+  checkBytes('publicKey', publicKey);
   const point = x25519Point(publicKey);
   if (hasSmallOrder(point)) throw new SecaggError('invalid', 'the X25519 public key has small order');
   const encapsulateWith = (ephemeral: X25519Secret): Encapsulated => encapsulateTo([{ point }], ephemeral)[0];
@@ -44,6 +49,7 @@ function recipient(publicKey: Uint8Array): KemRecipient {
 }
 
 function withEphemeral<T>(seed: Uint8Array, use: (ephemeral: X25519Secret) => T): T {
+  checkBytes('seed', seed);
   const ephemeral = x25519Ephemeral(seed);
   try {
     return use(ephemeral);
@@ -69,12 +75,14 @@ function encapsulateTo(recipients: readonly Pick<KemRecipient, 'point'>[], ephem
 }
 
 function opener(secretKey: Uint8Array): KemOpener {
+  checkBytes('secretKey', secretKey);
   let secret: X25519Secret | undefined = x25519Secret(secretKey);
   const { publicKey } = secret;
   return {
     kemId: id,
     publicKey,
     decapsulate(encapsulation) {
+      checkBytes('encapsulation', encapsulation);
       if (secret === undefined) throw new SecaggError('cannot_open', 'the secret key has been erased');
       if (encapsulation.length !== x25519Length)
         throw new SecaggError('cannot_open', 'the encapsulation has the wrong length');

@@ -1,4 +1,5 @@
 import { type RandomBytes, SecaggError } from '@secagg/schema';
+import { checkByteList } from '@secagg/schema/internal';
 
 /**
  * UNSAFE: use only for test vectors. Returns a fake random source that replays the given byte strings in order, so that
@@ -8,6 +9,7 @@ import { type RandomBytes, SecaggError } from '@secagg/schema';
  * @throws SecaggError `internal` if the requested length differs from that of the next byte string, or none is left.
  */
 export function unsafeReplayRandom(...recorded: readonly Uint8Array[]): RandomBytes {
+  checkByteList('recorded', recorded);
   let next = 0;
   return (length) => {
     const bytes = recorded[next++];

@@ -1,6 +1,7 @@
 import { createHash, hash } from 'node:crypto';
 import { ml_kem768 } from '@noble/post-quantum/ml-kem.js';
 import { SecaggError } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { type Kem, type KemOpener, type KemRecipient } from './kem';
 import { hasSmallOrder, x25519Ephemeral, x25519Length, x25519Point, type X25519Secret, x25519Secret } from './x25519';
 import { checkLength } from '../check-length';
@@ -36,6 +37,7 @@ export const xWing: Kem = {
 };
 
 function recipient(publicKey: Uint8Array): KemRecipient {
+  checkBytes('publicKey', publicKey);
   checkLength('X-Wing public key', publicKey, publicKeyLength, 'invalid');
   const mlKemPublic = publicKey.slice(0, mlKem.publicKeyLength);
   const x25519Public = publicKey.slice(mlKem.publicKeyLength);
@@ -45,6 +47,7 @@ function recipient(publicKey: Uint8Array): KemRecipient {
   return {
     kemId: id,
     encapsulate(seed) {
+      checkBytes('seed', seed);
       const { cipherText, sharedSecret: mlKemSecret } = ml_kem768.encapsulate(
         mlKemPublic,
         seed.subarray(0, seedLength),
@@ -64,12 +67,14 @@ function recipient(publicKey: Uint8Array): KemRecipient {
 }
 
 function opener(secretKey: Uint8Array): KemOpener {
+  checkBytes('secretKey', secretKey);
   const { mlKemSecret, x25519, publicKey } = expandSecretKey(secretKey);
   let secret: X25519Secret | undefined = x25519;
   return {
     kemId: id,
     publicKey,
     decapsulate(encapsulation) {
+      checkBytes('encapsulation', encapsulation);
       if (secret === undefined) throw new SecaggError('cannot_open', 'the secret key has been erased');
       if (encapsulation.length !== encapsulationLength)
         throw new SecaggError('cannot_open', 'the encapsulation has the wrong length');

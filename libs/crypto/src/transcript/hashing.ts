@@ -1,5 +1,6 @@
 import { createHash, hash } from 'node:crypto';
 import { SecaggError } from '@secagg/schema';
+import { createTypeError, isBytes } from '@secagg/schema/internal';
 
 /**
  * One part of a hashed or signed message. Numbers must be non-negative safe integers. Strings must be well-formed
@@ -33,11 +34,12 @@ const scratch = new Uint8Array(8192);
  * @throws SecaggError `invalid` if a number is not a non-negative safe integer or a string has a lone surrogate.
  */
 export function domainHash(label: string, ...parts: readonly HashPart[]): Uint8Array {
-  let bound = maxEncodedLength(DOMAIN_PREFIX) + maxEncodedLength(label);
+  const prefixed = prefixLabel(label);
+  let bound = maxEncodedLength(prefixed);
   for (let i = 0; i < parts.length; i++) bound += maxEncodedLength(parts[i]);
-  if (bound > scratch.length) return hashStreamed([DOMAIN_PREFIX + label, ...parts]);
+  if (bound > scratch.length) return hashStreamed([prefixed, ...parts]);
 
-  const end = writeAll(scratch, DOMAIN_PREFIX + label, parts);
+  const end = writeAll(scratch, prefixed, parts);
   const message = scratch.subarray(0, end);
   const digest = shortDigest(message);
   message.fill(0);
@@ -51,7 +53,13 @@ export function domainHash(label: string, ...parts: readonly HashPart[]): Uint8A
  * @throws SecaggError `invalid` in the same cases as {@link domainHash}.
  */
 export function domainMessage(label: string, ...parts: readonly HashPart[]): Uint8Array {
-  return lengthPrefixed(DOMAIN_PREFIX + label, ...parts);
+  return lengthPrefixed(prefixLabel(label), ...parts);
+}
+
+/** Concatenation would give all objects the same label, `[object Object]`. */
+function prefixLabel(label: string): string {
+  if (typeof label !== 'string') throw createTypeError('label or message type', 'a string', label);
+  return DOMAIN_PREFIX + label;
 }
 
 /**
@@ -85,7 +93,7 @@ function hashStreamed(parts: readonly HashPart[]): Uint8Array {
   const state = createHash('sha256');
   const prefix = new Uint8Array(PREFIX_BYTES);
   for (const part of parts) {
-    if (part instanceof Uint8Array) {
+    if (isBytes(part)) {
       writeUint32(prefix, 0, part.length);
       state.update(prefix).update(part);
     } else {
@@ -95,10 +103,15 @@ function hashStreamed(parts: readonly HashPart[]): Uint8Array {
   return Uint8Array.from(state.digest());
 }
 
-/** Returns an upper bound on the length of lp(part). A UTF-16 code unit takes at most three bytes in UTF-8. */
+/**
+ * Returns an upper bound on the length of lp(part). A UTF-16 code unit takes at most three bytes in UTF-8. Every part
+ * passes through this function before it is written, so its type is checked here.
+ */
 function maxEncodedLength(part: HashPart): number {
   if (typeof part === 'number') return PREFIX_BYTES + NUMBER_BYTES;
-  return PREFIX_BYTES + (typeof part === 'string' ? 3 * part.length : part.length);
+  if (typeof part === 'string') return PREFIX_BYTES + 3 * part.length;
+  if (isBytes(part)) return PREFIX_BYTES + part.length;
+  throw createTypeError('hashed part', 'a Uint8Array, a string or a number', part);
 }
 
 /** Writes the length-prefixed parts at the start of `target`, and returns the end offset. */

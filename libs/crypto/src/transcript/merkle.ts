@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { SecaggError } from '@secagg/schema';
+import { checkByteList, checkBytes } from '@secagg/schema/internal';
 import { shortDigest } from './hashing';
 
 /**
@@ -43,6 +44,7 @@ const emptyRoot = hash('sha256', '', 'buffer');
  * ```
  */
 export function merkleTree(leaves: readonly Uint8Array[]): MerkleTree {
+  checkByteList('leaves', leaves);
   // The recursive definition splits at a power of two. That gives the same tree as pairing neighbours level by level
   // and promoting an unpaired last node unchanged.
   const levels = [leaves.map(leafHash)];
@@ -77,6 +79,7 @@ export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
 /**
  * Returns whether `leaf` is at position `index` in the tree of `size` leaves with this root (RFC 9162 section 2.1.3.2).
  * Returns false, without throwing, for any malformed proof, including a path of the wrong length.
+ * @throws SecaggError `invalid` if an argument has the wrong type.
  */
 export function verifyInclusion(
   leaf: Uint8Array,
@@ -85,6 +88,9 @@ export function verifyInclusion(
   path: readonly Uint8Array[],
   root: Uint8Array,
 ): boolean {
+  checkBytes('leaf', leaf);
+  checkByteList('path', path);
+  checkBytes('root', root);
   if (!Number.isSafeInteger(size) || !Number.isSafeInteger(index) || index < 0 || index >= size) return false;
   let position = index;
   let last = size - 1;
@@ -158,6 +164,7 @@ export function verifyNeighbours(
   size: number,
   root: Uint8Array,
 ): boolean {
+  checkBytes('root', root);
   if (!before && !after) return size === 0 && Buffer.compare(root, emptyRoot) === 0;
   const gap = before ? before.index + 1 : 0;
   if (gap !== (after ? after.index : size)) return false;

@@ -5,6 +5,7 @@
  * "Fiat-Shamir Transformation of Multi-Round Interactive Proofs", TCC 2022). That is why challenges come from the
  * extension field and cover all earlier parts.
  */
+import { checkBytes, checkByteList } from '@secagg/schema/internal';
 import { type Address } from '../kernel';
 import { domainHash } from '../transcript/hashing';
 import { ELEMENT, type Field, MODULUS, WORD_BYTES } from './field';
@@ -27,8 +28,12 @@ export const listParts = ({ at, length }: Shape): [start: number, end: number][]
 export const digestPart = (part: number, packed: Uint8Array): Uint8Array => domainHash('proof/part', part, packed);
 
 /** Returns the seed of the challenges that follow the given parts. */
-export const challengeSeed = (context: ProofContext, partDigests: readonly Uint8Array[]): Uint8Array =>
-  domainHash('proof/seed', context.configHash, context.router, context.commitmentsDigest, ...partDigests);
+export const challengeSeed = (context: ProofContext, partDigests: readonly Uint8Array[]): Uint8Array => {
+  checkBytes('configHash', context.configHash);
+  checkBytes('commitmentsDigest', context.commitmentsDigest);
+  checkByteList('part_digests', partDigests);
+  return domainHash('proof/seed', context.configHash, context.router, context.commitmentsDigest, ...partDigests);
+};
 
 /**
  * Draws the two challenges that follow the given parts. No word of a challenge is zero, so a challenge is never in the

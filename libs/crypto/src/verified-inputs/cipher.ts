@@ -1,5 +1,6 @@
 /** Adds and opens ciphertexts with proofs (docs/design/verified-inputs.md, "Answering and opening"). */
 import { SecaggError } from '@secagg/schema';
+import { checkByteList } from '@secagg/schema/internal';
 import { type Address } from '../kernel';
 import { pack } from '../pad/words';
 import { type CiphertextSum, type KeystreamSum, type VectorCipher } from '../suites/vector-cipher';
@@ -56,6 +57,7 @@ class OutputMaskSum extends FieldSum implements KeystreamSum {
   }
 
   addKeystreams(keys: readonly Uint8Array[]): void {
+    checkByteList('keys', keys);
     const { field, shape } = this;
     this.add(() => computeOutputs(field, shape, field.sumStreams(keys, shape.statement.digitCount), 0), 1);
   }

@@ -5,6 +5,7 @@
  * Functions that return an address allocate it, so call them inside `scoped`.
  */
 import { SecaggError } from '@secagg/schema';
+import { drawBytes } from '@secagg/schema/internal';
 import { type Address, type Kernel, padKernel } from '../kernel';
 import { Keystream } from '../pad/keystream';
 import { checkLength } from '../check-length';
@@ -101,7 +102,7 @@ export class Field {
   /** Writes uniform words by rejection sampling, and wipes the bytes that `source` returns. */
   sample(out: Address, count: number, source: (length: number) => Uint8Array): void {
     for (let written = 0; written < count;) {
-      const bytes = source(WORD_BYTES * (count - written));
+      const bytes = drawBytes(source, WORD_BYTES * (count - written));
       written += this.read(out + WORD * written, bytes);
       bytes.fill(0);
     }

@@ -10,6 +10,7 @@
  * (draft-irtf-cfrg-vdaf). This particular construction has had no outside review.
  */
 import { type InputProof, type MemberIndex, type RandomBytes, SecaggError, type SubsetMask } from '@secagg/schema';
+import { checkBytes, checkByteList } from '@secagg/schema/internal';
 import { type RouterPad } from '../pad/keystream';
 import { holds } from '../replication/committee';
 import { type Seeds } from '../replication/seeds';
@@ -156,6 +157,8 @@ export class InputProofs {
    * @throws SecaggError `malformed` or `not_canonical` if the ciphertext is not a valid encoding.
    */
   verify(context: ProofContext, { ciphertext, proof }: ProvenCiphertext): boolean {
+    checkBytes('ciphertext', ciphertext);
+    checkByteList('share_digests', proof.share_digests);
     const { field } = this;
     const satisfiesEquation = this.withQuery(context, proof, (query) => {
       const words = field.unpack(ciphertext, this.ciphertextWords);
@@ -172,6 +175,7 @@ export class InputProofs {
 
   /** Returns the pieces whose verifier shares in the ciphertext do not follow from the given seeds. */
   findFalseShares(context: ContributionContext, { ciphertext, proof }: ProvenCiphertext, seeds: Seeds): SubsetMask[] {
+    checkBytes('ciphertext', ciphertext);
     const pieces = [...seeds.keys()];
     const shares = this.computeShares(context, proof, pieces, seeds);
     return pieces.filter((piece, i) => !isEqual(shares[i], this.readShare(ciphertext, piece)));
@@ -233,5 +237,7 @@ const digestShares = (member: number, shares: readonly Uint8Array[]): Uint8Array
  * Hashes everything that determines a contribution's query and the expected shares. Boxes are bound to this hash, so a
  * member can never be made to evaluate a second query on the same seeds, even by a thief of the router's signing key.
  */
-export const proofBinding = (context: ProofContext, proof: InputProof): Uint8Array =>
-  domainHash('proof/binding', challengeSeed(context, proof.part_digests), ...proof.share_digests);
+export const proofBinding = (context: ProofContext, proof: InputProof): Uint8Array => {
+  checkByteList('share_digests', proof.share_digests);
+  return domainHash('proof/binding', challengeSeed(context, proof.part_digests), ...proof.share_digests);
+};

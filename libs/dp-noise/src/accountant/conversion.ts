@@ -12,7 +12,7 @@
  * is the case for rho from 2^-40 (the ledger unit) to 100, and delta from 10^-300 to 0.9. Outside these ranges the
  * result is still a valid bound.
  */
-import { invalid } from '../validation';
+import { assertNumber, invalid } from '../validation';
 
 const LN_BETA_MIN = Math.log(1e-15);
 const LN_BETA_MAX = Math.log(1e15);
@@ -50,6 +50,7 @@ export function bisect(from: number, to: number, holds: (value: number) => boole
  * ```
  */
 export function rhoToEpsilon(rho: number, delta: number): number {
+  assertNumber('delta', delta);
   if (!(rho >= 0 && Number.isFinite(rho))) throw invalid('rho', 'a non-negative number', rho);
   if (!(delta > 0 && delta < 1)) throw invalid('delta', 'a number between 0 and 1', delta);
   if (rho === 0) return 0;

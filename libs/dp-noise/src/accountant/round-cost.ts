@@ -5,19 +5,23 @@
 import { DpNoiseError } from '../errors';
 import { assertSupportedVariance, type Variance } from '../samplers/discrete-gaussian';
 import { contributorsToCount, privacyOfSum } from './sum-of-gaussians';
-import { invalid, isCount } from '../validation';
+import { assertNumber, invalid, isCount } from '../validation';
 
 /** The number of units in one rho (2^40). A safe integer can hold 8191 rho. */
 export const UNITS_PER_RHO = 2 ** 40;
 
 /** Converts units to rho exactly. */
-export const unitsToRho = (units: number): number => units / UNITS_PER_RHO;
+export const unitsToRho = (units: number): number => {
+  assertNumber('units', units);
+  return units / UNITS_PER_RHO;
+};
 
 /**
  * Converts a budget in rho to whole units, rounded down.
  * @throws DpNoiseError `invalid` unless 0 <= rho < 8192
  */
 export function rhoToBudgetUnits(rho: number): number {
+  assertNumber('rho', rho);
   const units = Math.floor(rho * UNITS_PER_RHO);
   if (!(rho >= 0) || !Number.isSafeInteger(units))
     throw new DpNoiseError('invalid', `invalid budget: expected 0 to 8191 rho, got ${rho}`, { rho });
@@ -86,6 +90,7 @@ export function costOfSum(release: Release, contributors: number): Cost {
 export function costOfRound(release: Release, groupSizes: readonly number[], assumedColluders: number): Cost {
   if (groupSizes.length === 0) throw new DpNoiseError('invalid', 'a round must have at least one opened group');
   // The smallest group has the highest cost.
+  for (const size of groupSizes) assertNumber('groupSizes', size);
   const smallest = groupSizes.reduce((least, size) => Math.min(least, size), Infinity);
   const honest = smallest - assumedColluders;
   if (!isCount(assumedColluders, 0)) throw invalid('assumedColluders', 'a non-negative integer', assumedColluders);

@@ -1,7 +1,7 @@
 import { DpNoiseError } from '../errors';
 import { DAY_MS } from './state';
 import { assertBudget, type Balance, type Budget } from './window';
-import { invalid, isCount } from '../validation';
+import { assertNumber, invalid, isCount } from '../validation';
 
 /**
  * Determines how much of the remaining budget the next round may cost. `planNoise` derives the noise from that amount.
@@ -46,6 +46,9 @@ export function allocateRound(
   balance: Pick<Balance, 'remainingUnits' | 'rounds'> & Partial<Pick<Balance, 'protects'>>,
   expectedShare = 1,
 ): number {
+  assertNumber('remainingUnits', balance.remainingUnits);
+  assertNumber('rounds', balance.rounds);
+  assertNumber('expectedShare', expectedShare);
   assertAllocation(allocation);
   if (!(expectedShare > 0 && expectedShare <= 1)) throw invalid('expectedShare', 'a number in (0, 1]', expectedShare);
   const { remainingUnits, rounds } = balance;
@@ -86,6 +89,9 @@ export interface ScheduleFit {
  * @throws DpNoiseError `invalid`
  */
 export function fitSchedule(budget: Budget, { chargeUnits, costUnits, everyMs }: PlannedRounds): ScheduleFit {
+  assertNumber('chargeUnits', chargeUnits);
+  assertNumber('costUnits', costUnits);
+  assertNumber('everyMs', everyMs);
   assertBudget(budget);
   const problem = 'invalid schedule: the interval must be positive, and the cost must be between 0 and the charge';
   if (!(chargeUnits >= costUnits && costUnits >= 0 && everyMs > 0))
@@ -96,7 +102,10 @@ export function fitSchedule(budget: Budget, { chargeUnits, costUnits, everyMs }:
 }
 
 /** Returns the length of a window of D days, which includes today and the D days before it. */
-export const windowMs = (days: number): number => (days + 1) * DAY_MS;
+export const windowMs = (days: number): number => {
+  assertNumber('days', days);
+  return (days + 1) * DAY_MS;
+};
 
 function countAffordableRounds({ units, protects }: Budget, chargeUnits: number, costUnits: number): number {
   if (chargeUnits > units) return 0;
@@ -111,5 +120,9 @@ function countAffordableRounds({ units, protects }: Budget, chargeUnits: number,
  * rounded up by less than 4 units.
  * @param share h divided by the expected number of honest contributions, in (0, 1]
  */
-export const evenUnits = (units: number, rounds: number, share: number): number =>
-  Math.max(1, Math.floor((units - 4 * rounds) / (1 + (rounds - 1) * share)));
+export const evenUnits = (units: number, rounds: number, share: number): number => {
+  assertNumber('units', units);
+  assertNumber('rounds', rounds);
+  assertNumber('share', share);
+  return Math.max(1, Math.floor((units - 4 * rounds) / (1 + (rounds - 1) * share)));
+};

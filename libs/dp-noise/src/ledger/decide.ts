@@ -1,7 +1,7 @@
 import { DpNoiseError } from '../errors';
 import { type ChargeKey, type LedgerEvent, type LedgerState, type OpenCharge, openKey } from './state';
 import { availableAt, type Budget, ledgerBalance, mostCarriedUnits } from './window';
-import { isCount } from '../validation';
+import { assertNumber, isCount } from '../validation';
 
 /** The reason for rejecting a charge. The codes are the system-wide problem codes. */
 export type ChargeRefusal =
@@ -90,6 +90,8 @@ function openCharge(state: LedgerState, key: ChargeKey): OpenCharge | undefined 
  * result is invalid.
  */
 export function decideCorrection(state: LedgerState, key: ChargeKey, units: number, nowMs: number): SettlementDecision {
+  assertNumber('round', key.round);
+  assertNumber('nowMs', nowMs);
   const charge = openCharge(state, key);
   if (charge === undefined) return { outcome: 'not_open' };
   const { cluster, round, configHash, units: charged } = charge;
@@ -103,6 +105,8 @@ export function decideCorrection(state: LedgerState, key: ChargeKey, units: numb
 
 /** Refunds a charge. Call this only for a decision that aborts the round or excludes the contribution. */
 export function decideRelease(state: LedgerState, key: ChargeKey, nowMs: number): SettlementDecision {
+  assertNumber('round', key.round);
+  assertNumber('nowMs', nowMs);
   const charge = openCharge(state, key);
   if (charge === undefined) return { outcome: 'not_open' };
   const { cluster, round, configHash } = charge;

@@ -20,6 +20,7 @@
  */
 import { DpNoiseError } from '../errors';
 import { DAY_MS } from './day';
+import { assertNumber } from '../validation';
 
 /** Identifies the round of a charge. Round numbers are positive integers that increase within a cluster. */
 export interface ChargeKey {
@@ -116,6 +117,15 @@ function illegal({ kind, cluster, round }: LedgerEvent, reason: string): never {
   throw new DpNoiseError('illegal_event', `invalid ledger event: ${reason}`, { kind, cluster, round });
 }
 
+function assertEvent(event: LedgerEvent): void {
+  assertNumber('round', event.round);
+  assertNumber('atMs', event.atMs);
+  if (event.kind !== 'released') assertNumber('units', event.units);
+  if (event.kind !== 'charged') return;
+  if (event.carriedUnits !== undefined) assertNumber('carriedUnits', event.carriedUnits);
+  if (event.endMs !== undefined) assertNumber('endMs', event.endMs);
+}
+
 function charge(state: LedgerState, event: LedgerEvent & { kind: 'charged' }): LedgerState {
   if ((state.latestRounds.get(event.cluster) ?? 0) >= event.round)
     illegal(event, 'the round number is not higher than the latest charged round');
@@ -153,6 +163,7 @@ function closeCharge(state: LedgerState, event: LedgerEvent): { open: Map<string
  * duplicate. The log is then corrupt, and guessing could charge too little.
  */
 export function applyLedgerEvent(state: LedgerState, event: LedgerEvent): LedgerState {
+  assertEvent(event);
   if (event.kind === 'charged') return withJson(charge(state, event));
   const { open, closed } = closeCharge(state, event);
   if (event.kind === 'released') return withJson({ ...state, open });
@@ -170,6 +181,7 @@ export function applyLedgerEvent(state: LedgerState, event: LedgerEvent): Ledger
  * @param longestDays the number of days after its charge by which every round has ended
  */
 export function endOpenCharges(state: LedgerState, longestDays: number): LedgerState {
+  assertNumber('longestDays', longestDays);
   const open = [...state.open].map(
     ([key, charge]) => [key, { ...charge, endDay: charge.endDay ?? charge.day + longestDays }] as const,
   );

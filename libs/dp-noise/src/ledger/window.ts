@@ -1,5 +1,6 @@
 import { DpNoiseError } from '../errors';
 import { DAY_MS, getEndDay, type LedgerState, getRequestUnits } from './state';
+import { assertNumber } from '../validation';
 
 /**
  * A privacy budget and its period. With `days` = D, the charges in any D x 24 hours stay within the budget. This is a
@@ -56,6 +57,7 @@ const firstDay = (budget: Budget, nowMs: number): number =>
 
 /** Returns the balance of the window at `nowMs` (milliseconds since 1970). */
 export function ledgerBalance(state: LedgerState, budget: Budget, nowMs: number): Balance {
+  assertNumber('nowMs', nowMs);
   assertBudget(budget);
   const from = firstDay(budget, nowMs);
   const protects = protectionOf(budget);
@@ -100,6 +102,7 @@ export const finalCosts = ({ settled, open }: LedgerState): { day: number; units
  * will (the budget is for a lifetime, or smaller than the charge)
  */
 export function availableAt(state: LedgerState, budget: Budget, units: number, nowMs: number): number | null {
+  assertNumber('units', units);
   const { spentUnits, protects } = ledgerBalance(state, budget, nowMs);
   if ((protects === 'event' ? 0 : spentUnits) + units <= budget.units) return nowMs;
   if (budget.window === 'lifetime' || units > budget.units) return null;
@@ -142,4 +145,8 @@ export const protectionOf = ({ protects }: Pick<Budget, 'protects'>): Protection
  * worst-case cost. A negative result means that no request may enter. The limit also applies with `window`: a charge
  * eventually leaves the window, but a request that waits that long still carries it.
  */
-export const mostCarriedUnits = (budget: Pick<Budget, 'units'>, units: number): number => budget.units - units;
+export const mostCarriedUnits = (budget: Pick<Budget, 'units'>, units: number): number => {
+  assertNumber('units', budget.units);
+  assertNumber('units', units);
+  return budget.units - units;
+};

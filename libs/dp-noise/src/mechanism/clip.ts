@@ -6,7 +6,7 @@
  * uses doubles only if they are exact or an error bound makes the comparison certain.
  */
 import { DpNoiseError } from '../errors';
-import { invalid, isCount } from '../validation';
+import { assertArray, invalid, isCount, VECTOR_ARRAYS } from '../validation';
 
 /** The largest supported coordinate magnitude and clipping bound (2^47). */
 export const MAX_CLIP_MAGNITUDE = 0x800000000000;
@@ -50,6 +50,7 @@ function scaleTowardsZero(vector: Float64Array, bound: number, divisor: bigint):
  * @throws DpNoiseError `invalid` for other arguments, leaving the vector unchanged
  */
 export function clipToL2Ball(vector: Float64Array, bound: number): boolean {
+  assertArray('vector', vector, VECTOR_ARRAYS);
   if (!isCount(bound) || bound > MAX_CLIP_MAGNITUDE) throw invalid('bound', 'an integer from 1 to 2^47', bound);
   let sumOfSquares = 0;
   for (let i = 0; i < vector.length; i++) {

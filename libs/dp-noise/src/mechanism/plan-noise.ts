@@ -10,7 +10,7 @@ import {
   type Variance,
 } from '../samplers/discrete-gaussian';
 import { MAX_CLIP_MAGNITUDE } from './clip';
-import { isCount } from '../validation';
+import { assertArray, isCount, VECTOR_ARRAYS } from '../validation';
 
 export interface NoiseRequest {
   /** The maximum cost of the round in units of 2^-40 rho. A positive integer. */
@@ -117,6 +117,11 @@ export function planNoise(request: NoiseRequest): NoisePlan {
  * The vector is then unchanged.
  */
 export function addNoise(vector: Float64Array, variance: Variance, random: RandomBytes): void {
+  assertArray('vector', vector, VECTOR_ARRAYS);
+  // Adding to a string would append the noise, and leave the true value readable.
+  for (let i = 0; i < vector.length; i++)
+    if (!Number.isFinite(vector[i]))
+      throw new DpNoiseError('invalid', `invalid vector: expected a finite number at index ${i}`, { coordinate: i });
   const noise = new Int32Array(vector.length);
   try {
     sampleDiscreteGaussian(variance, noise, random);

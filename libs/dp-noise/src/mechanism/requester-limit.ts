@@ -2,7 +2,7 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { DpNoiseError } from '../errors';
-import { isCount } from '../validation';
+import { assertArray, BYTE_ARRAYS, isCount } from '../validation';
 
 export interface RequestLimits {
   /** c, the maximum number of requests from one requester in a round. At least 1. */
@@ -33,6 +33,7 @@ export class RequesterLimit {
     private readonly limits: RequestLimits,
     private readonly hashKey: Uint8Array,
   ) {
+    assertArray('hashKey', hashKey, BYTE_ARRAYS);
     if (isCount(limits.requestsPerRequester) && isCount(limits.maxRequests) && hashKey.length >= 16) return;
     throw new DpNoiseError(
       'invalid',

@@ -13,6 +13,7 @@
  * The running time depends on the sample, so callers must finish sampling before a fixed send time.
  */
 import { DpNoiseError } from '../errors';
+import { assertArray, BYTE_ARRAYS, VECTOR_ARRAYS } from '../validation';
 
 // Look up Math.imul once. Test runners intercept globals, which makes the lookup cost more than the product.
 const { imul } = Math;
@@ -182,6 +183,7 @@ function multiplyShift(square: number, factor: number): number {
  * ```
  */
 export function sampleDiscreteGaussian(variance: Variance, out: Int32Array, random: RandomBytes): Int32Array {
+  assertArray('out', out, VECTOR_ARRAYS);
   // For most vectors, one buffer of this size covers all samples.
   const bytes = (imul(out.length, 5) + 0x100) & ~1;
   const words = new RandomWords(random, out.length < 0x600 ? bytes : 0x2000);
@@ -268,7 +270,10 @@ export class RandomWords {
 
   private refill(): void {
     this.block.fill(0);
-    this.block = this.random(this.blockBytes);
+    const block = this.random(this.blockBytes);
+    // Text and fractions would read as zeros, and every sample would then be zero.
+    assertArray('result of random', block, BYTE_ARRAYS);
+    this.block = block;
     this.position = 0;
     if (this.block.length !== this.blockBytes)
       throw new RangeError(`the random source returned ${this.block.length} bytes, expected ${this.blockBytes}`);

@@ -16,7 +16,9 @@ describe('sampler arithmetic', () => {
       const imported = [...readFileSync(join(__dirname, name), 'utf8').matchAll(/^(?! \*).*from '([^']+)'/gm)].map(
         (match) => match[1],
       );
-      expect(imported.filter((path) => !path.startsWith('./') && path !== '../errors')).toEqual([]);
+      expect(
+        imported.filter((path) => !path.startsWith('./') && !['../errors', '../validation'].includes(path)),
+      ).toEqual([]);
     }
   });
 

@@ -4,6 +4,7 @@
  */
 import { holds, WordSum } from '@secagg/crypto';
 import { type Answer, answerMessage, type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../core/checks/check';
 import { hex, sameBytes } from '../core/wire/documents';
 import { verifyEpoch } from '../core/epoch/verified-epoch';
@@ -62,6 +63,7 @@ export function auditTranscript(authorityKey: Bytes, transcript: Transcript): Au
  * contributions, so use this in a process that must stay responsive.
  */
 export function* auditInSteps(authorityKey: Bytes, transcript: Transcript): Generator<void, AuditedRound, void> {
+  checkBytes('authorityKey', authorityKey);
   const view = inPart(
     () => blameFleet(authorityKey, transcript),
     () => verifyFleet(authorityKey, { policy: transcript.policy, roster: transcript.roster }),

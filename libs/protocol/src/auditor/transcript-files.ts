@@ -29,6 +29,7 @@ import {
   type SubsetMask,
   type Transcript,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { hex, sameBytes } from '../core/wire/documents';
 import { type AuditedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, publishedResultBytes } from '../core/result/published-result';
@@ -76,6 +77,7 @@ export function splitTranscript(
   transcript: Transcript,
   result?: PublishedResult,
 ): Map<string, Bytes> {
+  checkBytes('authorityKey', authorityKey);
   const paths = listPaths(transcript);
   const files = new Map<string, Bytes>();
   const put = (part: string, bytes: Bytes) => files.set(paths.get(part) as string, bytes);
@@ -174,6 +176,7 @@ function decodeSigned(bytes: Bytes, readOwner: (signed: Signed) => string | numb
  * @throws SecaggError `invalid` for any other content.
  */
 export function decodeAuthorityKey(bytes: Bytes): Bytes {
+  checkBytes('bytes', bytes);
   const text = new TextDecoder().decode(bytes);
   if (!/^[0-9a-f]{64}\n$/.test(text))
     throw new SecaggError('invalid', 'invalid authority key: expected 64 lower-case hexadecimal digits and a newline');
@@ -195,6 +198,7 @@ export type AuditedFiles =
  * @throws SecaggError if any check fails. `details.file` names the file.
  */
 export function auditFiles(files: TranscriptFiles, authorityKey?: Bytes): AuditedFiles {
+  if (authorityKey !== undefined) checkBytes('authorityKey', authorityKey);
   let paths: ReadonlyMap<string, string> = new Map();
   try {
     const joined = joinTranscript(files);

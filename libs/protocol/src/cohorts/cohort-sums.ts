@@ -10,7 +10,7 @@ import {
   type Total,
   totalMessage,
 } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { checkBytes, isWatchKey } from '@secagg/schema/internal';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';
@@ -69,6 +69,7 @@ function extractSums(opened: OpenedSums): CohortSums {
 
 /** Verifies a cohort's round using only the public key of that cohort's authority. */
 export function verifyCohortRound(authorityKey: Uint8Array, round: CohortRound): CohortSums {
+  checkBytes('authorityKey', authorityKey);
   return sumsOfRound(openCohortRound(authorityKey, round));
 }
 
@@ -130,6 +131,7 @@ export const signTotal = ({ id, secretKey }: Identity, closedMs: number, sums: C
  * @throws SecaggError `bad_signature` or a decoding error.
  */
 export function openTotal(parentKey: Bytes, signed: Signed): Total {
+  checkBytes('parentKey', parentKey);
   const { parent } = totalMessage.decode(signed.body);
   return openDocument(totalMessage, parent, signed, parentKey, parent);
 }

@@ -317,7 +317,7 @@ export class SecureRewardAggregatorNode {
   }
 
   private settle(published: Bytes | string, expectedKey?: string): ScreenedResult<PublishedResult> | undefined {
-    const transcript = transcriptMessage.decode(readBytes(published, 'transcript'));
+    const transcript = transcriptMessage.decode(readBytes(published, 'published'));
     const key = getRoundKey(transcript);
     if (key !== (expectedKey ?? key)) throw new SecaggError('wrong_config', 'the transcript is for a different round');
     const settled = this.keys.party.settleBy(transcript, key, this.keys.clock());

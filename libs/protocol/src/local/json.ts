@@ -1,5 +1,6 @@
 /** Helpers for sending and storing binary protocol messages as JSON. */
 import { type Bytes, SecaggError } from '@secagg/schema';
+import { isBytes } from '@secagg/schema/internal';
 import { type z } from 'zod';
 
 export const toBase64 = (bytes: Bytes): string =>
@@ -14,7 +15,7 @@ export const withBase64Json = (bytes: Bytes): Bytes =>
  * @throws SecaggError `malformed` for any other value.
  */
 export function readBytes(value: unknown, name: string): Bytes {
-  if (ArrayBuffer.isView(value)) return value as Bytes;
+  if (isBytes(value)) return value;
   const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : undefined;
   if (!bytes || bytes.toString('base64') !== value)
     throw new SecaggError('malformed', `invalid ${name}: expected bytes or a base64 string`, { path: name });

@@ -18,6 +18,7 @@ import {
   type Vote,
   workMessage,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ProvenMisbehaviour } from '../accountability/evidence/verify-evidence';
 import { evidenceOfDisputes } from '../core/coordinator/disputes';
 import { recordMisbehaviour } from '../core/coordinator/standing';
@@ -100,6 +101,7 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
   }
 
   contribute(key: string, bytes: Bytes): Signed {
+    checkBytes('bytes', bytes);
     try {
       return this.commit(receiveContribution(this.state, this.context, key, bytes));
     } catch (error) {
@@ -146,6 +148,7 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
   }
 
   takeAnswer(key: string, body: Bytes, nowMs: number): void {
+    checkBytes('body', body);
     this.commit(receiveAnswer(this.state, key, body, nowMs));
   }
 

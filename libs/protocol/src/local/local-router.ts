@@ -9,6 +9,7 @@ import {
   type Transcript,
   voteBodyMessage,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { type Identity } from '../core/wire/documents';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { type VerifiedRound } from '../core/round/verified-round';
@@ -59,6 +60,7 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   }
 
   check(open: Bytes, nowMs: number): VerifiedRound {
+    checkBytes('open', open);
     return checkRound(this.state, this, openRoundMessage.decode(open), nowMs);
   }
 
@@ -71,6 +73,7 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   }
 
   send(coordinator: LocalCoordinator, key: string, bytes: Bytes): void {
+    checkBytes('bytes', bytes);
     this.keepReceipt(key, coordinator.contribute(key, bytes));
   }
 
@@ -88,6 +91,8 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
 
   /** Settles a round from its attested outcome instead of its full transcript. */
   settleAttested(outcome: Bytes, inclusion: Bytes, key: string, nowMs: number): OpenedSums {
+    checkBytes('outcome', outcome);
+    checkBytes('inclusion', inclusion);
     const round = answeredRound(this.state.view, participationOf(this.state, key));
     const place = verifyInclusionProof(round, this.identity.id, inclusionProofMessage.decode(inclusion));
     return this.commit(settleAttested(this.state, key, attestedOutcomeMessage.decode(outcome), place, nowMs));

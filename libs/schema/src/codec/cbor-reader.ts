@@ -1,6 +1,7 @@
 /** A strict reader for the subset of CBOR that messages use (see canonical-cbor.ts). */
 import { type ItemLimits } from './item-limits';
 import { SecaggError } from '../problems';
+import { checkBytes } from '../bytes';
 
 /** Deep enough for any message, and far below the stack limit. */
 const MAX_DEPTH = 32;
@@ -38,6 +39,7 @@ export class CborReader {
     private readonly copies: boolean,
     private readonly limits: ItemLimits,
   ) {
+    checkBytes('bytes', bytes);
     // Convert to a plain Uint8Array, because `slice` on a Buffer does not copy.
     this.bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }

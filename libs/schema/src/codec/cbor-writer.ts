@@ -1,9 +1,12 @@
 /** Writes the canonical encoding of a value (see canonical-cbor.ts). */
 import { SecaggError } from '../problems';
+import { checkByteList, isBytes } from '../bytes';
 
 /** Wraps pre-encoded CBOR to embed it verbatim in a value. The caller must ensure that it is canonical. */
 export class Encoded {
-  constructor(readonly parts: readonly Uint8Array[]) {}
+  constructor(readonly parts: readonly Uint8Array[]) {
+    checkByteList('parts', parts);
+  }
 }
 
 const MAJOR = { unsigned: 0x00, negative: 0x20, bytes: 0x40, text: 0x60, array: 0x80, map: 0xa0 } as const;
@@ -51,7 +54,7 @@ export class CborWriter {
   private write(value: unknown): void {
     if (typeof value === 'number') this.writeInteger(value);
     else if (typeof value === 'string') this.writeText(value);
-    else if (value instanceof Uint8Array) this.writeBytes(value);
+    else if (isBytes(value)) this.writeBytes(value);
     else if (Array.isArray(value)) this.writeArray(value);
     else if (value === null) this.writeByte(NULL);
     else if (typeof value === 'boolean') this.writeByte(value ? TRUE : FALSE);

@@ -6,6 +6,7 @@ import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../si
 import { encodeSignal, requestNorm } from './encode';
 import { countsLatencies, fieldMagnitude, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
+import { drawBytes } from '../bytes';
 
 /** Returns one coordinate of a pair in units. `samples` is the pair's number of requests at the round's weight. */
 type FieldEncoder = (pair: PairTotals, samples: number) => number;
@@ -148,4 +149,4 @@ export function encodeRouterTotals(layout: RoundLayout, listed: SignalTotals): F
 
 /** Draws uniform numbers in [0, 1). */
 const drawOffsets = (count: number, random: RandomBytes): number[] =>
-  Array.from(new Uint32Array(Uint8Array.from(random(4 * count)).buffer), (word) => word / 2 ** 32);
+  Array.from(new Uint32Array(Uint8Array.from(drawBytes(random, 4 * count)).buffer), (word) => word / 2 ** 32);

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { SecaggError } from '../problems';
 import { MAX_UNITS } from './fields';
+import { checkBytes } from '../bytes';
 
 /** The maximum number of elements in the vector of a vector cluster. */
 export const MAX_VECTOR_LENGTH = 100_000;
@@ -192,6 +193,7 @@ export function vectorToBytes(vector: Float64Array): Uint8Array {
  * @throws SecaggError `invalid` if the bytes are not a whole number of elements.
  */
 export function vectorFromBytes(bytes: Uint8Array, format: VectorFormat = 'float64'): Float64Array {
+  checkBytes('bytes', bytes);
   const size = format === 'float32' ? 4 : 8;
   if (bytes.length % size !== 0)
     throw new SecaggError(

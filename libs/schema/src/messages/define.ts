@@ -4,6 +4,7 @@ import { type ItemLimits, computeItemLimits } from '../codec/item-limits';
 import { LazilyCompiled } from '../compiled-schema';
 import { describeFirstIssue } from '../input';
 import { SecaggError } from '../problems';
+import { checkBytes } from '../bytes';
 
 /** A wire message type: its name (which is also its signature domain), its schema and its maximum encoded size. */
 export interface Message<T> {
@@ -62,6 +63,7 @@ export function defineMessage<T>(
   const reading =
     (read: (bytes: Bytes, limits: ItemLimits) => unknown) =>
     (bytes: Bytes): T => {
+      checkBytes('bytes', bytes);
       if (bytes.length > maxBytes)
         throw new SecaggError(
           'too_large',

@@ -10,6 +10,7 @@ import {
   type SubsetMask,
 } from '../ids';
 import { defineMessage } from './define';
+import { isBytes } from '../bytes';
 
 export const protocolVersion = 1;
 export const version = z.literal(protocolVersion);
@@ -23,13 +24,13 @@ const byteString = (description: string) => ({ type: 'string', format: 'binary',
 /** Returns the schema of a byte string of exactly `length` bytes. */
 export const bytesOf = (length: number) =>
   z
-    .custom<Uint8Array>((value) => value instanceof Uint8Array && value.length === length, `must be ${length} bytes`)
+    .custom<Uint8Array>((value) => isBytes(value) && value.length === length, `must be ${length} bytes`)
     .meta(byteString(`${length} bytes`));
 
 /** Returns the schema of a byte string of at most `max` bytes. */
 export const bytesUpTo = (max: number) =>
   z
-    .custom<Uint8Array>((value) => value instanceof Uint8Array && value.length <= max, `must be at most ${max} bytes`)
+    .custom<Uint8Array>((value) => isBytes(value) && value.length <= max, `must be at most ${max} bytes`)
     .meta(byteString(`at most ${max} bytes`));
 
 export const digest = bytesOf(32);

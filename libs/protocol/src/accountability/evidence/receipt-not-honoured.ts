@@ -19,6 +19,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { getCoordinator, isToRouter } from '../../core/round/statements';
 import { type VerifiedRound } from '../../core/round/verified-round';
 import { openDocument, sameBytes } from '../../core/wire/documents';
@@ -60,6 +61,8 @@ export const receiptEvidence = (
  * verifyStanding}.
  */
 export function verifyReceiptEvidence(authorityKey: Bytes, bytes: Bytes): ReceiptNotHonoured {
+  checkBytes('authorityKey', authorityKey);
+  checkBytes('bytes', bytes);
   const evidence = receiptEvidenceMessage.decode(bytes);
   const decided = verifyDecidedRound(authorityKey, evidence);
   const receipt = inPart('receipt', () => openReceipt(decided.verified, evidence.receipt));

@@ -26,6 +26,7 @@ import {
   type Signed,
   voteBodyMessage,
 } from '@secagg/schema';
+import { checkBytes, checkByteList, isBytes } from '@secagg/schema/internal';
 import { type CheckName } from '../../core/checks/names';
 import { epochHash } from '../../core/epoch/verified-epoch';
 import { type FleetView } from '../../core/fleet/fleet-view';
@@ -53,8 +54,9 @@ const rejectEvidence = (what: string): never => {
  * error.
  */
 export function verifyEvidence(authority: Bytes | readonly Bytes[], bytes: Bytes): Misbehaviour {
+  const authorityKeys = isBytes(authority) ? [authority] : authority;
+  checkByteList('authority', authorityKeys);
   const evidence = evidenceMessage.decode(bytes);
-  const authorityKeys = authority instanceof Uint8Array ? [authority] : authority;
   const { key, role } = statementKinds[evidence.kind];
   if (evidence.input && !isAboutInput(evidence.kind)) rejectEvidence('this kind of evidence must not include an input');
   if (!role) return verifyAuthorityEvidence(authorityKeys, evidence);
@@ -218,6 +220,7 @@ export class ProvenMisbehaviour extends SecaggError {
     readonly evidence: Bytes,
   ) {
     super(code, message, details);
+    checkBytes('evidence', evidence);
   }
 }
 

@@ -12,6 +12,7 @@ import {
   type Signed,
   voteBodyMessage,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { blameFleet, inPart } from '../../core/wire/transcript-part';
 import { verifyEpoch } from '../../core/epoch/verified-epoch';
 import { type FleetDocuments, type FleetView, verifyFleet } from '../../core/fleet/fleet-view';
@@ -59,8 +60,11 @@ export const proofOfRound = (
  * @param authorityKey The fleet authority's Ed25519 public key, which is the only trusted input.
  * @throws A decoding error, or any error from {@link verifyDecidedRound}.
  */
-export const verifyDecisionProof = (authorityKey: Bytes, bytes: Bytes): DecidedRound =>
-  verifyDecidedRound(authorityKey, decisionProofMessage.decode(bytes));
+export const verifyDecisionProof = (authorityKey: Bytes, bytes: Bytes): DecidedRound => {
+  checkBytes('authorityKey', authorityKey);
+  checkBytes('bytes', bytes);
+  return verifyDecidedRound(authorityKey, decisionProofMessage.decode(bytes));
+};
 
 /**
  * Verifies the chain of trust from the fleet documents through the epoch certificate and the announcement to a quorum
@@ -76,6 +80,7 @@ export function verifyDecidedRound(
   proof: Omit<DecisionProof, 'v'>,
   known?: FleetView,
 ): DecidedRound {
+  checkBytes('authorityKey', authorityKey);
   const isKnown =
     known !== undefined &&
     sameDocument(proof.policy, known.documents.policy) &&

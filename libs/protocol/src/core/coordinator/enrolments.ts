@@ -3,6 +3,7 @@
  * stores them for the authority to fetch. They grant no rights.
  */
 import { type Bytes, enrolmentRequestMessage, enrolmentMessage, invitationMessage, SecaggError } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type FleetView } from '../fleet/fleet-view';
 import { isEnrolled, verifyEnrolment } from '../fleet/enrolment';
@@ -24,6 +25,7 @@ const RENEWAL_LOCK_MS = 86_400_000;
  * verifyEnrolment}.
  */
 export function receiveEnrolment(state: CoordinatorState, bytes: Bytes, nowMs: number): CoordinatorEvent[] {
+  checkBytes('bytes', bytes);
   const { enrolment, invitation } = verifyEnrolment(state.view, enrolmentRequestMessage.decode(bytes), nowMs);
   const party = enrolment.id;
   const held = state.enrolments.get(party);

@@ -19,6 +19,7 @@ import {
   transferMessage,
 } from '@secagg/schema';
 import { checkPacked } from '@secagg/crypto/internal';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type Step } from '../role';
 import { type VerifiedDecision } from '../round/decision';
@@ -68,6 +69,7 @@ export function receiveAnswer(
   bytes: Bytes,
   nowMs: number,
 ): Step<CoordinatorEvent> {
+  checkBytes('bytes', bytes);
   const round = roundOf(state, key);
   const decision = readyDecision(round);
   // The piece sums are only checked here, so do not copy them.

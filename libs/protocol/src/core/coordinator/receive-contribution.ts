@@ -12,6 +12,7 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { checkLength } from '@secagg/crypto/internal';
+import { checkBytes } from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { ensure, reject } from '../checks/check';
 import { type FleetView, isRevokedSince, ownKey } from '../fleet/fleet-view';
@@ -57,6 +58,7 @@ export function receiveContribution(
   contribution: CheckedContribution = checkContribution(state.view, roundOf(state, key).verified, bytes),
   elsewhere: AcceptedElsewhere = {},
 ): Step<CoordinatorEvent, Signed> {
+  checkBytes('bytes', bytes);
   const round = roundOf(state, key);
   const { checked } = contribution;
   const { router } = checked.header;

@@ -12,6 +12,7 @@ import {
   transferMessage,
   voteBodyMessage,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { beginWith, evolveDocuments } from '../fleet/update-fleet';
 import { restoredLedger, storedLedger, type StoredLedger } from '../round/budget';
 import { checkTransition, type Role, type Transitions } from '../role';
@@ -54,6 +55,7 @@ interface Snapshot {
  * @param authorityKey The Ed25519 public key that must have signed the fleet documents in the journal.
  */
 export function coordinatorRole(authorityKey: Uint8Array): Role<CoordinatorState, CoordinatorEvent> {
+  checkBytes('authorityKey', authorityKey);
   return {
     transitions: { round: roundTransitions },
     evolve: evolveCoordinator,

@@ -1,6 +1,7 @@
 /** Tracks proven misbehaviour and excludes parties as the policy requires. */
 import { type Bytes, type EvidenceKind, evidenceKind, type PartyId, type RoundConfig } from '@secagg/schema';
 import { domainHash } from '@secagg/crypto';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { authorityKeysOf } from '../fleet/fleet-view';
 import { hex } from '../wire/documents';
@@ -37,6 +38,7 @@ export function recordMisbehaviour(
   nowMs: number,
   proven: Misbehaviour = verifyEvidence(state.view.authorityKey, evidence),
 ): CoordinatorEvent[] {
+  checkBytes('evidence', evidence);
   return state.misbehaviour.has(misbehaviourKey(proven))
     ? []
     : [{ type: 'misbehaviour-proven', evidence, atMs: nowMs }];

@@ -8,6 +8,7 @@ import {
   type PartyId,
   type SubsetMask,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { allowsVersion, certificateOf, type FleetView } from '../fleet/fleet-view';
@@ -41,7 +42,10 @@ const MAX_FIRST_NUMBER = 2 ** 32;
 export const isWithinReach = (number: number, highest: number): boolean =>
   number <= (highest === 0 ? MAX_FIRST_NUMBER : highest + MAX_NUMBER_GAP);
 
-export const epochHash = (body: Bytes): Bytes => domainHash('epoch', body);
+export const epochHash = (body: Bytes): Bytes => {
+  checkBytes('body', body);
+  return domainHash('epoch', body);
+};
 
 /**
  * Returns whether an epoch is currently valid: it has not expired, and its expiry is not so distant that it must have

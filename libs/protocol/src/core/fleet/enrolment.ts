@@ -20,6 +20,7 @@ import {
   SecaggError,
   unlessRefused,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure, reject } from '../checks/check';
 import { type Identity, openDocument, sameBytes, signDocument } from '../wire/documents';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';
@@ -66,6 +67,7 @@ function request(enrolment: Enrolment, secretKey: Bytes, authorisingKey: Bytes):
  * Creates a request for a certificate for this key. The request is deterministic, so it can safely be sent repeatedly.
  */
 export function askToEnrol({ invitation, secret }: InvitationToken, secretKey: Bytes): EnrolmentRequest {
+  checkBytes('secretKey', secretKey);
   const { fleet, id } = invitationMessage.decode(invitation.body);
   const enrolment = { v: 1 as const, fleet, id, public_key: identityPublicKey(secretKey) };
   return { ...request(enrolment, secretKey, secret), invitation };
@@ -82,6 +84,7 @@ export function askToRenew(
   nextKey: Bytes = ownKey(view, identity),
   nowMs = view.takenAtMs ?? view.roster.issued_at_ms,
 ): EnrolmentRequest {
+  checkBytes('nextKey', nextKey);
   const known = view.certificates.get(identity.id);
   if (known === undefined) throw new SecaggError('unknown_party', `${identity.id} is not on the roster`);
   const public_key = identityPublicKey(nextKey);

@@ -19,6 +19,7 @@ import {
   type Signed,
   unlessRefused,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { hex, type Identity, openDocument, sameBytes } from '../wire/documents';
 import { findPosition } from '../collections';
@@ -56,6 +57,7 @@ export interface FleetView {
  * @throws SecaggError `bad_signature`, `bad_certificate` or a decoding error.
  */
 export function verifyFleet(trustedKey: Bytes, documents: FleetDocuments): FleetView {
+  checkBytes('trustedKey', trustedKey);
   const { policy, roster } = documents;
   const parts = [trustedKey, policy.body, policy.signature, roster.body, roster.signature];
   const name = hex(domainHash('fleet-view', ...parts));
@@ -309,6 +311,7 @@ export function rivalHandOvers(
  * authorityKeys}.
  */
 export function authorityOf(trusted: Bytes, fleet: string, roster: Signed): Bytes {
+  checkBytes('trusted', trusted);
   const keys = authorityKeys(fleet, readHandOvers(roster));
   if (keys.length === 0) return trusted;
   const isKnown = keys.some((key) => sameBytes(key, trusted));

@@ -18,6 +18,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { openDocument, sameBytes, signDocument } from '../wire/documents';
 import { type Authority } from './authority';
@@ -52,13 +53,17 @@ export interface FreshnessStatus {
   readonly stopsAtMs?: number;
 }
 
-export const documentHash = (name: string, body: Bytes): Bytes => domainHash('fleet-document', name, body);
+export const documentHash = (name: string, body: Bytes): Bytes => {
+  checkBytes('body', body);
+  return domainHash('fleet-document', name, body);
+};
 
 /**
  * Verifies the signatures of a freshness proof using only the authority's public key.
  * @throws SecaggError `bad_signature`, `policy` or a decoding error.
  */
 export function verifyFreshness(authorityKey: Bytes, fleet: string, proof: FreshnessProof): VerifiedFreshness {
+  checkBytes('authorityKey', authorityKey);
   if (!proof.key)
     return { proof, statement: openDocument(freshnessMessage, fleet, proof.statement, authorityKey, 'the authority') };
   const key = openDocument(freshnessKeyMessage, fleet, proof.key, authorityKey, 'the fleet authority');
@@ -75,6 +80,7 @@ export function verifyFreshness(authorityKey: Bytes, fleet: string, proof: Fresh
 
 /** Decodes a stored freshness proof without verifying it again. */
 export function storedFreshness(proof: Bytes): VerifiedFreshness {
+  checkBytes('proof', proof);
   const decoded = freshnessProofMessage.decode(proof);
   return {
     proof: decoded,
@@ -226,6 +232,7 @@ export function signFreshnessWithKey(
   documents: FleetDocuments,
   terms: StatementTerms,
 ): FreshnessProof {
+  checkBytes('authorityKey', authorityKey);
   const body = buildStatement(fleet, documents, terms);
   const proof = { key: signer.key, statement: signDocument(freshnessMessage, fleet, body, signer.secretKey) };
   verifyFreshness(authorityKey, fleet, proof);

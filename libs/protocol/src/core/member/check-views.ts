@@ -16,6 +16,7 @@ import {
   unlessRefused,
 } from '@secagg/schema';
 import { checkLength } from '@secagg/crypto/internal';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure, under } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { checkInRound, getCoordinator } from '../round/statements';
@@ -61,6 +62,7 @@ export function viewChecker(
   member: MemberIndex,
   kemSecret: Bytes,
 ): (entry: MemberView) => CheckedView {
+  checkBytes('kemSecret', kemSecret);
   const suite = sealingSuite(round.epoch.body.sealing_suite);
   const opener = suite.opener(kemSecret);
   const info = sealingInfo(round.config.fleet);

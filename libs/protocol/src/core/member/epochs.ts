@@ -14,6 +14,7 @@ import {
   type Signed,
   type WorkItem,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { checkEpochTerms, isWithinReach, type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { type FleetView, ownKey } from '../fleet/fleet-view';
@@ -110,6 +111,7 @@ export function signEpoch(
   body: Bytes,
   nowMs: number,
 ): Step<MemberEvent, EpochSignature> {
+  checkBytes('body', body);
   const epoch = epochMessage.decode(body);
   const { epoch: number } = epoch;
   const at = { epoch: number };

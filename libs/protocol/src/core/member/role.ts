@@ -1,6 +1,7 @@
 /** A committee member's role for the journal engine: its initial state, its event handling and its snapshot format. */
 import { reportMessage, type Signed, type Vote } from '@secagg/schema';
 import { wipe } from '@secagg/crypto';
+import { checkBytes } from '@secagg/schema/internal';
 import { type FleetDocuments } from '../fleet/fleet-view';
 import { beginWith, evolveDocuments, restoredProof, restoreView, storedProof, storedView } from '../fleet/update-fleet';
 import { checkTransition, type Role, type Transitions } from '../role';
@@ -32,6 +33,7 @@ interface MemberSnapshot {
  * @param authorityKey The Ed25519 public key that must have signed the stored fleet documents.
  */
 export function memberRole(authorityKey: Uint8Array): Role<MemberState, MemberEvent> {
+  checkBytes('authorityKey', authorityKey);
   return {
     transitions: { seat: seatTransitions, round: memberRoundTransitions },
     evolve: evolveMember,

@@ -17,6 +17,7 @@ import {
   voteBodyMessage,
   type WorkItem,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { type CheckName, ensure, openUnder, reject, under } from '../checks/check';
 import { isWithinReach } from '../epoch/verified-epoch';
@@ -254,6 +255,7 @@ export function decidedSet(
   proposal: Signed,
   decisionBytes: Bytes,
 ): { set: ContributionSet; decision: VerifiedDecision } {
+  checkBytes('decisionBytes', decisionBytes);
   const decision = verifyDecision(opened.round, decisionMessage.decode(decisionBytes));
   const { body } = decision;
   if (body.kind !== 'ready') reject('decision.kind', 'no_decision', 'the round was aborted', opened.round.at);

@@ -19,6 +19,7 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { checkLength } from '@secagg/crypto/internal';
+import { checkBytes } from '@secagg/schema/internal';
 import { type CheckName, ensure, reject, under } from '../checks/check';
 import { checkDisputes, checkProofDigests } from '../verified-inputs/contributions';
 import { hex, isSignedBy, sameBytes } from '../wire/documents';
@@ -42,7 +43,10 @@ export interface VerifiedDecision {
   readonly hash: Bytes;
 }
 
-export const decisionHash = (body: Bytes): Bytes => domainHash('decision', body);
+export const decisionHash = (body: Bytes): Bytes => {
+  checkBytes('body', body);
+  return domainHash('decision', body);
+};
 
 /**
  * Verifies a vote's signature and checks that the vote is for this round.
@@ -131,7 +135,10 @@ export function verifyDecision(round: VerifiedRound, decision: Decision): Verifi
 // The set of included contributions depends only on the headers and the proposed reports (docs/design/protocol.md,
 // "The set").
 
-export const headerHashOf = (body: Bytes): Bytes => domainHash('contribution-header', body);
+export const headerHashOf = (body: Bytes): Bytes => {
+  checkBytes('body', body);
+  return domainHash('contribution-header', body);
+};
 export const headerHash = (header: Signed): Bytes => headerHashOf(header.body);
 
 /** A contribution header that has passed the public checks. */
@@ -199,13 +206,17 @@ export function checkOrder(routers: readonly PartyId[], { config, at }: Pick<Ver
   );
 }
 
-export const bitOf = (bitmap: Bytes, index: number): boolean => ((bitmap[index >> 3] >> (index & 7)) & 1) === 1;
+export const bitOf = (bitmap: Bytes, index: number): boolean => {
+  checkBytes('bitmap', bitmap);
+  return ((bitmap[index >> 3] >> (index & 7)) & 1) === 1;
+};
 
 /**
  * Verifies a member's report on `count` headers with the given Merkle root.
  * @throws SecaggError `no_seat`, `bad_signature`, `wrong_config`, `bad_proposal`, `invalid` or `not_canonical`.
  */
 export function openReport(round: VerifiedRound, root: Bytes, count: number, signed: Signed): Report {
+  checkBytes('root', root);
   const report = openMemberStatement('report.signed', reportMessage, round, signed);
   const party = round.epoch.body.members[report.member].id;
   const at = { party, ...round.at };

@@ -22,6 +22,7 @@ import {
   type Signed,
   wordBitsFor,
 } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { ensure, openUnder, under } from '../checks/check';
 import { type VerifiedEpoch } from '../epoch/verified-epoch';
 import {
@@ -77,7 +78,10 @@ export interface VerifiedRound extends AnnouncedRound {
  */
 export const MIN_ROBUST_GROUPS = 3;
 
-export const configHash = (body: Bytes): Bytes => domainHash('round-config', body);
+export const configHash = (body: Bytes): Bytes => {
+  checkBytes('body', body);
+  return domainHash('round-config', body);
+};
 
 /**
  * Verifies that an announcement is signed by the coordinator, names this epoch and complies with the fleet policy.

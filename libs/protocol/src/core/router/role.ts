@@ -1,6 +1,7 @@
 /** A router's role for the journal engine: its initial state, its event handling and its snapshot format. */
 import { applyLedgerEvent, assumeSpent, type LedgerEvent } from '@secagg/dp-noise';
 import { type EpochCertificate, epochMessage, roundConfigMessage } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 import { type FleetDocuments } from '../fleet/fleet-view';
 import { beginWith, evolveDocuments, restoredProof, restoreView, storedProof, storedView } from '../fleet/update-fleet';
 import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type StoredLedger } from '../round/budget';
@@ -42,6 +43,7 @@ interface RouterSnapshot {
  * @param authorityKey The Ed25519 public key that must have signed the stored fleet documents.
  */
 export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEvent> {
+  checkBytes('authorityKey', authorityKey);
   return {
     transitions: { participation: participationTransitions },
     evolve: evolveRouter,

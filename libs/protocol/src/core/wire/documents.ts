@@ -1,13 +1,16 @@
 /** Signs and verifies documents, each under the signature domain of its type and fleet. */
 import { signMessage, verifyMessage } from '@secagg/crypto';
 import { type Bytes, type Message, type PartyId, SecaggError, type Signed } from '@secagg/schema';
+import { checkBytes } from '@secagg/schema/internal';
 
 export function signDocument<T>(message: Message<T>, fleet: string, body: T, secretKey: Bytes): Signed {
+  checkBytes('secretKey', secretKey);
   const bytes = message.encode(body);
   return { body: bytes, signature: signMessage(secretKey, { type: message.type, fleet }, bytes) };
 }
 
 export function isSignedBy<T>(message: Message<T>, fleet: string, signed: Signed, publicKey: Bytes): boolean {
+  checkBytes('publicKey', publicKey);
   return verifyMessage(publicKey, { type: message.type, fleet }, signed.signature, signed.body);
 }
 
@@ -22,6 +25,7 @@ export function openDocument<T>(
   publicKey: Bytes,
   party?: string,
 ): T {
+  checkBytes('publicKey', publicKey);
   const problem = `the ${message.type} is not signed by ${party ?? 'its claimed signer'}`;
   if (!isSignedBy(message, fleet, signed, publicKey)) throw new SecaggError('bad_signature', problem, { party });
   return message.decode(signed.body);
@@ -36,5 +40,12 @@ export interface Identity {
   readonly nextKey?: Bytes;
 }
 
-export const sameBytes = (a: Bytes, b: Bytes): boolean => a.length === b.length && Buffer.compare(a, b) === 0;
-export const hex = (bytes: Bytes): string => Buffer.from(bytes).toString('hex');
+export const sameBytes = (a: Bytes, b: Bytes): boolean => {
+  checkBytes('a', a);
+  checkBytes('b', b);
+  return a.length === b.length && Buffer.compare(a, b) === 0;
+};
+export const hex = (bytes: Bytes): string => {
+  checkBytes('bytes', bytes);
+  return Buffer.from(bytes).toString('hex');
+};
