@@ -1,11 +1,15 @@
 /** esbuild options for the programs in the `secagg` package. */
+const { existsSync, readFileSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
-const { dependencies, optionalDependencies } = require('../../package.json');
+const { dependencies, optionalDependencies, version } = require('../../package.json');
 const { copyLicences } = require('./bundled-licences.cjs');
 
 /**
  * Bundles the used parts of every package that is not installed with `secagg` (docs/design/adr/0085). Nx would
  * otherwise leave all packages external.
+ *
+ * This replaces the options `thirdParty` and `external`. The services still set both, because Nx then lists only the
+ * dependencies of their production code in their package.json, and not those of their specs, such as `pg`.
  */
 const withDevDependencies = {
   name: 'dev-dependencies',
@@ -13,6 +17,21 @@ const withDevDependencies = {
     options.external = Object.keys({ ...dependencies, ...optionalDependencies });
     options.metafile = true;
     onEnd(({ metafile }) => metafile && copyLicences(metafile, options.outdir ?? join(options.outfile, '..')));
+  },
+};
+
+/** Sets the version in the manifests that Nx has generated, which is 0.0.1 for a project without a package.json. */
+const withVersion = {
+  name: 'version',
+  setup({ initialOptions: options, onEnd }) {
+    const directory = options.outdir ?? join(options.outfile, '..');
+    onEnd(() => {
+      for (const file of ['package.json', 'package-lock.json'].map((name) => join(directory, name)).filter(existsSync)) {
+        const manifest = { ...JSON.parse(readFileSync(file, 'utf8')), version };
+        if (manifest.packages) manifest.packages[''].version = version;
+        writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`);
+      }
+    });
   },
 };
 
@@ -72,5 +91,5 @@ module.exports = {
   chunkNames: '[name]-[hash]',
   // The call is optional, because the CLI must reach its version check on a Node.js that lacks the function.
   banner: { js: "const require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);" },
-  plugins: [withDevDependencies, partOfUndici, required, partOfZod],
+  plugins: [withDevDependencies, withVersion, partOfUndici, required, partOfZod],
 };

@@ -1,12 +1,12 @@
 import {
   coordinatorReasons,
-  evidenceKind,
   type EvidenceKind,
   parentReasons,
   type ProblemCode,
   problems,
   routerNodeReasons,
 } from '@secagg/schema';
+import { EVIDENCE_KINDS } from '@secagg/schema/internal';
 import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';
 import { addProcessMetrics } from './process-metrics';
@@ -154,7 +154,7 @@ function commonMetrics(instruments: Instruments, service: string, reasons: reado
     'Cases of misbehaviour proven by signed statements, by kind',
     ['kind'],
   );
-  for (const kind of evidenceKind.options) misbehaviour.inc({ kind }, 0);
+  for (const kind of EVIDENCE_KINDS) misbehaviour.inc({ kind }, 0);
   return {
     ...serviceFunctions,
     /** Records a round that ended without a result, or whose result failed verification. */

@@ -1,5 +1,6 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { checkByteList, checkBytes, createTypeError, drawBytes, isBytes } from './bytes';
+export { EVIDENCE_KINDS } from './evidence-kinds';
 export {
   checkCluster,
   checkEntries,

@@ -5,6 +5,7 @@
 import { type DestinationStream, pino } from 'pino';
 import { type z } from 'zod';
 import { Command, CommanderError } from 'commander';
+import { version } from '../package.json';
 import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
 import { readSettings, type SettingRow, settingRows } from './settings/read-settings';
@@ -132,6 +133,7 @@ export function parseServiceArgs(
     .option('--check-config', 'validate the configuration and its files, then exit with status 0 or 78')
     .option('--settings', 'list all settings as JSON, then exit')
     .option('--json', 'log JSON even on a terminal')
+    .version(version, '--version', 'print the version, then exit')
     .allowExcessArguments(false)
     .exitOverride()
     .configureOutput({ writeOut: (text) => print(text.trimEnd()), writeErr: () => undefined })

@@ -3,6 +3,7 @@
  * sections of docs/design/protocol.md).
  */
 import { z } from 'zod';
+import { EVIDENCE_KINDS } from '../evidence-kinds';
 import { defineMessage } from './define';
 import { epochCertificateSchema } from './epoch';
 import {
@@ -19,26 +20,8 @@ import {
 } from './fields';
 import { decidedRoundShape, maxDecidedRoundBytes, maxStandingBytes, standingSchema } from './transcript';
 
-/**
- * The kinds of misbehaviour. A `two-...` kind means that a party signed two different messages where only one is
- * allowed. `wrong-answer` means that t other holders of a piece contradict the party's hash of it. `invalid-input`
- * means that a router's proof of validity is false, and `wrong-check` that a member misreported such a proof.
- */
-export const evidenceKind = z.enum([
-  'two-seats',
-  'two-epochs',
-  'two-reports',
-  'two-votes',
-  'two-answers',
-  'wrong-answer',
-  'two-contributions',
-  'two-announcements',
-  'two-proposals',
-  'two-receipts',
-  'two-hand-overs',
-  'invalid-input',
-  'wrong-check',
-]);
+/** The kinds of misbehaviour that evidence can prove. */
+export const evidenceKind = z.enum(EVIDENCE_KINDS);
 export type EvidenceKind = z.infer<typeof evidenceKind>;
 
 const evidenceSchema = z.strictObject({

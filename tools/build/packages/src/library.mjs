@@ -16,6 +16,7 @@ import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
 import { asPackages, rollUpTypes } from './types.mjs';
 import { hasSharedInternals, resolveImport } from './internals.mjs';
+import { deferSchema, LIGHT_LIBRARIES, shareLightModules } from './light.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
 
 /** ESM-only dependencies are bundled, because Jest and older bundlers cannot load them from CommonJS. */
@@ -52,6 +53,20 @@ const bundle = (name, modules, options) =>
     ...options,
   });
 
+/** Builds an ES module without writing it, because esbuild lists exports only for that format. */
+async function listExports(name, module) {
+  const { metafile } = await bundle(name, [module], { outfile: `${module}.mjs`, format: 'esm', write: false });
+  return Object.values(metafile.outputs)[0].exports.sort();
+}
+
+/** Returns the plugins that separate the schema's light modules. For the schema itself, it also writes their file. */
+async function prepareLightModules(name, directory) {
+  if (LIGHT_LIBRARIES.includes(name)) return [deferSchema((module) => listExports('schema', module))];
+  if (name !== 'schema') return [];
+  const { metafile } = await bundle(name, ['light'], { outfile: join(directory, 'light.js'), format: 'cjs' });
+  return [shareLightModules(metafile.inputs)];
+}
+
 /** In the other libraries, applications need some of the undocumented types. */
 const MOSTLY_INTERNAL = ['protocol', 'crypto'];
 
@@ -74,11 +89,10 @@ export async function buildLibrary(name, directory, declarations) {
     outfile: join(directory, 'implementation.js'),
     format: 'cjs',
     sourcemap: true,
+    plugins: [...(await prepareLightModules(name, directory)), external],
     ...(isPortable ? {} : { define, banner }),
   });
-  // Build an ES module as well, because esbuild lists exports only for that format.
-  const face = await bundle(name, ['index'], { outfile: join(directory, 'index.mjs'), format: 'esm', write: false });
-  const exported = Object.values(face.metafile.outputs)[0].exports.sort();
+  const exported = await listExports(name, 'index');
   const entryPoint = `export {\n  ${exported.join(',\n  ')},\n} from './implementation.js';\n`;
   writeFileSync(join(directory, 'index.mjs'), entryPoint);
   writeFileSync(join(directory, 'index.js'), (await transform(entryPoint, { format: 'cjs', platform: 'node' })).code);

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { root } from '../../declarations.mjs';
-import { getInternalPath, hasSharedInternals } from './internals.mjs';
+import { getInternalPath, getLightPath, hasSharedInternals } from './internals.mjs';
 
 export const readJson = (path) => JSON.parse(readFileSync(join(root, path), 'utf8'));
 
@@ -45,9 +45,11 @@ const portableEntryPoints = {
 /** Resolves to the same build as the main entry point does, under every condition. */
 function listInternalEntryPoints(name, isPortable) {
   if (!hasSharedInternals(name)) return {};
-  const [implementation, browser] = ['./implementation.js', './browser/internal.mjs'];
-  const portable = { node: implementation, import: browser, module: browser, default: implementation };
-  return { [`./${getInternalPath(name)}`]: isPortable ? portable : implementation };
+  const select = (node, browser) => (isPortable ? { node, import: browser, module: browser, default: node } : node);
+  return {
+    [`./${getInternalPath(name)}`]: select('./implementation.js', './browser/internal.mjs'),
+    ...(name === 'schema' && { [`./${getLightPath()}`]: select('./light.js', './browser/light.mjs') }),
+  };
 }
 
 export const libraryManifest = (source, imported, isPortable) => ({

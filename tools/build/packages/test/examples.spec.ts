@@ -37,6 +37,18 @@ describe('with the packed packages', () => {
     expect(Number(await runScript(project.directory, outfile))).toBeGreaterThan(0);
   });
 
+  it('@secagg/crypto and @secagg/metrics work without loading zod', async () => {
+    const script = `
+      const crypto = require('@secagg/crypto');
+      const { secretKey } = crypto.generateIdentityKey(require('node:crypto').randomBytes);
+      require('@secagg/metrics').createMetrics({ app: 'coordinator' }).messageRefused('bad_signature');
+      let error;
+      try { crypto.signMessage(secretKey, { type: 't', fleet: 'f' }, 'text'); } catch (thrown) { error = thrown; }
+      const hasZod = Object.keys(require.cache).some((file) => /node_modules.zod/.test(file));
+      import('@secagg/schema').then(({ SecaggError }) => console.log(hasZod, error instanceof SecaggError));`;
+    expect(await runScript(project.directory, '-e', script)).toBe('false true\n');
+  });
+
   const runGuideCommand = (page: string, heading: string) =>
     runScript(project.directory, readGuideCommands(page, heading)[0].replace(/^node /, ''));
 

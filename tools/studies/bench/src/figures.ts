@@ -10,6 +10,7 @@ import { rankCpuRatio } from './http/paced-ranking';
 import { rankP99Ms } from './http/ranking';
 import { batchCpuMs } from './http/reports';
 import { idleBenchmarks } from './idle';
+import { importBenchmarks } from './imports';
 import { ingestionBenchmarks } from './ingestion/benchmarks';
 import { ownersProofBenchmarks } from './owners-proofs';
 import { ownersRoundBenchmarks } from './owners/benchmarks';
@@ -103,6 +104,7 @@ export const figures: readonly Benchmark[] = [
   isolated('ingest_postgres_ratio', replicaTargets, (bench) => bench.replicaRatio(1500)),
   isolated('router_loop_block_1m_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(longestBlockMs)),
   ...idleBenchmarks,
+  ...importBenchmarks,
   isolated('rank_p99_ms', { target: 1, stretch: 0.3 }, (bench) => bench.onNode(rankP99Ms)),
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
   isolated('litellm_batch_cpu_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(batchCpuMs)),
