@@ -74,6 +74,16 @@ describe('with all parties in one process', () => {
     });
   });
 
+  it("sets a node's budget gauges", async () => {
+    const { nodeMetrics, nodes } = createFleet({ privacy: { epsilon: 2, rounds: 4 } });
+    nodes[0].encryptRewardSignal(signal);
+    const text = await nodeMetrics.exposition();
+    const readGauge = (name: string) =>
+      Number(new RegExp(`^secure_agg_privacy_budget_${name}\\S* (.+)$`, 'm').exec(text)?.[1]);
+    expect(readGauge('spent_epsilon')).toBeCloseTo(2);
+    expect(readGauge('used_ratio')).toBeCloseTo(0.25);
+  });
+
   it("rejects a node's metrics for a coordinator", () => {
     const { keys, nodeMetrics } = createFleet();
     expect(() => new SecureRewardAggregatorCoordinator(keys, { metrics: nodeMetrics as never })).toThrow(

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createSecureAggregationKeys } from '@secagg/protocol';
 
-// The noise hides any one request, at epsilon 1 per round.
-const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'], unit: 'request' });
+// The noise hides any one request, at epsilon 0.5 per round, and every router proves that its values are in range.
+const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'], owners: 'several' });
 const directory = mkdtempSync('two-processes-');
 
 function start(script, id, partyKeys, ...args) {

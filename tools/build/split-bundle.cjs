@@ -26,7 +26,9 @@ const withVersion = {
   setup({ initialOptions: options, onEnd }) {
     const directory = options.outdir ?? join(options.outfile, '..');
     onEnd(() => {
-      for (const file of ['package.json', 'package-lock.json'].map((name) => join(directory, name)).filter(existsSync)) {
+      for (const file of ['package.json', 'package-lock.json']
+        .map((name) => join(directory, name))
+        .filter(existsSync)) {
         const manifest = { ...JSON.parse(readFileSync(file, 'utf8')), version };
         if (manifest.packages) manifest.packages[''].version = version;
         writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`);

@@ -1,10 +1,7 @@
 // This file is long because it lists every public export of the package by name.
 // The documented API comes first. Start with `createSecureAggregationKeys` and the two aggregator classes.
-export {
-  createSecureAggregationKeys,
-  type SecureAggregationKeys,
-  type SecureAggregationOptions,
-} from './local/secure-aggregation-keys';
+export { createSecureAggregationKeys, type SecureAggregationKeys } from './local/secure-aggregation-keys';
+export { type SecureAggregationOptions } from './local/secure-aggregation-options';
 export {
   type CoordinatorKeys,
   parseCoordinatorKeys,

@@ -104,7 +104,7 @@ export { presentResult } from './layout/present-result';
 export { type DrawnRow, selectRows, trimLargest } from './layout/select-rows';
 export { addBounds } from './layout/result-bounds';
 export { signalClusterHash } from './signal/signal';
-export { omitWatchKeys } from './layout/omit-watch-keys';
+export { omitWatchKeys, selectResultKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';
 export { isReadDenied, READ_HEADER, type ReadProof, readProofMessage } from './messages/read-proof';
 export { type Predecessor, predecessorSchema, type SpendingTerms, spendingTermsSchema } from './messages/predecessor';

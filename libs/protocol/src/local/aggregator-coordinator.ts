@@ -38,7 +38,7 @@ export type CollectOutcome =
  * The aggregated signal with its supporting details, or a null signal with the reason. `published` is the encoded
  * transcript, which anyone can audit. `JSON.stringify` writes it as base64, which `receiveResult` accepts.
  */
-export type AggregationOutcome =
+export type AggregationOutcome = (
   | (ScreenedResult<PublishedResult> & {
       readonly published: Bytes;
       /**
@@ -59,7 +59,11 @@ export type AggregationOutcome =
       readonly reason: 'implausible';
       readonly implausible: readonly ImplausibleGroup[];
       readonly published: Bytes;
-    };
+    }
+) & {
+  /** The ids of the routers whose contributions were provably invalid, and are not in the sum. Absent if there are none. */
+  readonly invalidSenders?: readonly string[];
+};
 
 /** Options for {@link SecureRewardAggregatorCoordinator.runRound}. */
 export interface RunRoundOptions {
@@ -274,7 +278,9 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const round = roundOf(party.state, key);
     this.current = key;
     this.endpoint.startRound(key);
-    await this.endpoint.waitUntil(() => round.accepted.size >= plan.maxParticipants, options.collectMs);
+    const countSenders = (): number =>
+      new Set([...round.accepted.keys(), ...party.listInvalidSenders(key).keys()]).size;
+    await this.endpoint.waitUntil(() => countSenders() >= plan.maxParticipants, options.collectMs);
 
     this.closeRound(key, options.minParticipants, clock());
     this.endpoint.notify();
@@ -305,6 +311,13 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   }
 
   private finishRound(key: string): AggregationOutcome {
+    const invalid = this.keys.party.listInvalidSenders(key);
+    // A rejected contribution was counted when it arrived.
+    for (const how of invalid.values()) if (how === 'disputed') this.metrics?.messageRefused('bad_proof');
+    return { ...this.readOutcome(key), ...(invalid.size > 0 && { invalidSenders: [...invalid.keys()].sort() }) };
+  }
+
+  private readOutcome(key: string): AggregationOutcome {
     const coordinator = this.keys.party;
     const round = roundOf(coordinator.state, key);
     // Retain the latest round, so that a resent contribution still gets its receipt.
@@ -318,7 +331,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const published = withBase64Json(transcriptMessage.encode(transcript));
     const audited = auditTranscript(coordinator.state.view.authorityKey, transcript);
     if (audited.kind === 'opened') {
-      const result = screenResult(audited);
+      const result = screenResult(audited, this.keys.plan.keys);
       this.recordResult(result, round.verified.config);
       const { implausible } = result;
       if (implausible) return { signal: null, reason: 'implausible', implausible, published };

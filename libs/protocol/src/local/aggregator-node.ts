@@ -36,7 +36,7 @@ import { checkRound } from '../core/router/check-round';
 import { sameBytes } from '../core/wire/documents';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
-import { checkMetrics, type FailureMetrics, getAbortCode, getErrorCode } from './metrics';
+import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
 import { type RouterKeys } from './party-keys';
 import { sleep, systemRandom } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
@@ -78,19 +78,19 @@ export class SecureRewardAggregatorNode {
   private missing: readonly string[] = [];
   private report: SignalReport | undefined;
   private readonly declared: SignalDeclarations;
-  private readonly metrics: FailureMetrics | undefined;
+  private readonly metrics: NodeMetrics | undefined;
   private epochBody: Bytes | undefined;
   private isParticipating = false;
 
   /**
    * @param options The declarations state what the signals of an existing GAP-371 router cannot show. `metrics` is the
-   * result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`, and counts this node's failures.
+   * result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`, and records this node's failures and budget.
    * @throws SecaggError `invalid` if the keys or the options are invalid
    */
   constructor(
     private readonly keys: RouterKeys,
     coordinator: RoundSource | CoordinatorConnection,
-    options: SignalDeclarations & { readonly metrics?: FailureMetrics } = {},
+    options: SignalDeclarations & { readonly metrics?: NodeMetrics } = {},
   ) {
     if (typeof options !== 'object' || options === null)
       throw new SecaggError('invalid', 'invalid options: expected an object');
@@ -101,6 +101,7 @@ export class SecureRewardAggregatorNode {
     if (!keys.party) throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseRouterKeys first');
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
+    this.showBudget();
   }
 
   /**
@@ -191,6 +192,10 @@ export class SecureRewardAggregatorNode {
     }
   }
 
+  private showBudget(): void {
+    this.metrics?.privacyBudget?.(describeBudget(this.keys.party, this.keys.clock()));
+  }
+
   private requireLink(): CoordinatorLink {
     if (this.coordinator instanceof CoordinatorLink) return this.coordinator;
     throw new SecaggError('invalid', 'this method needs a node that was created with `{ send, save }`');
@@ -270,9 +275,10 @@ export class SecureRewardAggregatorNode {
     const { signalRateDecimals: decimals } = this.declared;
     const rounding = decimals ? { decimals, maxEffect: findMaxRoundedEffect(config.layout.fields) } : undefined;
     const totals = isPerRequest ? sumRequestSignal(signal, rounding) : sumRouterSignal(signal);
-    const { vector, report } = encodeAndReport(config, totals, systemRandom);
+    const catalogue = party.catalogue ? { keys: [...party.catalogue] } : config.layout;
+    const { vector, report } = encodeAndReport(config, totals, systemRandom, catalogue);
     const bytes = party.build(round, vector, nowMs);
-    this.missing = Object.keys(selectPairs(totals, config.layout, false).pairs);
+    this.missing = Object.keys(selectPairs(totals, catalogue, false).pairs);
     this.report = { ...report, warnings: report.warnings.concat(warning ?? []), notes: [...report.notes, ...notes] };
     if (isPerRequest)
       party.lastSignal = {
@@ -282,6 +288,7 @@ export class SecureRewardAggregatorNode {
         previousEndMs: previous?.endMs,
         previousSequence: previous?.sequence,
       };
+    this.showBudget();
     return bytes;
   }
 
@@ -320,10 +327,12 @@ export class SecureRewardAggregatorNode {
     const transcript = transcriptMessage.decode(readBytes(published, 'published'));
     const key = getRoundKey(transcript);
     if (key !== (expectedKey ?? key)) throw new SecaggError('wrong_config', 'the transcript is for a different round');
-    const settled = this.keys.party.settleBy(transcript, key, this.keys.clock());
+    const { party, clock } = this.keys;
+    const settled = party.settleBy(transcript, key, clock());
+    this.showBudget();
     const decision = voteBodyMessage.decode(transcript.decision.body);
     if (decision.kind === 'abort') this.metrics?.roundFailed(getAbortCode(decision.reason));
-    const result = settled?.audited.kind === 'opened' ? screenResult(settled.audited) : undefined;
+    const result = settled?.audited.kind === 'opened' ? screenResult(settled.audited, party.catalogue) : undefined;
     if (result?.implausible) this.metrics?.roundImplausible(decision.cluster);
     return result;
   }

@@ -19,7 +19,7 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { checkBytes } from '@secagg/schema/internal';
-import { ProvenMisbehaviour } from '../accountability/evidence/verify-evidence';
+import { ProvenMisbehaviour, verifyEvidence } from '../accountability/evidence/verify-evidence';
 import { evidenceOfDisputes } from '../core/coordinator/disputes';
 import { recordMisbehaviour } from '../core/coordinator/standing';
 import { receiveContribution } from '../core/coordinator/receive-contribution';
@@ -55,6 +55,9 @@ import { type FleetView } from '../core/fleet/fleet-view';
 import { inclusionProof, listOfTranscript } from '../accountability/proofs/inclusion-proof';
 import { LocalParty } from './local-party';
 
+/** Whether the coordinator rejected an invalid contribution, or accepted it until a member proved it invalid. */
+export type InvalidInput = 'rejected' | 'disputed';
+
 export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEvent> {
   readonly context: CoordinatorContext;
   /** The number of events applied so far. */
@@ -62,6 +65,8 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
   private readonly stored = new Map<string, Map<PartyId, Bytes>>();
   /** Cached member views of closed rounds, retained until each round finishes. */
   private readonly shown = new Map<string, ReadonlyMap<PartyId, ShownContribution>>();
+
+  private readonly invalid = new Map<string, Map<string, InvalidInput>>();
 
   constructor(view: FleetView, identity: Identity, timings: CoordinatorTimings) {
     super(coordinatorRole(view.authorityKey), emptyCoordinator(view));
@@ -71,6 +76,11 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
   /** Returns the accepted contributions of a round, indexed by router. */
   contributions(key: string): ReadonlyMap<PartyId, Bytes> {
     return this.stored.get(key) ?? new Map<PartyId, Bytes>();
+  }
+
+  /** Returns the routers that have provably sent an invalid contribution to a round. */
+  listInvalidSenders(key: string): ReadonlyMap<string, InvalidInput> {
+    return this.invalid.get(key) ?? new Map<string, InvalidInput>();
   }
 
   protected override before(event: CoordinatorEvent): void {
@@ -105,14 +115,17 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
     try {
       return this.commit(receiveContribution(this.state, this.context, key, bytes));
     } catch (error) {
-      if (error instanceof ProvenMisbehaviour && error.code === 'bad_proof') this.recordEvidence(key, error.evidence);
+      if (error instanceof ProvenMisbehaviour && error.code === 'bad_proof')
+        this.recordEvidence(key, error.evidence, 'rejected');
       throw error;
     }
   }
 
-  private recordEvidence(key: string, evidence: Bytes): void {
+  private recordEvidence(key: string, evidence: Bytes, how: InvalidInput): void {
     const { round_time_ms } = roundOf(this.state, key).verified.config;
-    this.commit({ events: recordMisbehaviour(this.state, evidence, round_time_ms), reply: undefined });
+    const proven = verifyEvidence(this.state.view.authorityKey, evidence);
+    this.commit({ events: recordMisbehaviour(this.state, evidence, round_time_ms, proven), reply: undefined });
+    if (proven.kind === 'invalid-input') this.invalid.set(key, new Map(this.invalid.get(key)).set(proven.party, how));
   }
 
   /**
@@ -136,7 +149,7 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
   takeReport(key: string, report: Signed): void {
     this.commit(receiveReport(this.state, key, report));
     for (const evidence of evidenceOfDisputes(roundOf(this.state, key), this.contributions(key)))
-      this.recordEvidence(key, evidence);
+      this.recordEvidence(key, evidence, 'disputed');
   }
 
   takeVote(key: string, vote: Vote, nowMs: number): void {
@@ -203,5 +216,6 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
     this.state.rounds.delete(key);
     this.shown.delete(key);
     this.stored.delete(key);
+    this.invalid.delete(key);
   }
 }

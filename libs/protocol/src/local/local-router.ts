@@ -44,6 +44,8 @@ export interface LastSignal {
 
 export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   lastSignal: LastSignal | undefined;
+  /** The sorted pairs that the high-level API sends, if the policy signs more. The other pairs are zero. */
+  catalogue: readonly string[] | undefined;
 
   constructor(
     view: FleetView,

@@ -1,11 +1,28 @@
 /** The metrics of the high-level API. The types are structural, so this library does not depend on prom-client. */
-import { type AbortReason, type ProblemCode, SecaggError } from '@secagg/schema';
+import { ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { type AbortReason, type ProblemCode, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { breaksPromise, effectiveBudget } from '../core/round/budget';
+import { type LocalRouter } from './local-router';
 
 /** The functions that count failures. Every result of `createMetrics` from `@secagg/metrics` has them. */
 export interface FailureMetrics {
   messageRefused(code: ProblemCode): void;
   roundFailed(code: ProblemCode): void;
   roundImplausible(cluster: string): void;
+}
+
+/** A router's budget as epsilons. `usedRatio` is the share that is spent, measured in rho. */
+export interface BudgetGauges {
+  readonly spent: number;
+  readonly remaining: number;
+  readonly request: number;
+  readonly usedRatio: number;
+  readonly protects: 'window' | 'event';
+}
+
+/** The functions that a node calls. The result of `createMetrics({ app: 'router-node' })` has them. */
+export interface NodeMetrics extends FailureMetrics {
+  privacyBudget?(budgetsByCluster: ReadonlyMap<string, BudgetGauges>): void;
 }
 
 /** The functions that a coordinator calls. The result of `createMetrics({ app: 'coordinator' })` has them. */
@@ -34,3 +51,18 @@ export const getErrorCode = (error: unknown): ProblemCode => (error instanceof S
 /** Returns the code under which an aborted round is counted, which is the same as in the services. */
 export const getAbortCode = (reason: AbortReason | 'committee_unavailable'): ProblemCode =>
   reason === 'insufficient_participants' || reason === 'policy' ? reason : 'committee_unavailable';
+
+/** Returns a router's budget by cluster. It is empty before the first contribution, whose round supplies the delta. */
+export function describeBudget({ state, limits }: LocalRouter, nowMs: number): Map<string, BudgetGauges> {
+  const latest = [...state.participations.values()].at(-1);
+  if (!latest) return new Map();
+  const delta = 1 / roundConfigMessage.decode(latest.announcement.body).privacy.delta_inverse;
+  const [policy] = state.view.policy.clusters;
+  const budget = effectiveBudget(limits, policy);
+  const { spentUnits, remainingUnits, requestUnits, protects } = ledgerBalance(state.ledger, budget, nowMs);
+  const toEpsilon = (units: number): number => rhoToEpsilon(unitsToRho(units), delta);
+  const hadExactRound = breaksPromise(state.exact, budget, nowMs) !== undefined;
+  const [spent, request] = [spentUnits, requestUnits].map((units) => (hadExactRound ? Infinity : toEpsilon(units)));
+  const usedRatio = spentUnits / budget.units;
+  return new Map([[policy.cluster, { spent, remaining: toEpsilon(remainingUnits), request, usedRatio, protects }]]);
+}

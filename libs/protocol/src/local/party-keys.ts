@@ -71,6 +71,7 @@ interface StoredParty<State> {
 interface StoredRouter {
   readonly router: unknown;
   readonly lastSignal?: LastSignal;
+  readonly catalogue?: readonly string[];
   readonly member?: { readonly snapshot: unknown; readonly secrets: [number, EpochSecrets | null][] };
 }
 
@@ -84,19 +85,33 @@ type CoordinatorSettings = Pick<CoordinatorKeys, 'clusterHash' | 'plan'> & { rea
 /** The checksum detects accidental damage, which could otherwise reset a ledger or a vote. */
 const computeChecksum = (type: KeysType, secret: Bytes): string => toBase64(domainHash(type, secret));
 
+/**
+ * Returns the lowest version whose readers handle the keys correctly. A reader of version 1 would not bound each request
+ * of a signal, and a reader of version 2 would send signed pairs that are not in the catalogue.
+ */
+function chooseVersion({ policy }: FleetView): number {
+  const [{ layout, privacy_units: units }] = policy.clusters;
+  if (layout?.pairs) return 3;
+  return units.includes('request') ? 2 : 1;
+}
+
 function encodeParty<State>(type: KeysType, view: FleetView, identity: Identity, settings: object, state: State) {
   const { authorityKey, documents } = view;
   const party: StoredParty<State> = { authorityKey, documents, identity, settings: JSON.stringify(settings), state };
   const secret = encodeCanonical(party);
-  // Earlier releases accept only version 1. They would encode a signal without bounding each request.
-  const version = view.policy.clusters[0].privacy_units.includes('request') ? 2 : 1;
-  return { type, version, id: identity.id, secret: toBase64(secret), checksum: computeChecksum(type, secret) };
+  return {
+    type,
+    version: chooseVersion(view),
+    id: identity.id,
+    secret: toBase64(secret),
+    checksum: computeChecksum(type, secret),
+  };
 }
 
 function decodeParty<State>(type: KeysType, json: unknown): StoredParty<State> & { readonly view: FleetView } {
   const schema = z.object({
     type: z.literal(type),
-    version: z.literal([1, 2]),
+    version: z.literal([1, 2, 3]),
     id: z.string(),
     secret: z.string(),
     checksum: z.string(),
@@ -120,6 +135,7 @@ export function createRouterKeys(party: LocalRouter, member: LocalMember | undef
     return encodeParty<StoredRouter>('secagg-router-keys', view, party.identity, party.limits, {
       router: routerRole(view.authorityKey).snapshot(party.state),
       lastSignal: party.lastSignal,
+      catalogue: party.catalogue,
       member: member && {
         snapshot: memberRole(view.authorityKey).snapshot(member.state),
         secrets: [...member.state.seats].map(([epoch, { secrets }]) => [epoch, secrets ?? null]),
@@ -148,6 +164,7 @@ export function parseRouterKeys(json: unknown, options: ParseKeysOptions = {}): 
   const router = new LocalRouter(view, identity, JSON.parse(settings) as RouterLimits, random);
   Object.assign(router.state, routerRole(view.authorityKey).restore(state.router));
   router.lastSignal = state.lastSignal;
+  router.catalogue = state.catalogue;
   if (!state.member) return createRouterKeys(router, undefined, clock);
 
   const member = new LocalMember(view, identity, random);

@@ -1,6 +1,6 @@
 /** Withholds what a result of the high-level API cannot support, and explains an empty signal. */
 import { DEFAULT_WITHHOLD_BELOW, type RoundConfig, type ScreenedResult } from '@secagg/schema';
-import { addBounds, presentResult } from '@secagg/schema/internal';
+import { addBounds, presentResult, selectResultKeys } from '@secagg/schema/internal';
 import { type OpenedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, roundEvidence } from '../core/result/published-result';
 import { honestQuorum } from '../core/round/privacy';
@@ -16,9 +16,13 @@ const RELIABLE_LATENCY = (MIN_LATENCY_ERRORS + 2) / Math.SQRT2;
 
 const format = (value: number): string => Math.ceil(value).toLocaleString('en-US');
 
-/** Decodes a round, and withholds the values that are mostly noise by the same rule as the services. */
-export function screenResult(audited: OpenedRound): ScreenedResult<PublishedResult> {
-  const result = publishedResult(audited);
+/**
+ * Decodes a round, and withholds the values that are mostly noise by the same rule as the services.
+ * @param catalogue The pairs to show. Defaults to all pairs of the round.
+ */
+export function screenResult(audited: OpenedRound, catalogue?: readonly string[]): ScreenedResult<PublishedResult> {
+  const [decoded, listed] = [publishedResult(audited), new Set(catalogue)];
+  const result = catalogue ? selectResultKeys(decoded, (key) => listed.has(key)) : decoded;
   const evidence = roundEvidence(audited, result);
   return presentResult(addBounds(result, audited.round.config.layout), evidence ? [evidence] : []);
 }
@@ -33,9 +37,11 @@ export function explainEmptySignal(
   if (noise === undefined)
     return { reason: 'all_withheld', message: 'no router reported requests for any model-task pair in the catalogue' };
 
-  const { max_requests_per_router: maxRequests, fields } = config.layout;
+  const { max_requests_per_router: maxRequests, max_requests_per_pair: pairLimit, fields } = config.layout;
   const remedies: string[] = [];
-  if (config.privacy.unit === 'request') {
+  if (pairLimit !== undefined && RELIABLE_COUNT * noise > routers * pairLimit) {
+    remedies.push(`raise privacy.epsilon, because a router counts at most ${format(pairLimit)} requests per pair`);
+  } else if (config.privacy.unit === 'request') {
     const needed = RELIABLE_COUNT * noise;
     const limit =
       needed > routers * maxRequests ? `, and raise maxRequestsPerRouter to ${format(needed / routers)}` : '';

@@ -203,17 +203,22 @@ interface SignalRound {
   readonly privacy: { readonly unit: string; readonly clip_norm: number; readonly noise_variance_numerator: number };
 }
 
-/** Encodes totals that were summed for the round's privacy unit, and reports what the vector contains. */
+/**
+ * Encodes totals that were summed for the round's privacy unit, and reports what the vector contains.
+ * @param catalogue the pairs to send, which must be among those of the layout. The other pairs are zero.
+ */
 export function encodeAndReport(
   { layout, privacy }: SignalRound,
   totals: SignalTotals,
   random: RandomBytes,
+  catalogue: Pick<RoundLayout, 'keys'> = layout,
 ): { vector: Float64Array; report: SignalReport } {
-  const listed = selectPairs(totals, layout, true);
+  const listed = selectPairs(totals, catalogue, true);
+  const reported = catalogue === layout ? layout : { ...layout, keys: catalogue.keys };
   if (privacy.unit === 'request') {
     const vector = encodeRequestTotals(layout, listed, privacy.noise_variance_numerator > 0 ? random : undefined);
-    return { vector, report: reportTotals(layout, totals) };
+    return { vector, report: reportTotals(reported, totals) };
   }
   const vector = encodeRouterTotals(layout, listed);
-  return { vector, report: reportTotals(layout, totals, Math.min(1, privacy.clip_norm / computeUnitNorm(vector))) };
+  return { vector, report: reportTotals(reported, totals, Math.min(1, privacy.clip_norm / computeUnitNorm(vector))) };
 }

@@ -49,6 +49,24 @@ describe('with the packed packages', () => {
     expect(await runScript(project.directory, '-e', script)).toBe('false true\n');
   });
 
+  // The rounds over messages stop before a router is absent, because such a round depends on a timeout.
+  it.each([
+    ['esm', 'messages', [6, 5]],
+    ['cjs', 'direct', [6, 5, 5, 6]],
+  ] as const)('the classes run the recommended fleet in %s with %s calls', async (format, transport, routers) => {
+    const outfile = join(project.directory, `owners-fleet.${format === 'esm' ? 'mjs' : 'cjs'}`);
+    await build({ entryPoints: [join(__dirname, 'owners-fleet.mjs')], format, platform: 'node', outfile });
+    expect(JSON.parse(await runScript(project.directory, outfile, transport, String(routers.length)))).toEqual({
+      results: routers.map((count, i) => ({
+        routers: count,
+        // The tolerance of 0.05 exceeds ten standard errors.
+        rate: expect.closeTo(0.9, 1),
+        ...(i === 1 && { invalidSenders: ['router-5'] }),
+      })),
+      failures: ['secure_agg_failures_total{reason="validation_error"} 1'],
+    });
+  });
+
   const runGuideCommand = (page: string, heading: string) =>
     runScript(project.directory, readGuideCommands(page, heading)[0].replace(/^node /, ''));
 

@@ -1,0 +1,81 @@
+/** Derives the policy and the round plan of the aggregator classes without `owners`. Released programs rely on them. */
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
+import { type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
+
+const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
+
+const DEFAULT_MAX_REQUESTS = { router: 1000, request: 10_000_000 };
+const defaultCommittee = (n: number) =>
+  n >= 4 ? { size: 4, threshold: 2 } : n === 3 ? { size: 3, threshold: 2 } : { size: 1, threshold: 1 };
+
+/** @throws SecaggError `invalid` if the options are inconsistent. */
+export function createDefaultSetup(n: number, options: SecureAggregationOptions): FleetSetup {
+  const { unit = 'router' } = options;
+  if (!Object.hasOwn(DEFAULT_MAX_REQUESTS, unit))
+    throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
+  const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
+  const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100 } = options.privacy ?? {};
+  const noNoise = options.unsafeNoNoise === true;
+  const committee = options.committee ?? defaultCommittee(n);
+  // Committee members are also routers of the cluster, so noise from those that may be corrupt does not count.
+  const assumedColluders = noNoise ? 0 : committee.threshold - 1;
+  const honest = minParticipants - assumedColluders;
+  const few = `${assumedColluders} of the ${minParticipants} participants may be corrupt committee members`;
+  if (honest < 1)
+    throw invalid('minParticipants', `${few}, so minParticipants must be at least ${assumedColluders + 1}`);
+  const rho = epsilonToRho(epsilon, 1 / deltaInverse);
+  const roundUnits = rhoToBudgetUnits(rho);
+  const fields = defaultFields({
+    cost: true,
+    quality: true,
+    latencySamples: unit === 'request',
+    ...options.fields,
+    ...(unit === 'request'
+      ? { unitsPerRequest: fitUnitsToWords(n * maxRequestsPerRouter, chooseUnitsPerRequest(rho, honest, 1), options) }
+      : !noNoise && { unitsPerRequest: chooseUnitsPerRequest(rho, honest, maxRequestsPerRouter) }),
+  });
+  return {
+    committee,
+    cluster: {
+      min_participants_per_group: minParticipants,
+      min_assumed_colluders: assumedColluders,
+      privacy_units: [unit],
+      unsafe_no_noise: noNoise,
+    },
+    limits: {
+      privacyUnit: unit,
+      minHonestPerGroup: honest,
+      unsafeNoNoise: noNoise,
+      maxRoundRhoUnits: roundUnits,
+      budget: { units: Math.min(rounds * roundUnits, Number.MAX_SAFE_INTEGER), window: 'lifetime' },
+    },
+    plan: {
+      keys: [...new Set(options.catalogue)].sort(),
+      fields,
+      maxRequestsPerRouter,
+      minParticipantsPerGroup: minParticipants,
+      privacy: {
+        unit,
+        ...(unit === 'router' && { routerClipNorm: requestNorm({ fields }) * maxRequestsPerRouter }),
+        rho: noNoise ? 'unsafe-none' : rho,
+        deltaInverse,
+      },
+    },
+  };
+}
+
+/**
+ * Chooses the integer units per request so that each router's noise, with standard deviation norm * requests / sqrt(2
+ * rho h), stays below half of the sampler's maximum of 2^25. The norm of a request is at most sqrt(8) < 3 times the
+ * units.
+ */
+function chooseUnitsPerRequest(rho: number, honest: number, requests: number): number {
+  return Math.min(65536, Math.max(16, Math.floor((2 ** 24 * Math.sqrt(2 * rho * honest)) / (3 * requests))));
+}
+
+/** Reduces the units per request until the sum of this many requests fits into a 48-bit word with its noise. */
+function fitUnitsToWords(requests: number, units: number, { fields }: SecureAggregationOptions): number {
+  const weight = Math.max(1, ...Object.values(fields?.weights ?? {}));
+  return Math.max(16, Math.min(units, Math.floor(2 ** 45 / (requests * weight))));
+}

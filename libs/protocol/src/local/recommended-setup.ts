@@ -1,0 +1,113 @@
+/** Derives the policy and the round plan that the option `owners` selects for the aggregator classes. */
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { SecaggError, splitSignalKey } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout, listSignedKeys, type SignedLayout } from '@secagg/schema/internal';
+import { type Owners, recommendTerms, type RecommendedTerms } from '../core/fleet/recommended-terms';
+import { estimateProvenBytes, MAX_CONTRIBUTIONS_BYTES } from '../core/verified-inputs/capacity';
+import { type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
+
+const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
+
+/**
+ * Returns the terms of `secagg fleet init --owners ... --input signals`, apart from periods, freshness statements and
+ * private reads (docs/design/adr/0159-owners-for-the-classes.md).
+ * @throws SecaggError `invalid` if an option conflicts with `owners`, or if no round could succeed.
+ */
+export function createRecommendedSetup(n: number, owners: Owners, options: SecureAggregationOptions): FleetSetup {
+  checkOptions(owners, options);
+  const { committee, privacy = {}, unsafeNoNoise } = options;
+  const terms = recommendTerms({
+    owners,
+    nodes: n,
+    committeeSize: committee?.size,
+    threshold: committee?.threshold,
+    minParticipants: options.minParticipants,
+    epsilon: privacy.epsilon,
+  });
+  checkSize(n, terms);
+  const { deltaInverse = 1_000_000, rounds } = privacy;
+  const rho = epsilonToRho(terms.epsilon, 1 / deltaInverse);
+  const roundUnits = rhoToBudgetUnits(rho);
+  const budgetUnits =
+    rounds === undefined
+      ? rhoToBudgetUnits(epsilonToRho(terms.budget.epsilon, 1 / deltaInverse))
+      : Math.min(rounds * roundUnits, Number.MAX_SAFE_INTEGER);
+  if (budgetUnits < roundUnits)
+    throw invalid(
+      'privacy.epsilon',
+      `epsilon ${terms.epsilon} exceeds the budget of ${terms.budget.epsilon}; lower it, or set privacy.rounds`,
+    );
+  const catalogue = [...new Set(options.catalogue)].sort();
+  const layout = createLayout(n, catalogue, terms);
+  const noNoise = unsafeNoNoise === true;
+  return {
+    committee: terms.committee,
+    catalogue,
+    cluster: {
+      min_participants_per_group: terms.minParticipants,
+      min_assumed_colluders: terms.colluders,
+      privacy_units: ['request'],
+      max_round_rho_units: roundUnits,
+      budget_rho_units: budgetUnits,
+      budget_window_days: terms.budget.days,
+      unsafe_no_noise: noNoise,
+      layout,
+    },
+    policy: { protocol_versions: terms.policy.protocol_versions },
+    limits: {
+      privacyUnit: 'request',
+      minHonestPerGroup: terms.minParticipants - terms.colluders,
+      unsafeNoNoise: noNoise,
+      maxRoundRhoUnits: roundUnits,
+      budget: { units: budgetUnits, window: { days: terms.budget.days } },
+    },
+    // An announcement replaces the keys, fields and limit with those that the policy signs.
+    plan: {
+      keys: catalogue,
+      fields: buildSignedFields(layout),
+      maxRequestsPerRouter: catalogue.length * terms.pairs.maxRequests,
+      minParticipantsPerGroup: terms.minParticipants,
+      privacy: { unit: 'request', rho: noNoise ? 'unsafe-none' : rho, deltaInverse },
+    },
+  };
+}
+
+function checkOptions(owners: Owners, options: SecureAggregationOptions): void {
+  const { unit = 'request', privacy: { rounds = 1 } = {} } = options;
+  if (!['one', 'several'].includes(owners))
+    throw invalid('owners', `invalid owners: expected one or several, got ${owners}`);
+  if (unit !== 'request') throw invalid('unit', `owners requires the unit request, got ${unit}; omit unit`);
+  for (const name of ['maxRequestsPerRouter', 'fields'] as const)
+    if (options[name] !== undefined)
+      throw invalid(name, `${name} conflicts with owners, which signs the fields and a limit per pair; omit it`);
+  if (!Number.isInteger(rounds) || rounds < 1)
+    throw invalid('privacy.rounds', `privacy.rounds must be a positive integer, got ${rounds}`);
+}
+
+function checkSize(n: number, { committee, colluders, baseMinimum, minParticipants }: RecommendedTerms): void {
+  const needed = Math.max(committee.size, minParticipants);
+  if (n < needed) throw invalid('n', `with owners and this committee, a fleet needs ${needed} routers, got ${n}`);
+  if (baseMinimum <= colluders)
+    throw invalid(
+      'minParticipants',
+      `${colluders} routers are assumed to collude, so minParticipants must be at least ${colluders + 1}, got ${baseMinimum}`,
+    );
+}
+
+/** Signs every combination of the catalogue's models and tasks, and checks that a round can contain their proofs. */
+function createLayout(n: number, catalogue: readonly string[], { pairs, committee }: RecommendedTerms): SignedLayout {
+  try {
+    const names = catalogue.map(splitSignalKey);
+    const [models, tasks] = [names.map(({ model }) => model), names.map(({ task }) => task)];
+    const { maxRequests, proofs } = pairs;
+    const layout = createSignedLayout({ input: 'signals', pairs: { models, tasks, maxRequests, proofs } });
+    const signedPairs = layout.pairs ? listSignedKeys(layout.pairs).length : 0;
+    const capacity = Math.floor(MAX_CONTRIBUTIONS_BYTES / estimateProvenBytes(layout, signedPairs, committee));
+    if (capacity >= n) return layout;
+    throw new SecaggError('invalid', `a transcript can store ${capacity} contributions, but there are ${n} routers`);
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    const note = "with owners, a round has every combination of the catalogue's models and tasks";
+    throw invalid('catalogue', `invalid catalogue: ${error.message} (${note})`);
+  }
+}

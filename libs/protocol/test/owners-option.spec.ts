@@ -1,0 +1,135 @@
+/** Tests the aggregator classes with the option `owners`. */
+import { randomBytes } from 'node:crypto';
+import { type Forgery } from '@secagg/crypto';
+import { transcriptMessage } from '@secagg/schema';
+import {
+  auditTranscript,
+  buildContribution,
+  createSecureAggregationKeys,
+  parseRouterKeys,
+  publishedResult,
+  type SecureAggregationOptions,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+  toEncryptedContribution,
+} from '../src';
+
+const PAIR = 'gpt-4:code';
+const DAY_MS = 86_400_000;
+const catalogue = [PAIR];
+
+function createFleet(routers: number, options: Partial<SecureAggregationOptions> = {}) {
+  const time = { nowMs: Date.UTC(2026, 0, 1) };
+  const clock = (): number => time.nowMs;
+  const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'several', clock, ...options });
+  const coordinator = new SecureRewardAggregatorCoordinator(keys);
+  const nodes = keys.routers.map(
+    (router) =>
+      new SecureRewardAggregatorNode(parseRouterKeys(JSON.stringify(router), { clock }), coordinator, {
+        signalPeriodsDisjoint: true,
+      }),
+  );
+  const contribute = (index: number, rate = 0.95, requests = 2000, pairs = catalogue) => {
+    const entry = { success_rate: rate, avg_latency: 1.5, total_samples: requests };
+    const reward_signals = Object.fromEntries(pairs.map((pair) => [pair, entry]));
+    const signal = { reward_signals, request_bounds: { latency_s: 60 } };
+    return coordinator.collectContribution(nodes[index].encryptRewardSignal(signal));
+  };
+  const finish = () => coordinator.performSecureAggregation({ minParticipants: 1 });
+  const [policy] = keys.fleet.view.policy.clusters;
+  return { time, keys, policy, coordinator, nodes, contribute, finish };
+}
+
+it('limits the weight of a router that claims millions of failures', () => {
+  const { contribute, finish } = createFleet(6, { unsafeNoNoise: true });
+  for (let i = 0; i < 5; i++) contribute(i);
+  contribute(5, 0, 5_000_000);
+  expect(finish().signal?.reward_signals[PAIR]).toMatchObject({ total_samples: 12_500, success_rate: 9500 / 12_500 });
+});
+
+it('does not open the sum of too few routers', () => {
+  const { policy, contribute, finish } = createFleet(8, { minParticipants: 3 });
+  for (let i = 0; i < 5; i++) contribute(i);
+  expect(policy.min_participants_per_group).toBe(6);
+  expect(finish()).toMatchObject({ signal: null, reason: 'insufficient_participants' });
+});
+
+describe('when the catalogue is not a product of models and tasks', () => {
+  it('neither sends nor shows the other pairs', () => {
+    const listed = ['a:chat', 'b:code'];
+    const { keys, nodes, contribute, finish } = createFleet(3, { catalogue: listed, unsafeNoNoise: true });
+    for (let i = 0; i < 3; i++) contribute(i, 0.5, 100, [...listed, 'a:code']);
+    const { published = new Uint8Array(), ...outcome } = finish();
+    for (const result of [outcome, nodes[0].receiveResult(published)]) {
+      expect(Object.keys(result?.signal?.reward_signals ?? {})).toEqual(listed);
+      expect(JSON.stringify(result)).not.toMatch(/a:code|b:chat|:general/);
+    }
+    expect(nodes[0].missingKeys).toEqual(['a:code']);
+    expect(nodes[0].signalReport).toMatchObject({ requests: 300, counted: 200 });
+
+    const audited = auditTranscript(keys.fleet.authority.publicKey, transcriptMessage.decode(published));
+    expect(audited.round.config.layout.keys).toContain('a:code');
+    expect(audited.kind === 'opened' && Object.keys(publishedResult(audited).signal.reward_signals)).toEqual(listed);
+  });
+});
+
+describe('when a router sends an invalid vector', () => {
+  it.each<[Forgery, object]>([
+    ['invalid-proof', { accepted: false, reason: 'bad_proof', message: expect.stringContaining('router-5') }],
+    ['false-share', { accepted: true }],
+  ])('names it and publishes the others (%s)', (forgery, collected) => {
+    const { time, keys, coordinator, contribute, finish } = createFleet(6);
+    for (let i = 0; i < 5; i++) contribute(i);
+    const { party } = keys.routers[5];
+    const round = party.check(coordinator.openRound(), time.nowMs);
+    const vector = new Float64Array(round.dimension).fill(2 ** 35);
+    const { bytes } = buildContribution(round, party.identity, vector, randomBytes, time.nowMs, forgery);
+    expect(coordinator.collectContribution(toEncryptedContribution(bytes))).toMatchObject(collected);
+    expect(finish()).toMatchObject({ invalidSenders: ['router-5'], signal: { participant_count: 5 } });
+  });
+});
+
+describe('the budget', () => {
+  it('covers a round every six hours by default', () => {
+    const { policy } = createFleet(3);
+    const roundsPerWindow = 4 * (policy.budget_window_days + 1);
+    expect(policy.budget_rho_units).toBeGreaterThan(roundsPerWindow * policy.max_round_rho_units);
+  });
+
+  it('returns after its window', () => {
+    const { time, nodes, contribute, finish } = createFleet(3, { privacy: { rounds: 1 } });
+    const runRound = (): number | undefined => {
+      for (let i = 0; i < 3; i++) contribute(i);
+      const { signal, published = '' } = finish();
+      for (const node of nodes) node.receiveResult(published);
+      return signal?.privacy_budget_used;
+    };
+    expect(runRound()).toBeCloseTo(0.5);
+    time.nowMs += 30 * DAY_MS;
+    expect(runRound).toThrow(expect.objectContaining({ code: 'budget_exhausted' }));
+    time.nowMs += DAY_MS;
+    expect(runRound()).toBeCloseTo(0.5);
+  });
+});
+
+it('stores keys in a version that earlier releases reject', () => {
+  expect(JSON.parse(JSON.stringify(createFleet(3).keys.routers[0]))).toMatchObject({ version: 3 });
+});
+
+const diagonal = Array.from({ length: 23 }, (_, i) => `model-${i}:task-${i}`);
+it.each<[string, number, object]>([
+  ['owners', 6, { owners: 'many' }],
+  ['unit', 6, { unit: 'router' }],
+  ['fields', 6, { fields: { cost: false } }],
+  ['maxRequestsPerRouter', 6, { maxRequestsPerRouter: 10 }],
+  ['n', 2, {}],
+  ['n', 6, { committee: { size: 7, threshold: 3 } }],
+  ['minParticipants', 6, { minParticipants: 2 }],
+  ['privacy.epsilon', 6, { privacy: { epsilon: 9 } }],
+  ['privacy.rounds', 6, { privacy: { rounds: 0 } }],
+  ['catalogue', 6, { catalogue: [] }],
+  ['catalogue', 6, { catalogue: ['gpt-4'] }],
+  ['catalogue', 6, { catalogue: diagonal }],
+])('rejects an invalid %s at set-up (case %#)', (path, routers, options) => {
+  expect(() => createFleet(routers, options)).toThrow(expect.objectContaining({ code: 'invalid', details: { path } }));
+});

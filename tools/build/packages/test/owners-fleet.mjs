@@ -1,0 +1,106 @@
+/**
+ * Runs six routers with `owners: 'several'`, as a program outside the workspace does, and prints a summary:
+ *
+ *   node owners-fleet.mjs direct|messages ROUNDS
+ *
+ * A round starts every six simulated hours. One router sends an invalid vector in round 2, and is absent in rounds 3, 13
+ * and so on. Only the malicious router uses exports that the READMEs do not describe.
+ */
+import { randomBytes } from 'node:crypto';
+import { createMetrics } from '@secagg/metrics';
+import {
+  buildContribution,
+  createSecureAggregationKeys,
+  parseCoordinatorKeys,
+  parseRouterKeys,
+  SecureRewardAggregatorCoordinator,
+  SecureRewardAggregatorNode,
+  toEncryptedContribution,
+} from '@secagg/protocol';
+import { SignalAccumulator } from '@secagg/schema';
+
+const [transport, rounds] = [process.argv[2], Number(process.argv[3])];
+const PERIOD_MS = 6 * 3_600_000;
+const LAST = 5;
+let skippedMs = 0;
+const clock = () => Date.now() + skippedMs;
+
+const keys = createSecureAggregationKeys(6, { catalogue: ['gpt-4:code'], owners: 'several', clock });
+const metrics = createMetrics({ app: 'coordinator', processMetrics: false });
+const isDirect = transport === 'direct';
+const save = () => undefined;
+const coordinator = isDirect
+  ? new SecureRewardAggregatorCoordinator(keys, { metrics })
+  : new SecureRewardAggregatorCoordinator(parseCoordinatorKeys(JSON.stringify(keys.coordinator), { clock }), {
+      save,
+      metrics,
+    });
+const connection = { send: (message) => coordinator.handle(message), save };
+const nodes = keys.routers.map((router) =>
+  isDirect
+    ? new SecureRewardAggregatorNode(router, coordinator)
+    : new SecureRewardAggregatorNode(parseRouterKeys(JSON.stringify(router), { clock }), connection),
+);
+const accumulators = nodes.map(() => new SignalAccumulator({ clock }));
+
+function takeSignal(accumulator) {
+  for (let i = 0; i < 1000; i++) accumulator.add({ model: 'gpt-4', task: 'code', success: i < 900, latency_s: 1.5 });
+  return accumulator.take();
+}
+
+function forgeContribution(open) {
+  const { party } = keys.routers[LAST];
+  const round = party.check(open, clock());
+  const vector = new Float64Array(round.dimension).fill(2 ** 35);
+  return toEncryptedContribution(
+    buildContribution(round, party.identity, vector, randomBytes, clock(), 'invalid-proof').bytes,
+  );
+}
+
+function runDirectRound(signals, isForged) {
+  for (const [i, signal] of signals.entries()) coordinator.collectContribution(nodes[i].encryptRewardSignal(signal));
+  if (isForged) coordinator.collectContribution(forgeContribution(coordinator.openRound()));
+  const outcome = coordinator.performSecureAggregation({ minParticipants: 5 });
+  for (const i of signals.keys()) nodes[i].receiveResult(outcome.published);
+  return outcome;
+}
+
+async function sendForgery() {
+  const exchange = async (message) => JSON.parse(await coordinator.handle(message));
+  let response = {};
+  while (!response.open)
+    response = await exchange({ type: 'poll', party: nodes[LAST].routerId, after: response.revision });
+  const { encrypted_signal: body, aggregation_round: round } = forgeContribution(Buffer.from(response.open, 'base64'));
+  await exchange({ type: 'contribution', round: `${keys.clusterHash}/${round}`, body });
+}
+
+async function runRemoteRound(signals, isForged) {
+  // Only a round with an absent router waits until the end of `collectMs`.
+  const collectMs = signals.length === nodes.length || isForged ? 100_000 : 5000;
+  const [outcome] = await Promise.all([
+    coordinator.runRound({ collectMs, committeeMs: 100_000 }),
+    ...signals.map((signal, i) => nodes[i].participate(signal)),
+    isForged && sendForgery(),
+  ]);
+  return outcome;
+}
+
+async function main() {
+  const results = [];
+  for (let round = 1; round <= rounds; round++) {
+    skippedMs += PERIOD_MS;
+    const isForged = round === 2;
+    const signals = accumulators.map(takeSignal).slice(0, isForged || round % 10 === 3 ? LAST : undefined);
+    const { signal, reason, invalidSenders } = await (isDirect ? runDirectRound : runRemoteRound)(signals, isForged);
+    if (!signal) throw new Error(`round ${round} has no result: ${reason}`);
+    results.push({
+      routers: signal.participant_count,
+      rate: signal.reward_signals['gpt-4:code'].success_rate,
+      invalidSenders,
+    });
+  }
+  const failures = (await metrics.exposition()).match(/^secure_agg_failures_total\S+ [1-9]\d*$/gm);
+  console.log(JSON.stringify({ results, failures }));
+}
+
+void main();
