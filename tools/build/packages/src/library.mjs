@@ -93,9 +93,11 @@ export async function buildLibrary(name, directory, declarations) {
     ...(isPortable ? {} : { define, banner }),
   });
   const exported = await listExports(name, 'index');
-  const entryPoint = `export {\n  ${exported.join(',\n  ')},\n} from './implementation.js';\n`;
-  writeFileSync(join(directory, 'index.mjs'), entryPoint);
-  writeFileSync(join(directory, 'index.js'), (await transform(entryPoint, { format: 'cjs', platform: 'node' })).code);
+  const exportFrom = (file) => `export {\n  ${exported.join(',\n  ')},\n} from './${file}';\n`;
+  const { code } = await transform(exportFrom('implementation.js'), { format: 'cjs', platform: 'node' });
+  writeFileSync(join(directory, 'index.js'), code);
+  // On `import`, Node.js scans a CommonJS file for its exports. Scanning the implementation takes longer than loading it.
+  writeFileSync(join(directory, 'index.mjs'), exportFrom('index.js'));
 
   if (!isPortable) {
     writeFileSync(join(directory, 'define-require.mjs'), DEFINE_REQUIRE);

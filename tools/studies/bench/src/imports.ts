@@ -46,4 +46,4 @@ const compareImport = (library: 'crypto' | 'metrics', target: number, stretch: n
 });
 
 /** The limit for crypto is twice the time of jose, which the workspace does not install (docs/design/scaling.md). */
-export const importBenchmarks: Benchmark[] = [compareImport('crypto', 2, 1), compareImport('metrics', 1.5, 1.1)];
+export const importBenchmarks: Benchmark[] = [compareImport('crypto', 1.7, 1), compareImport('metrics', 1.5, 1.1)];
