@@ -19,7 +19,16 @@ const NO_BYTES = Buffer.alloc(0);
 const [QUOTE, BACKSLASH, RIGHT_BRACE] = Buffer.from('"\\}');
 export const [COMMA, COLON, LEFT_BRACKET, RIGHT_BRACKET, LEFT_BRACE] = Buffer.from(',:[]{');
 
-export const isWhiteSpace = (byte: number): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
+/** Returns the position of the next byte that is not white space, or the length of `bytes`. */
+export function skipWhiteSpace(bytes: Buffer, from: number): number {
+  // A compressed body can expand to hundreds of megabytes of white space, so this loop must do nothing else.
+  const { length } = bytes;
+  for (let at = from; at < length; at++) {
+    const byte = bytes[at];
+    if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return at;
+  }
+  return length;
+}
 
 export const tooDeep = (what: string): SecaggError =>
   new SecaggError('too_large', `${what} is nested too deeply (limit: ${MAX_JSON_DEPTH} levels)`, {
@@ -57,6 +66,7 @@ export class RowScanner {
     let at = from;
     for (; at < bytes.length; at++) {
       if (this.inString) at = this.skipString(bytes, at);
+      at = skipWhiteSpace(bytes, at);
       if (at >= bytes.length) break;
       const byte = bytes[at];
       if (byte === QUOTE) this.inString = true;
@@ -67,7 +77,7 @@ export class RowScanner {
         if (isElement && this.depth === 0) break;
         this.depth -= 1;
       } else if (byte === COMMA && isElement && this.depth === 0) break;
-      if (!isWhiteSpace(byte)) this.lastByte = byte;
+      this.lastByte = byte;
     }
     this.store(bytes.subarray(from, at));
     return at;

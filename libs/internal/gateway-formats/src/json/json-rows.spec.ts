@@ -233,3 +233,25 @@ describe('with arbitrary bodies and chunk sizes', () => {
       run,
     ));
 });
+
+describe.each([
+  ['before an array', '', '[1]', ' \t\r\n'],
+  ['inside an array', '[1', ']', ' \t\r\n'],
+  ['after an array', '[1]', '', ' \t\r\n'],
+  ['after a value', '1', '', ' \t'],
+  ['between lines', '1\n', '', '\n\uFEFF'],
+])('with a long run of white space %s', (_, before, after, filler) => {
+  const body = Buffer.from(before + filler.repeat(50_000) + after);
+
+  it('reads the row without a call or a slice for each byte', async () => {
+    const prototype = Buffer.prototype as Buffer;
+    const spies = [jest.spyOn(prototype, 'subarray'), jest.spyOn(prototype, 'every')];
+    try {
+      expect(await read(body, undefined, body.length)).toEqual([1]);
+      expect(spies[0].mock.calls.length).toBeLessThan(100);
+      expect(spies[1]).not.toHaveBeenCalled();
+    } finally {
+      for (const spy of spies) spy.mockRestore();
+    }
+  });
+});

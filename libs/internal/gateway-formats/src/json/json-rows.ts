@@ -3,7 +3,7 @@
  * that row is rejected, so the content of one request never affects whether the others in its batch are counted.
  */
 import { SecaggError } from '@secagg/schema';
-import { isWhiteSpace, LEFT_BRACKET } from './json-row-scanner';
+import { LEFT_BRACKET, skipWhiteSpace } from './json-row-scanner';
 import {
   ArraySplitter,
   BYTE_ORDER_MARK,
@@ -80,8 +80,7 @@ class JsonBody {
   private skipPreamble(bytes: Buffer): Buffer {
     let at = 0;
     for (; at < bytes.length && bytes[at] === BYTE_ORDER_MARK[this.markBytes]; at++) this.markBytes += 1;
-    while (at < bytes.length && isWhiteSpace(bytes[at])) at += 1;
-    return bytes.subarray(at);
+    return bytes.subarray(skipWhiteSpace(bytes, at));
   }
 
   private chooseSplitter(firstByte: number): Splitter {

@@ -5,13 +5,13 @@ import { BareNumbers } from './bare-numbers';
 import {
   COLON,
   COMMA,
-  isWhiteSpace,
   LEFT_BRACE,
   LEFT_BRACKET,
   RIGHT_BRACKET,
   type RowResult,
   type RowRules,
   RowScanner,
+  skipWhiteSpace,
   tooDeep,
 } from './json-row-scanner';
 
@@ -87,7 +87,7 @@ export class ArraySplitter implements Splitter {
   write(bytes: Buffer, rows: ParsedRow[]): void {
     const end = this.elements.write(bytes, this.isOpened ? 0 : 1, rows);
     this.isOpened = true;
-    if (!bytes.subarray(end).every(isWhiteSpace))
+    if (skipWhiteSpace(bytes, end) < bytes.length)
       throw new SecaggError('malformed', 'the body is not valid JSON: text follows the end of the array');
   }
 
@@ -157,12 +157,12 @@ export class LineSplitter implements Splitter {
    */
   private skipLinePrefix(bytes: Buffer, from: number): number {
     for (let at = from; ; at += BYTE_ORDER_MARK.length) {
-      while (at < bytes.length && isWhiteSpace(bytes[at])) at += 1;
-      if (bytes[at] !== BYTE_ORDER_MARK[0]) return at;
-      const mark = bytes.subarray(at, at + BYTE_ORDER_MARK.length);
-      if (!mark.every((byte, i) => byte === BYTE_ORDER_MARK[i])) return at;
-      if (mark.length < BYTE_ORDER_MARK.length) {
-        this.held = mark;
+      at = skipWhiteSpace(bytes, at);
+      if (at === bytes.length) return at;
+      const length = Math.min(BYTE_ORDER_MARK.length, bytes.length - at);
+      for (let i = 0; i < length; i++) if (bytes[at + i] !== BYTE_ORDER_MARK[i]) return at;
+      if (length < BYTE_ORDER_MARK.length) {
+        this.held = bytes.subarray(at);
         return bytes.length;
       }
     }
