@@ -40,6 +40,10 @@ describe('the aliases file', () => {
     );
   });
 
+  it('names the section that a flat file lacks', () => {
+    expect(() => read('{ "fast": "gpt-4o-mini" }')).toThrow(/"fast".*put the rules under "models".*\}$/);
+  });
+
   it('accepts a colon in the target of a model', () => {
     expect(read('{ "models": { "ollama/*": "*:latest" } }').models).toEqual({ 'ollama/*': '*:latest' });
   });

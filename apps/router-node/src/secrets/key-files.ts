@@ -84,8 +84,10 @@ export function readAliases(path: string | undefined): AliasRules {
     return parseAliases(withoutNulls(parseJsonFile(readFileSync(path)), 2));
   } catch (error) {
     if (error instanceof InvalidValueError) throw new ConfigError(`${where}: ${path} ${error.message}`);
-    if (error instanceof SecaggError)
-      throw new ConfigError(`${where}: ${error.message} (${String(error.details.path)})`);
+    if (error instanceof SecaggError) {
+      const field = String(error.details.path);
+      throw new ConfigError(`${where}: ${error.message}${field === '' ? '' : ` (${field})`}`);
+    }
     const { code } = error as NodeJS.ErrnoException;
     if (code !== undefined) throw new ConfigError(`${where}: ${path} cannot be read: ${describeFileError(error)}`);
     throw error;

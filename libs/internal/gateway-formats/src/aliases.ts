@@ -95,7 +95,8 @@ export function parseAliases(value: unknown): AliasRules {
   const result = aliasRules.safeParse(value);
   if (result.success) return result.data;
   const { path, message } = describeFirstIssue(result.error);
-  throw new SecaggError('invalid', `aliases: ${message}`, { path });
+  const hint = path === '' ? '; put the rules under "models" or "tasks", as in {"models": {"my-name": "gpt-4o"}}' : '';
+  throw new SecaggError('invalid', `aliases: ${message}${hint}`, { path });
 }
 
 interface Pattern {

@@ -46,6 +46,8 @@ it.each([
 it.each([
   [{ timestamp: '2026-01-31T12:00:00.123456' }, 'timestamp: has no time zone'],
   [{ period_start: '2026-01-31 12:00:00' }, 'period_start: has no time zone'],
+  [{ timestamp: '2026-01-31 12:00:00+00:00' }, 'timestamp: must be a time such as 2026-01-31T12:00:00+01:00'],
+  [{ period_start: '2026-01-31T12:00:00+0000' }, 'period_start: must be a time such as 2026-01-31T12:00:00+01:00'],
   [{ timestamp: undefined }, 'timestamp: is missing'],
   [{ reward_signals: undefined }, 'reward_signals'],
   [{ reward_signals: [entry] }, 'reward_signals'],

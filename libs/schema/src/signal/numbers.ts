@@ -16,10 +16,14 @@ export const wholeNumber = (least: number, most = Number.MAX_SAFE_INTEGER) =>
   z.int().min(least).max(most).refine(notNegativeZero, negativeZero);
 
 const LOCAL_TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:[\d.]+)?$/;
-const explainMissingZone = ({ input }: { readonly input?: unknown }): string | undefined =>
-  typeof input === 'string' && LOCAL_TIME.test(input)
-    ? 'has no time zone; add Z for UTC or an offset, as in 2026-01-31T12:00:00+01:00'
-    : undefined;
+const EXAMPLE_TIME = '2026-01-31T12:00:00+01:00';
+
+function explainInvalidTime({ input }: { readonly input?: unknown }): string | undefined {
+  if (typeof input !== 'string') return undefined;
+  return LOCAL_TIME.test(input)
+    ? `has no time zone; add Z for UTC or an offset, as in ${EXAMPLE_TIME}`
+    : `must be a time such as ${EXAMPLE_TIME}, with a T, seconds, and Z or an offset with a colon`;
+}
 
 /** An ISO 8601 date and time with seconds and a zone (`Z` or an offset), at most 40 characters long. */
-export const isoTimestamp = z.iso.datetime({ offset: true, error: explainMissingZone }).max(40);
+export const isoTimestamp = z.iso.datetime({ offset: true, error: explainInvalidTime }).max(40);
