@@ -144,6 +144,28 @@ describe.each([
     expect(await runRound()).toEqual([0, 3]);
   });
 
+  describe('if only the provider shows that a name is from Ollama', () => {
+    const request = { 'gen_ai.provider.name': 'ollama', 'gen_ai.request.model': 'gpt-4o' };
+    beforeEach(async () => {
+      await call('local', 'gpt-4o', { custom_llm_provider: 'ollama_chat' });
+      await sendSpan({ ...request, 'gen_ai.response.model': 'gpt-4o' });
+      await sendSpan(request, false);
+    });
+
+    it('excludes the calls, and suggests no alias', async () => {
+      const { warnings } = await store.service.status();
+      expect(warnings).toMatchObject([{ code: 'model_name_ambiguous' }]);
+      expect(warnings[0].action).not.toContain('alias');
+      expect(await runRound()).toEqual([0, 0]);
+    });
+
+    it('applies a later alias to successes and failures alike', async () => {
+      await store.restart(SETTINGS, parseAliases({ models: { 'gpt-4o': 'gpt-4o-mini' } }));
+      expect((await readNames()).keys[0]).toMatchObject({ counts_as: MINI, waiting: 2 });
+      expect(await runRound()).toEqual([2, 0]);
+    });
+  });
+
   it("warns about a routed group with another model's name", async () => {
     await call('gpt-4o', '', { deployment_model: 'gpt-4o-mini', secagg: { ranking_id: 'private' } });
     expect((await store.service.status()).warnings).toMatchObject([{ code: 'model_label_differs' }]);

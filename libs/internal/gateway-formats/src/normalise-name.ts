@@ -6,6 +6,14 @@ const BEDROCK_ID =
 const HOST_PREFIX = /^(?:anthropic|databricks|openai)-/;
 const SNAPSHOT = /[-@:]?(?:(20\d\d-?\d\d-?\d\d)|latest|@default)$/;
 
+const UNTAGGED_OLLAMA_NAME = /(?:^|\/)ollama(?:_chat)?\/[^:]*$/i;
+
+/**
+ * Returns true for a name with the tag `latest`, which Ollama also assumes if a name has no tag. That tag selects one
+ * size of a family, so `deepseek-r1:latest` is a small distilled model and not DeepSeek-R1.
+ */
+export const isAmbiguousModel = (id: string): boolean => /:latest\s*$/i.test(id) || UNTAGGED_OLLAMA_NAME.test(id);
+
 /** Removes case and punctuation. Numbers remain separate, because `1.5b` is not `15b`. */
 export const foldName = (name: string): string =>
   name
@@ -14,9 +22,13 @@ export const foldName = (name: string): string =>
     .replace(/[^\p{L}\p{M}\p{N}+#]+/gu, '.')
     .replace(/(?<!\d)\.|\.(?!\d)/g, '');
 
-/** Splits a model's id into its folded name without the provider's affixes, and the date of its snapshot. */
+/**
+ * Splits a model's id into its folded name without the provider's affixes, and the date of its snapshot. An ambiguous
+ * id retains its punctuation, so that it resembles no other name.
+ */
 export function parseModelId(id: string): { name: string; date: string | undefined } {
   const path = id.normalize('NFKC').toLowerCase().trim();
+  if (isAmbiguousModel(path)) return { name: path, date: undefined };
   const bare = path
     .slice(path.lastIndexOf('/') + 1)
     .replace(BEDROCK_ID, '$1')

@@ -47,3 +47,21 @@ it('retains listed names, and ignores the order of the list', () => {
   });
   fc.assert(property, { numRuns: 300 });
 });
+
+describe('a name with the tag latest, or an Ollama name without a tag', () => {
+  const local = new PairMatcher({ models: ['deepseek-r1', 'llama3:latest', 'qwen3-8b'], tasks: [] });
+
+  it.each(['deepseek-r1:latest', 'openai/DeepSeek-R1:Latest', 'ollama/deepseek-r1', 'ollama_chat/library/deepseek-r1'])(
+    'does not match as %s',
+    (model) => expect(local.matchModel(model)).toBeUndefined(),
+  );
+
+  it('matches only itself if the fleet lists it', () => {
+    expect(['llama3:latest', 'llama3'].map((model) => local.matchModel(model))).toEqual(['llama3:latest', undefined]);
+  });
+
+  it.each([
+    ['ollama/qwen3:8b', 'qwen3-8b'],
+    ['deepseek-r1-latest', 'deepseek-r1'],
+  ])('does not prevent %s from matching', (model, listed) => expect(local.matchModel(model)).toBe(listed));
+});

@@ -1,14 +1,37 @@
 /** Reads the model behind a call's label. It uses only what a report also contains if the call fails. */
 import { type Aliases } from './aliases';
 import { asObject, asText, type JsonObject } from './fields';
+import { isAmbiguousModel } from './normalise-name';
 import { type Attributes, findScalar, readStructure } from './otlp/format';
+import { type ObservationRow } from './rows';
 
 /** Returns the model of a LiteLLM call's deployment, or undefined if the call counts under its group. */
 export function readServedModel(payload: JsonObject, aliases: Aliases): string | undefined {
   const group = asText(payload.model_group);
   if (group === undefined || aliases.hasModel(group)) return undefined;
-  const model = asText(payload.base_model) ?? readDeploymentModel(payload);
-  return model && aliases.model(model);
+  const baseModel = asText(payload.base_model);
+  if (baseModel !== undefined) return aliases.model(baseModel);
+  const model = readDeploymentModel(payload);
+  return model && nameModel(model, payload.custom_llm_provider, aliases);
+}
+
+/** Returns the model that a span requested, under which signed rounds count the call, and the one that answered. */
+export function readSpanModels(
+  attributes: Attributes,
+  aliases: Aliases,
+): Pick<ObservationRow, 'servedModel' | 'answeringModel'> {
+  const provider = findScalar(attributes, ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system']);
+  const [servedModel, answeringModel] = [readRequestedModel(attributes), readAnsweringModel(attributes)].map(
+    (model) => model && nameModel(model, provider, aliases),
+  );
+  return { servedModel, answeringModel };
+}
+
+/** Applies the aliases. An Ollama model without a tag or an alias gets a prefix, which marks its name as ambiguous. */
+function nameModel(model: string, provider: unknown, aliases: Aliases): string {
+  const isUntagged = /^ollama/i.test(asText(provider) ?? '') && !model.includes(':');
+  const needsPrefix = isUntagged && !isAmbiguousModel(model) && !aliases.hasModel(model);
+  return aliases.model(needsPrefix ? `ollama/${model}` : model);
 }
 
 function readDeploymentModel(payload: JsonObject): string | undefined {
@@ -29,7 +52,7 @@ export const readRequestedModel = (attributes: Attributes): string | undefined =
   asText(findScalar(attributes, ['gen_ai.request.model', 'llm.request.model'])) ??
   asText(asObject(readStructure(attributes, 'llm.invocation_parameters'))?.model);
 
-export const readAnsweringModel = (attributes: Attributes): string | undefined =>
+const readAnsweringModel = (attributes: Attributes): string | undefined =>
   asText(
     findScalar(attributes, ['gen_ai.response.model', 'llm.response.model', 'ai.response.model', 'llm.model_name']),
   );

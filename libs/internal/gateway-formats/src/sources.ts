@@ -10,7 +10,7 @@ import { type GenAiSettings, mapLogRecord, mapSpan } from './otlp/gen-ai';
 import { withSpanContext } from './otlp/span-context';
 import { addPayloadRankingId, addSpanRankingId } from './reported-ranking';
 import { mapScore, type Row } from './rows';
-import { readAnsweringModel, readRequestedModel, readServedModel } from './served-model';
+import { readServedModel, readSpanModels } from './served-model';
 import { readPayloadUsage } from './token-usage';
 
 export type ReportSource = 'litellm' | 'traces' | 'logs' | 'scores';
@@ -40,10 +40,7 @@ function completeSpanRow(row: Row, span: JsonObject, { aliases }: Names): Row {
   if (row.kind !== 'observation') return row;
   const attributes = readAttributes(asList(span.attributes));
   const call = { caller: readSpanCaller(span), usage: readSpanUsage(attributes) };
-  const [servedModel, answeringModel] = [readRequestedModel(attributes), readAnsweringModel(attributes)].map(
-    (model) => model && aliases.model(model),
-  );
-  return addSpanRankingId({ ...row, call, servedModel, answeringModel }, span);
+  return addSpanRankingId({ ...row, call, ...readSpanModels(attributes, aliases) }, span);
 }
 
 export function openReader(body: BodyFormat, settings: GenAiSettings, nextTurn: NextTurn): RowReader {

@@ -1,5 +1,6 @@
 /** Warns if a name or an alias stands for another model than it appears to. The warnings never affect a round. */
 import { type Aliases, type AliasRules } from '@secagg/gateway-formats/aliases';
+import { isAmbiguousModel } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ObservationRow } from '@secagg/gateway-formats/rows';
 import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
@@ -24,25 +25,42 @@ interface Mismatch {
 const suggestAliases = (entries: readonly (readonly [string, string])[]): string =>
   `add ${JSON.stringify({ models: Object.fromEntries(entries) })} to aliasesFile, and restart the node`;
 
+/** Retains the latest names. A name that cannot be a model's is ignored. */
+function remember<Value>(recent: Map<string, Value>, name: string, value: Value): void {
+  if (!modelSchema.safeParse(name).success) return;
+  recent.delete(name);
+  recent.set(name, value);
+  const [oldest] = recent.keys();
+  if (recent.size > MAX_NAMES) recent.delete(oldest);
+}
+
 export class MisnamedModels {
   private readonly recent = new Map<string, Mismatch>();
+  /** When each ambiguous name was last reported. */
+  private readonly ambiguous = new Map<string, number>();
 
   /** @param matcher undefined unless the policy signs pairs */
   note(row: ObservationRow, matcher: PairMatcher | undefined, atMs: number): void {
     if (!matcher) return;
     const { model: label, ranking_id: rankingId } = row.observation;
     const { servedModel: served = label, answeringModel: answering = served } = row;
-    if (answering !== served) {
+    if (isAmbiguousModel(served) && matcher.matchModel(served) === undefined) remember(this.ambiguous, served, atMs);
+    else if (answering !== served) {
       const target = matcher.matchModel(answering);
       if (target !== undefined && target !== matcher.matchModel(served))
-        this.add(served, { code: 'model_answers_differ', target, atMs });
+        remember(this.recent, served, { code: 'model_answers_differ', target, atMs });
     } else if (rankingId !== undefined && served !== label && matcher.matchModel(label) === label) {
       const target = matcher.matchModel(served);
-      if (target !== undefined && target !== label) this.add(label, { code: 'model_label_differs', target, atMs });
+      if (target !== undefined && target !== label)
+        remember(this.recent, label, { code: 'model_label_differs', target, atMs });
     }
   }
 
   check(nowMs: number): Warning[] {
+    return [...this.checkMismatches(nowMs), ...this.checkAmbiguous(nowMs)];
+  }
+
+  private checkMismatches(nowMs: number): Warning[] {
     return Object.entries(EFFECTS).flatMap(([code, effect]) => {
       const aliases = [...this.recent]
         .filter(([, mismatch]) => mismatch.code === code && nowMs - mismatch.atMs < WARNING_TTL_MS)
@@ -53,12 +71,15 @@ export class MisnamedModels {
     });
   }
 
-  private add(name: string, mismatch: Mismatch): void {
-    if (!modelSchema.safeParse(name).success) return;
-    this.recent.delete(name);
-    this.recent.set(name, mismatch);
-    const [oldest] = this.recent.keys();
-    if (this.recent.size > MAX_NAMES) this.recent.delete(oldest);
+  /** Suggests no alias, because the listed model with a similar name is usually a different one. */
+  private checkAmbiguous(nowMs: number): Warning[] {
+    const names = [...this.ambiguous].filter(([, atMs]) => nowMs - atMs < WARNING_TTL_MS).map(([name]) => name);
+    if (names.length === 0) return [];
+    const detail =
+      `calls to ${formatNames(names)} stay out of rounds, because a name with the tag latest, or an Ollama name ` +
+      'without a tag, does not identify a model';
+    const action = 'if the fleet lists the model that you run, request it by a tag that states its size';
+    return [{ code: 'model_name_ambiguous', detail, action }];
   }
 }
 

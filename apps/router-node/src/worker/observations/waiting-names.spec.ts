@@ -53,6 +53,10 @@ it('suggests the nearest listed key', () => {
   expect(verdicts(['gpt-4o-mini:chat'])['gpt-4o-mini:chat']).not.toHaveProperty('nearest');
 });
 
+it.each(['gpt-4o:latest:chat', 'ollama/gpt-4o:chat'])('suggests no key for the ambiguous %s', (key) => {
+  expect(verdicts([key])[key]).not.toHaveProperty('nearest');
+});
+
 it('sorts keys by count, with and without a catalogue', () => {
   const waiting: [string, number][] = [
     ['x:chat', 5],
