@@ -2987,7 +2987,11 @@ def summarise_response(response: Any, keep_text: bool) -> Json | None:
                 "audio": {"present": True} if message.get("audio") else None,
                 "images": [1] if message.get("images") else None,
             }
-            choices.append({"finish_reason": choice.get("finish_reason"), "message": summary})
+            # LiteLLM translates most of the providers' failures to the finish reason `stop`.
+            native = as_object(choice.get("provider_specific_fields")).get("native_finish_reason")
+            choices.append(
+                {"finish_reason": choice.get("finish_reason"), "native_finish_reason": native, "message": summary}
+            )
         return {"id": response.get("id"), "choices": choices}
     if isinstance(response.get("output"), list):
         output = []

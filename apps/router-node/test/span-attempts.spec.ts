@@ -100,3 +100,13 @@ it('notes missing costs until a successful call has one', async () => {
   await send('other', [[createSpan(21, undefined, priced)]]);
   expect(await readStatus()).not.toContain('has a cost');
 });
+
+it('counts an unknown finish reason once, and shows it only in the status', async () => {
+  const span = createSpan(0, undefined, { 'gen_ai.response.finish_reasons': 'new_reason' });
+  await send('other', [[span], [span]]);
+  const { json: status } = await node.call('GET', '/v1/status');
+  expect(status).toHaveProperty('reports.unknown_finish_reasons', { new_reason: 1 });
+  expect(status?.due).toContainEqual(expect.objectContaining({ reason: 'unknown_finish_reasons', severity: 'note' }));
+  expect((await node.call('GET', '/metrics')).text).not.toContain('new_reason');
+  expect(await readOutcomes()).toEqual(['success']);
+});

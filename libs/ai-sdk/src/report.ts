@@ -119,5 +119,5 @@ function summariseResponse(result: GenerateResult, isJson: boolean): object | un
       .map(({ toolName, input }) => ({ function: { name: toolName, arguments: input } })),
   };
   if (JSON.stringify(message).length > MAX_RESPONSE_CHARACTERS) return undefined;
-  return { choices: [{ finish_reason: finishReason?.unified, message }] };
+  return { choices: [{ finish_reason: finishReason?.unified, native_finish_reason: finishReason?.raw, message }] };
 }

@@ -1,6 +1,7 @@
 /** Builds the one list of a node's problems that its page, `secagg status` and `secagg doctor` show. */
 import { type Due, type RouterNodeStatus as Status } from '@secagg/client';
 import { type Feature } from '@secagg/node-feature/main';
+import { formatNames } from '@secagg/schema/internal';
 import { checkPeriods } from './period-problems';
 import { type Problem } from '@secagg/node-feature/warning';
 
@@ -30,6 +31,7 @@ export function listProblems(
     ...checkMarks(status),
     ...checkPeriods(status),
     ...checkAttempts(status),
+    ...checkFinishReasons(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
     ...others,
@@ -130,6 +132,21 @@ function checkAttempts({ reports }: Status): Problem[] {
   ];
 }
 
+function checkFinishReasons({ reports }: Status): Problem[] {
+  const reasons = Object.entries(reports?.unknown_finish_reasons ?? {}).sort(([, a], [, b]) => b - a);
+  if (reasons.length === 0) return [];
+  return [
+    {
+      reason: 'unknown_finish_reasons',
+      detail:
+        `the node does not know these finish reasons: ${formatNames(reasons.map(([name]) => name))}; such a call ` +
+        'counts as a success unless its content shows a failure',
+      action: 'if one of them means that the call failed, upgrade Secagg or report the reason to its maintainers',
+      severity: 'note',
+    },
+  ];
+}
+
 function checkMarks({ reports }: Status): Problem[] {
   const calls = reports?.unverified_marks;
   if (!calls) return [];
@@ -156,7 +173,12 @@ const convertWarnings = ({ warnings = [] }: Status): Problem[] =>
     // An unmodified GAP-371 router always has withheld fields, and its node works as intended.
     // A client without the token must not be able to make the node look unhealthy.
     // A busy node that samples its requests is also healthy.
-    const severity = ['signal_fields_withheld', 'reports_unauthorized', 'node_limit_reached'].includes(code)
+    const severity = [
+      'signal_fields_withheld',
+      'reports_unauthorized',
+      'node_limit_reached',
+      'model_name_ambiguous',
+    ].includes(code)
       ? 'note'
       : 'due';
     return { reason: code, detail: origin + detail + occurrences, action, severity };

@@ -206,6 +206,8 @@ export const routerNodeStatusSchema = z.looseObject({
       unverified_marks: z.int().min(0).optional(),
       /** The retries and fallbacks that stay out of rounds, because another attempt of their call counts. */
       later_attempts: z.int().min(0).optional(),
+      /** The calls with each finish reason that the node does not know. Reasons after the first 20 count as `(other)`. */
+      unknown_finish_reasons: z.record(z.string(), z.int().min(0)).optional(),
       /** Human-readable notes on problems that an operator should check. */
       notes: z.array(z.string()),
     })

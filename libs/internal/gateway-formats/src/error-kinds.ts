@@ -2,6 +2,7 @@
  * Classifies the error of a failed call, for all ingest formats. The result depends only on that call's report. The
  * error message is only matched, never stored.
  */
+import { findErrorStatus } from './provider-codes';
 import { type SkipReason } from './rows';
 
 type FailureCause = 'error' | 'rate_limit' | 'account' | 'not_found' | 'request';
@@ -27,7 +28,7 @@ const RATE_LIMIT = 429;
 /** The status that proxies log if the client closed the connection. */
 const CLIENT_GONE = 499;
 
-/** Maps the error names of SDKs and gateways to statuses, for errors that have no status. */
+/** Maps the error names that provider-codes.ts lacks, such as those of gateways, to statuses. */
 const NAMED: readonly (readonly [RegExp, number])[] = [
   [/ratelimit|toomanyrequests|resourceexhausted|insufficientquota/, RATE_LIMIT],
   [/clientdisconnect|clientclosed|cancell?ed|aborterror|generatorexit|keyboardinterrupt/, CLIENT_GONE],
@@ -39,6 +40,11 @@ const NAMED: readonly (readonly [RegExp, number])[] = [
 
 /** OpenAI's and Anthropic's SDKs start a message with the status: `400 ...` in JavaScript, `Error code: 400` in Python. */
 const LEADING_STATUS = /^(?:[\w.]*Error: )?(?:Error code: )?([45]\d\d)(?: |$)/;
+
+/** botocore has no class for an error in a stream, or for one that the service model omits. Its message names them. */
+const AWS_ERROR_NAME = /An error occurred \((\w+)\)/;
+/** Bedrock reports a failure of the model with the status 424. Other providers use it for the caller's own tools. */
+const BEDROCK_MODEL_ERROR = /BedrockException|Model(?:Stream)?ErrorException/i;
 
 /** Maps the error messages of SDKs and providers to statuses, for instrumentations that record only the message. */
 const WORDINGS: readonly (readonly [RegExp, number])[] = [
@@ -63,7 +69,7 @@ const POLICY_ERROR =
 /** Anthropic reports an empty account, and Google an invalid key, with status 400. OpenAI uses 429. */
 const ACCOUNT_ERROR =
   /credit balance is too low|insufficient[_ ](quota|balance|credits)|credits are depleted|api key not valid/i;
-const BILLING_ERROR = /billing[_ ](?:error|not[_ ]active|hard[_ ]limit)|account is not active/i;
+const BILLING_ERROR = /billing[_ ](?:error|not[_ ]active|hard[_ ]limit)|account is not active|spend_?limit_?reached/i;
 /** Google words an ordinary rate limit like OpenAI's unpaid bill. */
 const QUOTA_ERROR = /exceeded your current quota/i;
 const GOOGLE_RATE_LIMIT = /resource_?exhausted|gemini-api\/docs\/rate-limits/i;
@@ -83,6 +89,7 @@ export function classifyError(
   if (isAccountError(text) && !POLICY_ERROR.test(text)) return { skip: 'caller_failure', cause: 'account' };
   // Timeouts and conflicts are the provider's failures.
   if (status === undefined || status >= 500 || status === 408 || status === 409) return { cause: 'error' };
+  if (status === 424 && BEDROCK_MODEL_ERROR.test(text)) return { cause: 'error' };
   const skip = status !== RATE_LIMIT ? 'caller_failure' : countRateLimits ? undefined : 'rate_limit';
   return POLICY_ERROR.test(text) ? { skip } : { skip, cause: findRejectionCause(status, text) };
 }
@@ -104,11 +111,11 @@ function parseStatus(value: unknown): number | undefined {
   if (number >= 400 && number < 600) return number;
   if (typeof value !== 'string') return undefined;
   const name = value.toLowerCase().replace(/[^a-z]/g, '');
-  return NAMED.find(([pattern]) => pattern.test(name))?.[1];
+  return findErrorStatus(value) ?? NAMED.find(([pattern]) => pattern.test(name))?.[1];
 }
 
 function findStatusInMessage(message: string): number | undefined {
   const start = message.slice(0, 300);
-  const status = LEADING_STATUS.exec(start)?.[1];
-  return status === undefined ? WORDINGS.find(([pattern]) => pattern.test(start))?.[1] : Number(status);
+  const code = LEADING_STATUS.exec(start)?.[1] ?? AWS_ERROR_NAME.exec(start)?.[1];
+  return parseStatus(code) ?? WORDINGS.find(([pattern]) => pattern.test(start))?.[1];
 }

@@ -1,6 +1,7 @@
 /** Detects responses that no application could use, although the provider reported a success. */
 import { checkJsonStructure } from '@secagg/schema';
 import { asList, asObject, asText, type JsonObject } from './fields';
+import { type FinishVerdict, judgeFinishReasons } from './provider-codes';
 
 export interface RequestExpectations {
   readonly tools?: unknown;
@@ -18,27 +19,19 @@ interface Part {
 
 interface Answer {
   readonly parts: readonly Part[];
-  readonly finishReason: unknown;
-  /** The provider ended the answer with an error. */
-  readonly isFailed?: boolean;
+  /** A gateway may report both its own reason and the provider's. */
+  readonly finishReasons: readonly unknown[];
 }
 
 const TEXT: ReadonlySet<unknown> = new Set(['text', 'output_text', 'refusal']);
 const CALL: ReadonlySet<unknown> = new Set(['function', 'function_call', 'tool_call', 'tool_use']);
 const REASONING_TYPES: ReadonlySet<unknown> = new Set(['reasoning', 'thinking', 'redacted_thinking']);
-const LIMIT_REASONS: ReadonlySet<unknown> = new Set(['length', 'max_tokens', 'max_output_tokens', 'incomplete']);
-const PROMPT_REASONS: ReadonlySet<unknown> = new Set([
-  'model_context_window_exceeded',
-  'content_filter',
-  'content-filter',
-  'refusal',
-]);
 /** The placeholders that LiteLLM and OpenInference substitute for redacted text. */
 const REDACTED: ReadonlySet<unknown> = new Set(['redacted-by-litellm', '__REDACTED__']);
 
 /** Returns true if the request explains an empty or incomplete answer, which is then not the model's fault. */
-export const isCutByRequest = (finishReason: unknown, { isUnlimited }: RequestExpectations): boolean =>
-  PROMPT_REASONS.has(finishReason) || (LIMIT_REASONS.has(finishReason) && !isUnlimited);
+export const isCutByRequest = (verdict: FinishVerdict, { isUnlimited }: RequestExpectations): boolean =>
+  verdict === 'cut' || (verdict === 'limit' && !isUnlimited);
 
 /** Recognises the names that providers and SDKs use, such as `max_completion_tokens` and `maxOutputTokens`. */
 export const setsOutputLimit = (parameters: JsonObject): boolean =>
@@ -53,14 +46,16 @@ export const setsOutputLimit = (parameters: JsonObject): boolean =>
  * @throws SecaggError `too_large` if JSON in the response is nested too deeply
  */
 export function isUseless(response: unknown, expected: RequestExpectations): boolean {
-  const answers = parseAnswers(response);
-  return (
-    answers?.every(
-      ({ isFailed, finishReason, parts }) =>
-        isFailed || (!isCutByRequest(finishReason, expected) && fails(parts, expected)),
-    ) ?? false
-  );
+  const isUselessAnswer = ({ finishReasons, parts }: Answer): boolean => {
+    const verdict = judgeFinishReasons(finishReasons);
+    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(parts, expected));
+  };
+  return parseAnswers(response)?.every(isUselessAnswer) ?? false;
 }
+
+/** Returns the finish reasons of all answers in a response, in any of the formats of {@link isUseless}. */
+export const listFinishReasons = (response: unknown): unknown[] =>
+  parseAnswers(response)?.flatMap(({ finishReasons }) => finishReasons) ?? [];
 
 function fails(parts: readonly Part[], { tools, json = false, mayBeShortened = false }: RequestExpectations): boolean {
   const offered = listToolNames(tools);
@@ -95,8 +90,7 @@ function parseAnswers(response: unknown): Answer[] | undefined {
   // An empty list is inconclusive, because the logger may have omitted the answers.
   if (Array.isArray(answers)) return answers.length === 0 ? undefined : answers.map(parseAnswer);
   const parts = [output, content].find(Array.isArray) as unknown[] | undefined;
-  const finishReason = asObject(details)?.reason === 'content_filter' ? 'content_filter' : (stop ?? status);
-  return parts && [{ parts: parts.flatMap(parseParts), finishReason, isFailed: status === 'failed' }];
+  return parts && [{ parts: parts.flatMap(parseParts), finishReasons: [stop, status, asObject(details)?.reason] }];
 }
 
 /** Parses a chat completion choice, or a message in OpenTelemetry's conventions. */
@@ -104,9 +98,10 @@ function parseAnswer(value: unknown): Answer {
   const choice = asObject(value) ?? {};
   const message = asObject(choice.message) ?? choice;
   const { content = choice.text, parts, tool_calls: calls, function_call: call, refusal, audio, images } = message;
+  // LiteLLM translates most failures to `stop`, and retains the provider's reason among these fields.
+  const native = choice.native_finish_reason ?? asObject(choice.provider_specific_fields)?.native_finish_reason;
   return {
-    finishReason: choice.finish_reason,
-    isFailed: choice.finish_reason === 'error',
+    finishReasons: [choice.finish_reason, native],
     parts: [
       ...[content, refusal].flatMap((text) =>
         typeof text === 'string' ? [{ text }] : asList(text).flatMap(parseParts),

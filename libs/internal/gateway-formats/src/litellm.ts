@@ -1,7 +1,7 @@
 /** Maps LiteLLM's StandardLoggingPayload, or the reduced row that deploy/litellm sends, to an observation. */
 import { SecaggError } from '@secagg/schema';
 import { classifyError, type ReportedError } from './error-kinds';
-import { isUseless, type RequestExpectations, setsOutputLimit } from './failures';
+import { isUseless, listFinishReasons, type RequestExpectations, setsOutputLimit } from './failures';
 import {
   asList,
   asNumber,
@@ -15,10 +15,12 @@ import {
 } from './fields';
 import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
+import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, type Row } from './rows';
 import { type FormatSettings } from './settings';
 import { epochSeconds } from './timestamps';
 import { readPayloadCost } from './token-usage';
+import { listUnknownReasons } from './unknown-reasons';
 
 interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnMark'> {
   readonly names: Names;
@@ -59,7 +61,8 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnMark 
     given: { cost_usd: isAnswered ? readCost(payload, tokens) : undefined, tokens },
     ids: id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook)),
   });
-  return { ...row, keyHash, attempt: callId === undefined ? undefined : { callId, ...times } };
+  const attempt = callId === undefined ? undefined : { callId, ...times };
+  return { ...row, keyHash, attempt, unknownReasons: listUnknownReasons(listFinishReasons(payload.response)) };
 }
 
 /** Returns the model and the task under which a call counts. */
@@ -112,13 +115,16 @@ function isNeverSent(payload: JsonObject): boolean {
   return isCooldown || (asText(group) === undefined && asText(id) === undefined);
 }
 
-/** Returns the error of a call, whether it arrived as a status, a stream event or a failed response. */
+/** Returns the error of a call, whether it arrived as a status, a stream event, a failed response or a finish reason. */
 export function readError(payload: JsonObject): ReportedError | undefined {
   const response = asObject(payload.response);
   const isEvent = asObject(payload.secagg)?.outcome === 'error_event' || response?.status === 'failed';
   const [logged, returned] = [asObject(payload.error_information) ?? {}, asObject(response?.error) ?? {}];
   // LiteLLM logs a stream that its caller stopped as a success, together with the status 499.
-  if (payload.status !== 'failure' && !isEvent && asNumber(logged.error_code) !== 499) return undefined;
+  if (payload.status !== 'failure' && !isEvent && asNumber(logged.error_code) !== 499) {
+    const status = findFinishStatus(listFinishReasons(response));
+    return status === undefined ? undefined : { codes: [status] };
+  }
   const provider = [logged.provider_code, returned.code, returned.type];
   // An event has no status of its own, so any status that the gateway logged for it is less reliable.
   const codes = isEvent ? [...provider, logged.error_code] : [logged.error_code, ...provider];

@@ -35,6 +35,8 @@ export interface ObservationRow {
   readonly keyHash?: string;
   /** The values that were reported but unusable. */
   readonly dropped?: readonly OptionalValue[];
+  /** The finish reasons that the node does not know. Only the status uses them. */
+  readonly unknownReasons?: readonly string[] | undefined;
   readonly taskOrigin?: TaskOrigin;
   /** True if only the mark of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
   readonly hasUnverifiedMark?: boolean;

@@ -49,6 +49,8 @@ export interface StoreStatus {
   readonly unverifiedMarks: number;
   /** The number of retries and fallbacks that have stayed out of rounds since startup. */
   readonly laterAttempts: number;
+  /** The calls since start-up that had each unknown finish reason. */
+  readonly unknownFinishReasons: Record<string, number>;
   /** The number of observations that expired before a round used them, counted from startup. */
   readonly expired: number;
   /** The requests that have expired while the cluster had periods. */

@@ -290,6 +290,7 @@ export class ObservationService {
         unlistedSkipped: this.intake.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
         unverifiedMarks: this.intake.rows.unverifiedMarks,
         laterAttempts: this.intake.rows.laterAttempts,
+        unknownFinishReasons: this.intake.rows.unknownReasons.counts,
         expired: this.expired + this.tables.periods.expiredSinceStart,
         expiry: this.tables.periods.describeExpiry(),
         claims: claims.all(),

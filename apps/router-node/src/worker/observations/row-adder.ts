@@ -10,6 +10,7 @@ import {
   type ObservationRow as ReportedRow,
   type RowOutcome,
 } from '@secagg/gateway-formats/rows';
+import { UnknownReasonCounts } from '@secagg/gateway-formats/unknown-reasons';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
@@ -43,6 +44,7 @@ export class RowAdder {
   unlistedSkipped = 0;
   unverifiedMarks = 0;
   laterAttempts = 0;
+  readonly unknownReasons = new UnknownReasonCounts();
   readonly misnamed = new MisnamedModels();
   /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
   private cachedCounts: { listed: number; unlisted: number } | undefined;
@@ -103,6 +105,7 @@ export class RowAdder {
       }
       const key = signalKey(row.observation.model, row.observation.task);
       if (isWatchKey(key)) return 'reserved_name';
+      this.unknownReasons.add(row.unknownReasons);
       this.misnamed.note(row, this.tables.buckets.matcher, nowMs);
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };

@@ -65,7 +65,7 @@ function observationRow(
   const usage = readUsage(attributes);
   const outcome = judgeSpan(span, attributes, usage, settings);
   if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
-  const { success } = outcome;
+  const { success, unknownReasons } = outcome;
   const { tokens, costUsd: cost } = usage;
   const model = asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes) ?? null;
   const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
@@ -81,7 +81,7 @@ function observationRow(
     given: { quality, cost_usd: cost === 0 && tokens ? undefined : cost, tokens },
     ids: id && idsOfSpan({ trace: id[0], span: id[1], parent: hexId(span.parentSpanId), response }, times),
   });
-  return { ...row, attempt: readAttempt(span, attributes, times) };
+  return { ...row, unknownReasons, attempt: readAttempt(span, attributes, times) };
 }
 
 /** `ai` 7 records the cause of an error only on a call's last attempt. */

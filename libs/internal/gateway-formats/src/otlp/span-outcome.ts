@@ -1,18 +1,25 @@
 /** Decides whether the span of a model call is a success, a failure, or no evidence about the model. */
 import { classifyError, type ReportedError } from '../error-kinds';
-import { isCutByRequest, isUseless } from '../failures';
-import { asList, asNumber, asObject, asText, type JsonObject } from '../fields';
+import { isCutByRequest, isUseless, listFinishReasons } from '../failures';
+import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
+import { findFinishStatus, judgeFinishReasons } from '../provider-codes';
 import { type SkipReason } from '../rows';
 import { type FormatSettings } from '../settings';
+import { listUnknownReasons } from '../unknown-reasons';
 import { isFromAi7, NAMES, SCOPE_ATTRIBUTE, type Usage } from './conventions';
 import { type Attributes, findScalar, readAttributes, readStructure } from './format';
 import { readAnswer, readRequestExpectations } from './span-content';
 
-export type SpanOutcome = { readonly success: boolean } | { readonly skip: SkipReason };
+export type SpanOutcome =
+  | { readonly success: boolean; readonly unknownReasons?: readonly string[] | undefined }
+  | { readonly skip: SkipReason };
 
 const STATUS_OK: readonly unknown[] = [1, 'STATUS_CODE_OK'];
 const STATUS_ERROR = 2;
+/** Any of these may contain the response's HTTP status. Some gateways record nothing else about an error. */
+const HTTP_STATUSES = ['error.code', 'http.response.status_code', 'http.status_code', 'http.status'];
+const GEMINI_SCOPE = 'opentelemetry.instrumentation.google_genai';
 const FINISH_REASONS = 'gen_ai.response.finish_reasons';
 /** Providers bill a few tokens even for an empty answer. */
 const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
@@ -26,34 +33,53 @@ export function judgeSpan(
   if (MARK_ATTRIBUTES.some((name) => settings.hasOwnMark?.(attributes.get(name)))) return { skip: 'comparison_call' };
   const internal = classifyLogin(attributes.get('llm.request.type'), (name) => attributes.get(`metadata.${name}`));
   if (internal) return { skip: internal };
-  if (asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key)) return { skip: 'cache_hit' };
+  if (isCacheHit(attributes)) return { skip: 'cache_hit' };
   if (hasError(span, attributes)) {
     const { skip } = classifyError(readFailure(span, attributes), settings);
     return skip ? { skip } : { success: false };
   }
-  const reasons = readFinishReasons(attributes);
-  if (reasons?.some((reason) => isBroken(reason, attributes, usage))) return { success: false };
-  if (!reasons?.length && isStopped(span, attributes, usage)) return { skip: 'client_gone' };
+  const reasons = readFinishReasons(attributes) ?? [];
+  if (reasons.length === 0 && isStopped(span, attributes, usage)) return { skip: 'client_gone' };
   const answer = readAnswer(attributes);
-  if (answer === undefined) return { success: !(reasons?.includes('stop') && usage.output === 0 && usage.input) };
-  const expected = { ...readRequestExpectations(attributes), mayBeShortened: true };
-  if (reasons?.some((reason) => isCutByRequest(reason, expected))) return { success: true };
-  if (isPlaceholder(answer, attributes, usage)) return { success: true };
-  return { success: !isUseless(answer, expected) };
+  const unknownReasons = listUnknownReasons(reasons.length > 0 ? reasons : listFinishReasons(answer));
+  return { success: isUsable(reasons, answer, attributes, usage), unknownReasons };
 }
 
-function isBroken(finishReason: unknown, attributes: Attributes, { output }: Usage): boolean {
-  if (finishReason === 'error' || finishReason === 'interrupted') return true;
-  // `ai` 6 reports `other` both for a stream that ends early and for an unknown reason. Only the latter has usage.
-  const isStream = asText(attributes.get('ai.operationId'))?.endsWith('.doStream') === true;
-  return finishReason === 'other' && isStream && output === undefined;
+/** LiteLLM's two span formats mark a cached response differently. */
+const isCacheHit = (attributes: Attributes): boolean =>
+  isTrue(attributes.get('litellm.cache_hit')) ||
+  asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key) !== undefined;
+
+function isUsable(reasons: readonly unknown[], answer: unknown, attributes: Attributes, usage: Usage): boolean {
+  const verdict = judgeFinishReasons(reasons);
+  if (verdict === 'failed' || isBrokenAiStream(reasons, attributes, usage)) return false;
+  if (answer === undefined) return verdict !== 'stop' || !hasNoOutput(attributes, usage);
+  const expected = { ...readRequestExpectations(attributes), mayBeShortened: true };
+  return isCutByRequest(verdict, expected) || isPlaceholder(answer, attributes, usage) || !isUseless(answer, expected);
 }
+
+/** `ai` 6 reports `other` both for a stream that ends early and for an unknown reason. Only the latter has usage. */
+function isBrokenAiStream(reasons: readonly unknown[], attributes: Attributes, { output }: Usage): boolean {
+  const isStream = asText(attributes.get('ai.operationId'))?.endsWith('.doStream') === true;
+  return reasons.includes('other') && isStream && output === undefined;
+}
+
+function hasNoOutput(attributes: Attributes, { input, output }: Usage): boolean {
+  // Gemini omits a count of 0, and its instrumentation adds the reasoning tokens to the output.
+  if (attributes.get(SCOPE_ATTRIBUTE) === GEMINI_SCOPE) return (output ?? 0) === readReasoningTokens(attributes);
+  // Other sources report 0 for both counts if the usage is unknown.
+  return output === 0 && Boolean(input);
+}
+
+const readReasoningTokens = (attributes: Attributes): number => asNumber(findScalar(attributes, NAMES.reasoning)) ?? 0;
 
 /** Interprets a span with neither an error nor a finish reason, which some instrumentations never record. */
 function isStopped({ status }: JsonObject, attributes: Attributes, { output }: Usage): boolean {
   switch (attributes.get(SCOPE_ATTRIBUTE)) {
     case 'opentelemetry.instrumentation.genai.openai':
     case 'opentelemetry.instrumentation.genai.anthropic':
+    case 'opentelemetry.instrumentation.genai.bedrock':
+    case GEMINI_SCOPE:
       // Usage is no evidence here, because Anthropic sends some in a stream's first event.
       return attributes.get('gen_ai.request.stream') === true;
     case 'com.anthropic.sdk.python':
@@ -70,8 +96,15 @@ export function hasError({ status }: JsonObject, attributes: Attributes): boolea
     code === STATUS_ERROR ||
     code === 'STATUS_CODE_ERROR' ||
     attributes.has('error.type') ||
-    attributes.get('langfuse.observation.level') === 'ERROR'
+    attributes.get('langfuse.observation.level') === 'ERROR' ||
+    findStatusOfError(attributes) !== undefined
   );
+}
+
+/** Returns the span's HTTP status if it is 400 or more, or else the status that its finish reason stands for. */
+function findStatusOfError(attributes: Attributes): number | undefined {
+  const statuses = HTTP_STATUSES.map((name) => asNumber(attributes.get(name)) ?? 0);
+  return statuses.find((status) => status >= 400) ?? findFinishStatus(readFinishReasons(attributes) ?? []);
 }
 
 /** Returns what the span records about its error. */
@@ -82,8 +115,9 @@ export function readFailure(span: JsonObject, attributes: Attributes): ReportedE
   const exception = readAttributes(event?.attributes);
   return {
     codes: [
-      findScalar(attributes, ['error.code', 'http.response.status_code', 'http.status_code']),
+      ...HTTP_STATUSES.map((name) => attributes.get(name)),
       attributes.get('error.type') ?? exception.get('exception.type'),
+      findFinishStatus(readFinishReasons(attributes) ?? []),
     ],
     message:
       attributes.get('error.message') ??
@@ -112,6 +146,6 @@ function readFinishReasons(attributes: Attributes): readonly unknown[] | undefin
  */
 function isPlaceholder(answer: unknown, attributes: Attributes, { output = 0 }: Usage): boolean {
   const parts = asList(answer).flatMap((message) => asList(asObject(message)?.parts));
-  const reasoning = asNumber(findScalar(attributes, NAMES.reasoning)) ?? 0;
+  const reasoning = readReasoningTokens(attributes);
   return parts.length === 1 && asObject(parts[0])?.content === '' && output - reasoning > MAX_TOKENS_OF_EMPTY_ANSWER;
 }
