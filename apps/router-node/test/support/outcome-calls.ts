@@ -1,5 +1,7 @@
-/** The calls behind each row of the table in docs/reference/outcomes.md. All calls of a row must count alike. */
+/** The calls behind each row of the tables in docs/reference/outcomes.md. All calls of a row must count alike. */
+import { type Fault } from '@secagg/sandbox/provider';
 import { type ScriptedCall } from '@secagg/testbed/sources/calls';
+import { type CloudApi } from '@secagg/testbed/sources/cloud-provider';
 
 type Call = Omit<ScriptedCall, 'model'>;
 
@@ -35,4 +37,37 @@ export const OUTCOME_CALLS: Readonly<Record<string, readonly Call[]>> = {
   'Retry of a stream succeeds': [{ responses: [503, ANSWER], retries: 1, stream: true }],
   'Two steps': withAndWithoutStream({ responses: [ANSWER], steps: 2 }),
   'One of two steps fails twice': withAndWithoutStream({ responses: [ANSWER, 503], steps: 2, retries: 1 }),
+};
+
+/** Builds a row whose calls differ only in the providers' names for its finish reason or error. */
+const withCodes = (calls: readonly Call[], gemini?: string, bedrock?: string): Record<CloudApi, Call[]> => ({
+  gemini: calls.map((call) => ({ ...call, code: gemini })),
+  bedrock: calls.map((call) => ({ ...call, code: bedrock })),
+});
+const answer = (text: string): Call[] => withAndWithoutStream({ responses: [text] });
+/** Both providers reject a stream like any other request. */
+const fail = (status: number, message: string): Call[] => [{ responses: [{ status, message }] }];
+const breakStream = (fault: Fault, stop?: Call['stop']): Call[] => [{ responses: [{ fault }], stream: true, stop }];
+
+/** The calls behind the table for Gemini and Bedrock. */
+export const CLOUD_CALLS: Readonly<Record<string, Record<CloudApi, readonly Call[]>>> = {
+  'Complete answer': withCodes(answer(ANSWER)),
+  'Empty answer': withCodes(answer('')),
+  'Malformed tool call': withCodes(answer(''), 'MALFORMED_FUNCTION_CALL', 'malformed_tool_use'),
+  'Text, then a malformed call': withCodes(answer(ANSWER), 'MALFORMED_FUNCTION_CALL', 'malformed_tool_use'),
+  'Content filter': withCodes(answer(''), 'SAFETY', 'guardrail_intervened'),
+  'Server error': withCodes(fail(503, 'Overloaded'), 'UNAVAILABLE', 'ServiceUnavailableException'),
+  'Model error (424)': withCodes(fail(424, 'The model failed.'), undefined, 'ModelErrorException'),
+  'Rate limit': withCodes(fail(429, 'Try again later.'), 'RESOURCE_EXHAUSTED', 'ThrottlingException'),
+  Timeout: withCodes(OUTCOME_CALLS.Timeout),
+  'Invalid request': withCodes(fail(400, 'The temperature is too high.'), 'INVALID_ARGUMENT', 'ValidationException'),
+  'Access denied': withCodes(fail(403, 'You lack access to the model.'), 'PERMISSION_DENIED', 'AccessDeniedException'),
+  'Expired token': withCodes(
+    fail(403, 'The security token included in the request is expired'),
+    undefined,
+    'ExpiredTokenException',
+  ),
+  'Caller stops the stream': withCodes(breakStream('stall', 'leave')),
+  'Error in the stream': withCodes(breakStream('error_event')),
+  'Stream ends early': withCodes(breakStream('cut')),
 };

@@ -1,6 +1,8 @@
 /** Describes model calls independently of the library that makes them, and serves them from a mock provider. */
+import { devNull } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Behaviour, type Provider, startProvider } from '@secagg/sandbox/provider';
+import { type Behaviour, startProvider } from '@secagg/sandbox/provider';
+import { type CloudResponse, startCloudProvider } from './cloud-provider';
 
 export interface ScriptedCall {
   /** The model that the application requests. */
@@ -9,6 +11,8 @@ export interface ScriptedCall {
   readonly deployment?: string;
   /** The provider's response to each attempt. The last one is repeated. */
   readonly responses: readonly Behaviour[];
+  /** The finish reason or error type with which Gemini or Bedrock responds. */
+  readonly code?: string;
   /** How long the provider waits before it responds. */
   readonly delayMs?: number;
   readonly stream?: boolean;
@@ -30,24 +34,51 @@ export interface Connection {
   readonly hookFile?: string;
   /** Top-level entries of LiteLLM's `config.yaml`. */
   readonly litellmConfig?: object;
+  /** The file to which the Python application writes the finish reasons and error types that its SDKs enumerate. */
+  readonly codesFile?: string;
 }
 
 /** What a driver needs to make its calls. The prompt identifies the call to the provider. */
 export interface Script extends Connection {
   readonly nodeUrl: string;
+  /** The mock of OpenAI and Anthropic. */
   readonly providerUrl: string;
-  readonly calls: readonly (ScriptedCall & { readonly prompt: string })[];
+  /** The mock of Gemini and Bedrock. */
+  readonly cloudUrl: string;
+  readonly calls: readonly (ScriptedCall & { readonly prompt: string; readonly source: string })[];
   readonly concurrency: number;
 }
 
 export const formatPrompt = (index: number): string => `scripted-call-${index}.`;
 
-export function startScriptedProvider(calls: readonly ScriptedCall[]): Promise<Provider> {
+/** Stops the SDKs of AWS and Google from searching for credentials in a metadata service or in the user's files. */
+export const NO_CLOUD_DISCOVERY = {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull,
+  NO_GCE_CHECK: 'true',
+};
+
+export interface ScriptedProviders extends Pick<Script, 'providerUrl' | 'cloudUrl'> {
+  /** How many requests of each call have arrived. */
+  readonly attempts: readonly number[];
+  close(): void;
+}
+
+export async function startScriptedProviders(calls: readonly ScriptedCall[]): Promise<ScriptedProviders> {
   const attempts = calls.map(() => 0);
-  return startProvider(async (request) => {
-    const index = Number(/scripted-call-(\d+)/.exec(JSON.stringify(request))?.[1]);
-    const { responses, delayMs } = calls[index];
+  const respond = async (body: string): Promise<CloudResponse> => {
+    const index = Number(/scripted-call-(\d+)/.exec(body)?.[1]);
+    const { responses, delayMs, code } = calls[index];
+    const behaviour = responses[Math.min(attempts[index]++, responses.length - 1)];
     if (delayMs) await pause(delayMs);
-    return responses[Math.min(attempts[index]++, responses.length - 1)];
-  });
+    return { behaviour, code };
+  };
+  const provider = await startProvider(async (request) => (await respond(JSON.stringify(request))).behaviour);
+  const cloud = await startCloudProvider(respond);
+  const close = (): void => {
+    provider.close();
+    cloud.close();
+  };
+  return { providerUrl: provider.url, cloudUrl: cloud.url, attempts, close };
 }

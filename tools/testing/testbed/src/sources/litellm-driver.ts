@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { type Script } from './calls';
+import { NO_CLOUD_DISCOVERY, type Script } from './calls';
 
 const HOOK = join(__dirname, '../../../../../deploy/litellm/secagg_router.py');
 const INGEST_PATH = '/v1/ingest/litellm';
@@ -26,7 +26,12 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
     proxy = await startLitellm({
       folder,
       modules: [script.hookFile ?? HOOK],
-      environment: { ROUTER_NODE_URL: relayUrl, ROUTER_NODE_TIMEOUT_MS: '60000', DEFAULT_FLUSH_INTERVAL_SECONDS: '1' },
+      environment: {
+        ...NO_CLOUD_DISCOVERY,
+        ROUTER_NODE_URL: relayUrl,
+        ROUTER_NODE_TIMEOUT_MS: '60000',
+        DEFAULT_FLUSH_INTERVAL_SECONDS: '1',
+      },
       config: {
         model_list: listDeployments(script),
         router_settings: { num_retries: 0, disable_cooldowns: true },
@@ -43,8 +48,8 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
         const startMs = performance.now();
         for (let step = 0; step < (call.steps ?? 1); step++) {
           const callId = crypto.randomUUID();
-          // The hook reports a stopped stream only after the node has ranked a request.
-          if (reporter === 'log' || !call.stop) unreported.add(callId);
+          // The hook reports a stopped stream only after the node has ranked a request, and the log omits Bedrock's.
+          if (!call.stop || (reporter === 'log' && !call.deployment?.startsWith('bedrock/'))) unreported.add(callId);
           await makeCall(url, call, callId);
         }
         durationsMs[index] = performance.now() - startMs;
@@ -62,13 +67,19 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
 }
 
 /** Retries and timeouts belong to the deployment, so the last call to each model sets them. */
-function listDeployments({ calls, providerUrl }: Script): object[] {
+function listDeployments({ calls, providerUrl, cloudUrl }: Script): object[] {
+  const endpoints: Readonly<Record<string, object>> = {
+    openai: { api_base: `${providerUrl}/v1` },
+    anthropic: { api_base: providerUrl },
+    gemini: { api_base: cloudUrl },
+    bedrock: { api_base: cloudUrl, aws_region_name: 'us-east-1' },
+  };
   const byModel = new Map(calls.map((call) => [call.model, call]));
   return [...byModel.values()].map(({ model, deployment = `openai/${model}`, retries, timeoutMs }) => ({
     model_name: model,
     litellm_params: {
       model: deployment,
-      api_base: deployment.startsWith('anthropic/') ? providerUrl : `${providerUrl}/v1`,
+      ...endpoints[deployment.split('/')[0]],
       api_key: 'none',
       num_retries: retries,
       timeout: timeoutMs && timeoutMs / 1000,

@@ -5,7 +5,14 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { litellmProgram } from '@secagg/sandbox/litellm';
-import { type Connection, formatPrompt, type Script, type ScriptedCall, startScriptedProvider } from './calls';
+import {
+  type Connection,
+  formatPrompt,
+  NO_CLOUD_DISCOVERY,
+  type Script,
+  type ScriptedCall,
+  startScriptedProviders,
+} from './calls';
 import { runLitellm } from './litellm-driver';
 
 interface Driver {
@@ -21,7 +28,8 @@ const createApplicationDriver = (program: string, file: string, ...args: string[
   isInstalled: existsSync(program),
   async run(script) {
     // Inherit nothing, to exclude the developer's own exporters, proxies and keys.
-    const env = script.environment ?? { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${script.nodeUrl}/v1/traces` };
+    const exporter = script.environment ?? { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: `${script.nodeUrl}/v1/traces` };
+    const env = { ...NO_CLOUD_DISCOVERY, ...exporter };
     const running = promisify(execFile)(program, [join(__dirname, file), ...args], { env });
     running.child.stdin?.end(JSON.stringify(script));
     const lines = (await running).stdout.trim().split('\n');
@@ -34,13 +42,17 @@ const createLitellmDriver = (reporter: 'hook' | 'log'): Driver => ({
   run: (script) => runLitellm(reporter, script),
 });
 
+const pythonDriver = createApplicationDriver(PYTHON, 'python_application.py');
+
 const DRIVERS = {
   'litellm-hook': createLitellmDriver('hook'),
   'litellm-log': createLitellmDriver('log'),
-  'python-openai': createApplicationDriver(PYTHON, 'python_application.py', 'openai'),
-  'python-anthropic': createApplicationDriver(PYTHON, 'python_application.py', 'anthropic'),
+  'python-openai': pythonDriver,
+  'python-anthropic': pythonDriver,
   /** The spans of Anthropic's Python SDK itself, without an instrumentation. */
-  'anthropic-sdk': createApplicationDriver(PYTHON, 'python_application.py', 'anthropic-sdk'),
+  'anthropic-sdk': pythonDriver,
+  'python-gemini': pythonDriver,
+  'python-bedrock': pythonDriver,
   'ai-6': createApplicationDriver(process.execPath, 'ai-application.mjs'),
   'ai-7': createApplicationDriver(join(TOOLS, 'node-22/bin/node'), 'ai-application.mjs', join(TOOLS, 'ai-7')),
 };
@@ -53,27 +65,41 @@ export const isSourceInstalled = (source: Source): boolean => DRIVERS[source].is
  * Starts the source and a mock provider, makes the calls, and stops both once the node has received the reports.
  * @returns how many milliseconds the caller waited for each call
  */
-export async function sendCalls(
+export const sendCalls = (
   source: Source,
   nodeUrl: string,
   calls: readonly ScriptedCall[],
   connection: Connection = {},
+): Promise<number[]> =>
+  sendCallsTogether(
+    nodeUrl,
+    calls.map((call) => ({ ...call, source })),
+    connection,
+  );
+
+/** Like {@link sendCalls}, but for several sources that run in one process, as all Python sources do. */
+export async function sendCallsTogether(
+  nodeUrl: string,
+  calls: readonly (ScriptedCall & { readonly source: Source })[],
+  connection: Connection = {},
 ): Promise<number[]> {
-  const provider = await startScriptedProvider(calls);
+  const [driver, ...others] = new Set(calls.map(({ source }) => DRIVERS[source]));
+  if (others.length > 0) throw new Error('these sources cannot share a process; send their calls separately');
+  const providers = await startScriptedProviders(calls);
   try {
-    const durationsMs = await DRIVERS[source].run({
+    const durationsMs = await driver.run({
       ...connection,
       nodeUrl,
-      providerUrl: provider.url,
+      providerUrl: providers.providerUrl,
+      cloudUrl: providers.cloudUrl,
       calls: calls.map((call, index) => ({ ...call, prompt: formatPrompt(index) })),
       concurrency: CONCURRENT_CALLS,
     });
     // Drivers ignore the errors of calls. On a busy machine, a call may time out before it reaches the provider.
-    const received = JSON.stringify(provider.calls);
-    const missing = calls.find((call, index) => !call.timeoutMs && !received.includes(formatPrompt(index)));
-    if (missing) throw new Error(`${source} did not send its call to ${missing.model}`);
+    const missing = calls.find((call, index) => !call.timeoutMs && providers.attempts[index] === 0);
+    if (missing) throw new Error(`${missing.source} did not send its call to ${missing.model}`);
     return durationsMs;
   } finally {
-    provider.close();
+    providers.close();
   }
 }

@@ -1,0 +1,136 @@
+/** A mock provider that speaks Gemini's `generateContent` API and Bedrock's Converse API. */
+import { randomUUID } from 'node:crypto';
+import { createServer, type ServerResponse } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
+import { crc32 } from 'node:zlib';
+import { type Behaviour } from '@secagg/sandbox/provider';
+import { listen } from '@secagg/test-support/ports';
+
+export type CloudApi = 'gemini' | 'bedrock';
+
+export interface CloudResponse {
+  /** The supported faults are `hang`, `stall`, `cut` and `error_event`. */
+  readonly behaviour: Behaviour;
+  /** The provider's own finish reason or error type. By default, an answer ends normally. */
+  readonly code?: string | undefined;
+}
+
+/** One answer in both of its forms. A fault replaces the `end` of the stream. */
+interface Answer {
+  readonly whole: object;
+  readonly streamType: string;
+  readonly content: readonly (string | Buffer)[];
+  readonly end: readonly (string | Buffer)[];
+  readonly error: string | Buffer;
+}
+
+const JSON_TYPE = { 'content-type': 'application/json' };
+
+/** @param respond receives the body of each request */
+export async function startCloudProvider(
+  respond: (body: string) => Promise<CloudResponse>,
+): Promise<{ readonly url: string; close(): void }> {
+  const server = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
+    if (request.method !== 'POST') return void response.writeHead(404).end();
+    void readText(request)
+      .then(respond)
+      .then((scripted) => sendResponse(request.url ?? '', response, scripted));
+  });
+  const close = (): void => {
+    server.close();
+    server.closeAllConnections();
+  };
+  return { url: await listen(server), close };
+}
+
+function sendResponse(path: string, response: ServerResponse, { behaviour, code }: CloudResponse): void {
+  const api = path.startsWith('/model/') ? 'bedrock' : 'gemini';
+  if (typeof behaviour === 'number') return sendError(api, response, { status: behaviour, message: 'Failed' }, code);
+  if (typeof behaviour === 'object' && 'status' in behaviour) return sendError(api, response, behaviour, code);
+  const [text, fault] = typeof behaviour === 'string' ? [behaviour] : ['The beginning', behaviour.fault];
+  if (fault === 'hang') return;
+  const answer = api === 'gemini' ? buildGeminiAnswer(text, code) : buildBedrockAnswer(text, code);
+  if (!/:streamGenerateContent|\/converse-stream$/.test(path))
+    return void response.writeHead(200, JSON_TYPE).end(JSON.stringify(answer.whole));
+  response.writeHead(200, { 'content-type': answer.streamType });
+  const end = fault === undefined ? answer.end : fault === 'error_event' ? [answer.error] : [];
+  for (const event of [...answer.content, ...end]) response.write(event);
+  if (fault !== 'stall') response.end();
+}
+
+function sendError(
+  api: CloudApi,
+  response: ServerResponse,
+  { status, message }: { readonly status: number; readonly message: string },
+  type = '',
+): void {
+  const body = api === 'gemini' ? { error: { code: status, message, status: type } } : { message };
+  const headers = api === 'gemini' ? JSON_TYPE : { ...JSON_TYPE, 'x-amzn-errortype': type };
+  response.writeHead(status, headers).end(JSON.stringify(body));
+}
+
+/** Gemini omits the parts and the output tokens of an empty answer. */
+function buildGeminiAnswer(text: string, finishReason = 'STOP'): Answer {
+  const responseId = randomUUID();
+  const content = { role: 'model', ...(text && { parts: [{ text }] }) };
+  const usageMetadata = {
+    promptTokenCount: 20,
+    ...(text && { candidatesTokenCount: 10 }),
+    totalTokenCount: text ? 30 : 20,
+  };
+  const build = (candidate: object): object => ({
+    candidates: [{ index: 0, ...candidate }],
+    usageMetadata,
+    responseId,
+  });
+  const encode = (event: object): string => `data: ${JSON.stringify(event)}\r\n\r\n`;
+  return {
+    whole: build({ content, finishReason }),
+    streamType: 'text/event-stream',
+    content: text ? [encode(build({ content }))] : [],
+    end: [encode(build({ content: { role: 'model' }, finishReason }))],
+    error: encode({ error: { code: 503, message: 'Overloaded', status: 'UNAVAILABLE' } }),
+  };
+}
+
+/** Bedrock bills a few tokens even for an empty answer. */
+function buildBedrockAnswer(text: string, stopReason = 'end_turn'): Answer {
+  const outputTokens = text ? 10 : 3;
+  const metadata = {
+    usage: { inputTokens: 20, outputTokens, totalTokens: 20 + outputTokens },
+    metrics: { latencyMs: 1 },
+  };
+  const block = { contentBlockIndex: 0 };
+  return {
+    whole: { output: { message: { role: 'assistant', content: text ? [{ text }] : [] } }, stopReason, ...metadata },
+    streamType: 'application/vnd.amazon.eventstream',
+    content: [
+      encodeAwsEvent('messageStart', { role: 'assistant' }),
+      ...(text ? [encodeAwsEvent('contentBlockDelta', { ...block, delta: { text } })] : []),
+    ],
+    end: [
+      ...(text ? [encodeAwsEvent('contentBlockStop', block)] : []),
+      encodeAwsEvent('messageStop', { stopReason }),
+      encodeAwsEvent('metadata', metadata),
+    ],
+    error: encodeAwsEvent('modelStreamErrorException', { message: 'The model failed.' }, 'exception'),
+  };
+}
+
+const STRING_HEADER = 7;
+
+/** Encodes one message of an AWS event stream: two lengths and their checksum, headers, payload and checksum. */
+function encodeAwsEvent(name: string, payload: object, kind: 'event' | 'exception' = 'event'): Buffer {
+  const fields = { ':message-type': kind, [`:${kind}-type`]: name, ':content-type': 'application/json' };
+  const headers = Buffer.concat(
+    Object.entries(fields).map(([key, value]) =>
+      Buffer.from([key.length, ...Buffer.from(key), STRING_HEADER, 0, value.length, ...Buffer.from(value)]),
+    ),
+  );
+  const message = Buffer.concat([Buffer.alloc(12), headers, Buffer.from(JSON.stringify(payload)), Buffer.alloc(4)]);
+  message.writeUInt32BE(message.length, 0);
+  message.writeUInt32BE(headers.length, 4);
+  message.writeUInt32BE(crc32(message.subarray(0, 8)), 8);
+  message.writeUInt32BE(crc32(message.subarray(0, -4)), message.length - 4);
+  return message;
+}
