@@ -25,6 +25,7 @@ import { secagg } from '../../apps/cli/test/support/secagg';
 import { EmbeddedServices } from '../support/embedded-services';
 import { MaintainedFleet } from '../support/maintained-fleet';
 import { createRequests, MODEL_NAMES, summarise } from '../support/uneven-traffic';
+import { runClassesRound } from '../support/classes-round';
 
 jest.setTimeout(600_000);
 
@@ -156,6 +157,17 @@ describe.each([
     for (const name of ['total_samples', 'success_rate', 'avg_latency'] as const)
       expect(Math.abs(published[name] - expected[name])).toBeLessThan(6 * errors[name]);
   });
+
+  if (input === 'signals')
+    it('publishes the same values as the aggregator classes', () => {
+      const classes = runClassesRound(HONEST.length);
+      for (const key of MODEL_NAMES.map((model) => `${model}:general`))
+        for (const name of ['total_samples', 'success_rate', 'avg_latency'] as const) {
+          const [ours, theirs] = [result, classes].map(({ signal }) => signal.reward_signals[key][name]);
+          const error = Math.hypot(...[result, classes].map(({ details }) => details[key].standard_errors[name]));
+          expect(Math.abs(ours - theirs)).toBeLessThan(6 * error);
+        }
+    });
 
   it('passes both audits', async () => {
     expect(await secagg('audit')).toMatchObject({ status: 0, out: expect.stringMatching(/^VERIFIED.*opened/) });
