@@ -59,6 +59,7 @@ interface Ended {
   beforeAll(async () => {
     // With 20 routers in two groups, only 1 round in 524,288 has an empty group and therefore cannot be scored.
     fleet = new CoordinatorFleet({
+      preset: 'unsigned-layout',
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
       minParticipants: 1,

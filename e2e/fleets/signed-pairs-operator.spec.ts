@@ -15,6 +15,7 @@ import { getDefaultSlotMs } from '../../apps/router-node/test/support/default-sl
 
 const REMEDY = 'secagg routers revoke router-3';
 const fleet = new CoordinatorFleet({
+  preset: 'unsigned-layout',
   routers: 4,
   committee: { size: 1, threshold: 1 },
   policy: { privacy_units: ['request'] },

@@ -31,7 +31,7 @@ let nodes: ServiceProcess[] = [];
 function createFleet(): CoordinatorFleet {
   const verified_inputs = { max_requests_per_router: 8, max_scored_per_router: 3 };
   const policy = { privacy_units: ['request' as const], verified_inputs, quarantine_rounds: 5 };
-  return new CoordinatorFleet({ routers: 6, committee: { size: 4, threshold: 2 }, policy });
+  return new CoordinatorFleet({ preset: 'unsigned-layout', routers: 6, committee: { size: 4, threshold: 2 }, policy });
 }
 
 async function startNode(index: number, coordinator: CoordinatorProcess, script: string): Promise<ServiceProcess> {

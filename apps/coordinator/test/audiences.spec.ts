@@ -30,8 +30,8 @@ describe.each([
   let operations: { method: string; path: string; target: string; audience: string }[];
 
   beforeAll(async () => {
-    const fleetPolicy = isRestricted ? { readers: 'members' as const } : {};
-    const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 }, fleetPolicy });
+    const preset = isRestricted ? 'recommended' : 'unsigned-layout';
+    const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 }, preset });
     const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
     const databaseUrl = replicas > 1 ? server?.createDatabase() : undefined;
     const config = fleet.config({ autoEpochs: false, loginsFile: fleet.at('logins'), databaseUrl });

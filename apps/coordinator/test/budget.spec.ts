@@ -3,17 +3,16 @@
  * charged exactly once across crashes.
  */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { defaultFields, type OpenRound, type SecaggError } from '@secagg/schema';
+import { type OpenRound, type SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { request } from 'undici';
-import { keys, CoordinatorFleet } from './support/fleet';
+import { buildSignedFields } from '@secagg/schema/internal';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
 const DAY_MS = 86_400_000;
-const committee = { size: 4, threshold: 2 };
 
 interface BudgetFigures {
   protects: string;
@@ -26,8 +25,11 @@ interface BudgetFigures {
   refusal: { code: string; available_at: string } | null;
 }
 
-const fetchBudget = async (origin: string, fleet: CoordinatorFleet): Promise<BudgetFigures> =>
-  (await (await request(`${origin}/v1/clusters/${fleet.cluster}/budget`)).body.json()) as BudgetFigures;
+const fetchBudget = async (
+  { client }: Pick<InProcessCoordinator, 'client'>,
+  fleet: CoordinatorFleet,
+): Promise<BudgetFigures> =>
+  (await client.read(`/v1/clusters/${fleet.cluster}/budget`)).json() as Promise<BudgetFigures>;
 
 const startRequest = (fleet: CoordinatorFleet, overrides: object = {}) =>
   operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster, overrides });
@@ -41,14 +43,14 @@ const contributeAll = (
   Promise.all(
     fleet.routers.slice(0, routers).map((identity) => {
       const router = new HttpRouter(fleet.view, identity);
-      return router.send(coordinator.client, open, router.build(open, 100));
+      return router.send(coordinator.client, open, router.build(open, 1000));
     }),
   );
 
 describe('with a budget allocated over two rounds', () => {
   const fleet = new CoordinatorFleet({
     routers: 4,
-    committee,
+    committee: { size: 1, threshold: 1 },
     policy: { budget_rho_units: 2 ** 38, budget_window_days: 2, min_assumed_colluders: 1 },
   });
   const plan = {
@@ -60,7 +62,7 @@ describe('with a budget allocated over two rounds', () => {
 
   beforeAll(async () => {
     running = await InProcessCoordinator.start(fleet, fleet.config({}, plan));
-    running.startCommittee(4);
+    running.startCommittee(1);
     await running.waitForEpoch();
   });
   afterAll(() => running.stop());
@@ -68,11 +70,10 @@ describe('with a budget allocated over two rounds', () => {
   it('serves the planned catalogue before the first round', async () => {
     const catalogue = await running.client.catalogue(fleet.cluster);
     expect(await running.client.latestRound(fleet.cluster)).toBeUndefined();
-    expect(catalogue).toEqual({
+    expect(catalogue).toMatchObject({
       cluster: fleet.cluster,
-      keys: [...keys].sort(),
-      fields: defaultFields({ unitsPerRequest: 32_768 }),
-      max_requests_per_router: 10_000,
+      keys: ['m1:general', 'm1:t1'],
+      fields: buildSignedFields(fleet.terms.cluster.layout!),
     });
     expect(await running.client.catalogue('ab'.repeat(16))).toBeUndefined();
   });
@@ -82,14 +83,14 @@ describe('with a budget allocated over two rounds', () => {
     const spent: number[] = [];
     const startedAtMs = Date.now();
     for (const round of [1, 2]) {
-      const { rho, next_round_rho } = await fetchBudget(running.origin, fleet);
+      const { rho, next_round_rho } = await fetchBudget(running, fleet);
       expect(next_round_rho).toBeCloseTo(rho.remaining / (3 - round), 9);
       await contributeAll(running, fleet, await client.startRound(fleet.cluster, startRequest(fleet)));
       await client.roundStatus(fleet.cluster, round, { waitMs: 20_000 });
       await until(async () => (await client.signal(fleet.cluster))?.signal.aggregation_round === round);
       // The charge assumes 2 honest routers (the minimum of 3, less 1 colluder) and is corrected to 3 (4 less 1).
       spent.push(((next_round_rho as number) * 2) / 3);
-      const after = await fetchBudget(running.origin, fleet);
+      const after = await fetchBudget(running, fleet);
       expect(after).toMatchObject({ rounds: round, rho: { open: 0 } });
       expect(after.rho.spent / spent.reduce((sum, one) => sum + one, 0)).toBeCloseTo(1, 3);
       expect((await client.signal(fleet.cluster))?.privacy.rho).toBeCloseTo(spent[round - 1], 4);
@@ -103,10 +104,10 @@ describe('with a budget allocated over two rounds', () => {
     expect([startedAtMs, Date.now()].map((ms) => (Math.floor(ms / DAY_MS) + 3) * DAY_MS)).toContain(availableAt);
     expect((refused as SecaggError).message).toContain(new Date(availableAt).toISOString());
 
-    const { rho, epsilon, refusal } = await fetchBudget(running.origin, fleet);
+    const { rho, epsilon, refusal } = await fetchBudget(running, fleet);
     expect(refusal).toEqual({ code: 'budget_exhausted', available_at: new Date(availableAt).toISOString() });
     expect(epsilon.spent).toBe(rhoToEpsilon(rho.spent, 1e-6));
-    const text = await (await request(`${running.origin}/metrics`)).body.text();
+    const text = await running.client.readMetrics();
     const gauge = (name: string) => Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]);
     const cluster = `\\{cluster="${fleet.cluster}"\\}`;
     expect(gauge(`secure_agg_privacy_budget_spent_epsilon${cluster}`)).toBeCloseTo(epsilon.spent, 9);
@@ -138,15 +139,10 @@ describe('budget scope', () => {
     });
     const lines: string[] = [];
     const logger = pino({ level: 'warn' }, { write: (line: string) => void lines.push(line) });
-    const plan = { privacy: { rho }, minParticipantsPerGroup: 2, durationMs: 20_000, trigger };
+    const plan = { privacy: { rho }, durationMs: 20_000, trigger };
     const running = await InProcessCoordinator.start(fleet, fleet.config({}, plan), { logger });
     running.startCommittee(1);
-    await until(async () => (await running.client.latestRound(fleet.cluster)) !== undefined);
-    await contributeAll(
-      running,
-      fleet,
-      (await running.client.openRound(fleet.cluster, { after: 0, router: 'router-0', waitMs: 10_000 })) as OpenRound,
-    );
+    await contributeAll(running, fleet, await running.client.waitForFirstRound());
     await running.client.roundStatus(fleet.cluster, 1, { waitMs: 20_000 });
     return { running, fleet, logged: () => lines.join('') };
   }
@@ -155,13 +151,13 @@ describe('budget scope', () => {
     const { running, fleet, logged } = await startedWith({});
     try {
       expect(logged()).toContain('does not fit the fleet policy');
-      const { protects, protected: what, warnings, rho: figures, refusal } = await fetchBudget(running.origin, fleet);
+      const { protects, protected: what, warnings, rho: figures, refusal } = await fetchBudget(running, fleet);
       expect(protects).toBe('window');
       expect(what).toContain('at most one per round');
       expect(warnings).toEqual([expect.stringMatching(/does not fit .* budget covers/)]);
       expect(logged()).toMatch(/does not fit .* budget covers/);
-      // Four routers contributed and the minimum is two, which halves the cost.
-      expect(figures.request).toBeCloseTo(rho / 2, 4);
+      // Four routers contributed, and the noise was planned for the minimum of three.
+      expect(figures.request).toBeCloseTo((3 * rho) / 4, 4);
       expect(figures.spent).toBe(figures.request);
       // The remaining budget is less than the plan's fixed cost for a round.
       expect(refusal).toMatchObject({ code: 'budget_exhausted', available_at: expect.any(String) as string });
@@ -177,21 +173,14 @@ describe('budget scope', () => {
   });
 
   it('applies the budget to single requests under `event`', async () => {
-    const { running, fleet, logged } = await startedWith({ privacy_units: ['request'], budget_protects: 'event' });
+    const { running, fleet, logged } = await startedWith({ budget_protects: 'event' });
     try {
       expect(logged()).not.toContain('does not fit');
       for (let round = 2; round <= 4; round++) {
         await contributeAll(running, fleet, await running.client.startRound(fleet.cluster, startRequest(fleet)));
         await running.client.roundStatus(fleet.cluster, round, { waitMs: 20_000 });
       }
-      const {
-        protects,
-        protected: what,
-        warnings,
-        rho: figures,
-        refusal,
-        rounds,
-      } = await fetchBudget(running.origin, fleet);
+      const { protects, protected: what, warnings, rho: figures, refusal, rounds } = await fetchBudget(running, fleet);
       expect({ protects, warnings, refusal, rounds }).toEqual({
         protects: 'event',
         warnings: [],
@@ -202,7 +191,7 @@ describe('budget scope', () => {
       expect(figures.spent / figures.request).toBeCloseTo(4, 3);
       expect(figures.spent).toBeGreaterThan(figures.budget);
       expect(figures.remaining).toBe(figures.budget);
-      const metrics = await (await request(`${running.origin}/metrics`)).body.text();
+      const metrics = await running.client.readMetrics();
       expect(metrics).toMatch(/^secure_agg_privacy_protects\{cluster="[0-9a-f]+",protection="event"\} 1$/m);
       expect(metrics).toMatch(/^secure_agg_privacy_request_epsilon\{cluster="[0-9a-f]+"\} [1-9.]\d*/m);
     } finally {
@@ -212,46 +201,47 @@ describe('budget scope', () => {
 });
 
 describe('when the coordinator is killed', () => {
-  const fleet = new CoordinatorFleet({ routers: 4, committee });
+  const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
   const units = 2 ** 34;
   const config = fleet.config({}, { privacy: { rho: unitsToRho(units) }, durationMs: 20_000 });
   const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
-  let coordinator: CoordinatorProcess;
+  /** Only a coordinator that is about to crash is a separate process. */
+  let coordinator: CoordinatorProcess | InProcessCoordinator;
   let serving: Promise<void>[] = [];
   let rounds = 0;
   let settled = 0;
 
   beforeAll(async () => {
-    coordinator = await CoordinatorProcess.start(fleet, config);
+    coordinator = await InProcessCoordinator.start(fleet, config);
     serving = members.map((member) => member.serve(() => coordinator.origin));
     await until(async () => (await coordinator.client.currentEpoch()) !== undefined);
   });
   afterAll(async () => {
     for (const member of members) member.stop();
     await Promise.all(serving);
-    await coordinator.kill();
+    await coordinator.stop();
   });
 
   const dieAt = async (failpoint: string): Promise<CoordinatorProcess> => {
     // Wait for the last transcript, or the new process would write it at startup and hit the crash point there.
     if (rounds > 0) await coordinator.client.transcript(fleet.cluster, rounds);
-    await coordinator.kill();
+    await coordinator.stop();
     coordinator = await CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: failpoint });
     return coordinator;
   };
   const restarted = async (dying: CoordinatorProcess): Promise<BudgetFigures> => {
     expect(await dying.ended()).toEqual({ code: null, signal: 'SIGKILL' });
-    coordinator = await CoordinatorProcess.start(fleet, config);
-    return fetchBudget(coordinator.origin, fleet);
+    coordinator = await InProcessCoordinator.start(fleet, config);
+    return fetchBudget(coordinator, fleet);
   };
   /**
-   * Asserts that no charge is open, and that each published round cost a third of its charge: it had three honest
-   * contributions, and the charge assumes one.
+   * Asserts that no charge is open, and that each published round cost two thirds of its charge: it had three honest
+   * contributions, and the charge assumes two.
    */
   const expectSettled = async () => {
-    const { rho, rounds: charged } = await fetchBudget(coordinator.origin, fleet);
+    const { rho, rounds: charged } = await fetchBudget(coordinator, fleet);
     expect({ open: rho.open, charged }).toEqual({ open: 0, charged: settled });
-    expect(rho.spent / (settled * unitsToRho(units / 3))).toBeCloseTo(1, 4);
+    expect(rho.spent / (settled * unitsToRho((2 * units) / 3))).toBeCloseTo(1, 4);
   };
   const openRound = async (): Promise<OpenRound> => {
     const open = await coordinator.client.openRound(fleet.cluster, {

@@ -23,7 +23,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
   beforeAll(async () => {
     useDatabases(() => postgres.createDatabase());
-    fleet = new CoordinatorFleet({ routers: 12, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 12, committee: { size: 4, threshold: 2 } });
     const config = fleet.config(
       {
         leaseMs: 1000,
@@ -96,7 +96,11 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
       ['GET', '/readyz', undefined],
       ['GET', '/readyz/store', undefined],
     ] as const) {
-      const reply = await request(`${running.origin}${path}`, { method, ...(body ? { body: Buffer.from(body) } : {}) });
+      const reply = await request(`${running.origin}${path}`, {
+        method,
+        headers: running.client.getReadHeaders(path),
+        ...(body ? { body: Buffer.from(body) } : {}),
+      });
       expect([path, reply.statusCode, reply.headers['retry-after']]).toEqual([path, 503, '1']);
       const text = await reply.body.text();
       expect(JSON.parse(text)).toMatchObject({ code: 'unavailable' });

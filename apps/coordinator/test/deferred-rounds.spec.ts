@@ -9,7 +9,7 @@ import { HttpRouter, operatorRequest, buildVector } from './support/parties';
 const DAY_MS = 86_400_000;
 
 it('defers the next round after a fully withheld result', async () => {
-  const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 3, committee: { size: 1, threshold: 1 } });
   const lines: { msg: string; reason?: string }[] = [];
   const logger = pino(
     { level: 'info' },
@@ -38,20 +38,16 @@ it('defers the next round after a fully withheld result', async () => {
     );
   const metric = async () =>
     /^secure_agg_rounds_put_off\{cluster="[0-9a-f]+",reason="all_withheld"\} (\d)$/m.exec(
-      await (await fetch(`${running.origin}/metrics`)).text(),
+      await running.client.readMetrics(),
     )?.[1];
   const told = () => lines.filter(({ msg }) => msg.startsWith('rounds are ')).map(({ msg, reason }) => reason ?? msg);
   const announcedMs = ({ announcement }: OpenRound) => roundConfigMessage.decode(announcement.body).round_time_ms;
   try {
     running.startCommittee(1);
-    let open: OpenRound | undefined;
-    await until(async () => {
-      open = await client.openRound(fleet.cluster, { after: 0, router: 'router-0', waitMs: 1000 });
-      return open !== undefined;
-    });
-    await contribute(open as OpenRound, 100);
+    const open = await client.waitForFirstRound();
+    await contribute(open, 100);
     expect((await client.latestRound(fleet.cluster))?.next).toEqual({
-      at_ms: announcedMs(open as OpenRound) + DAY_MS,
+      at_ms: announcedMs(open) + DAY_MS,
     });
     const before = await client.signal(fleet.cluster);
     expect(before?.signal).toMatchObject({ aggregation_round: 1, reward_signals: { 'm1:t1': { total_samples: 300 } } });

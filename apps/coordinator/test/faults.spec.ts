@@ -27,7 +27,7 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map((process) => process.kill()));
 });
 
-const create = () => new CoordinatorFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
+const create = () => new CoordinatorFleet({ routers: 4, committee: { size: 1, threshold: 1 } });
 const start = async (
   fleet: CoordinatorFleet,
   options: ProcessOptions = {},

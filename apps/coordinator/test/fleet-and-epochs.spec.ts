@@ -24,7 +24,7 @@ describe('fleet documents and epochs', () => {
   afterAll(() => running.stop());
 
   const epochNumber = async () =>
-    ((await (await request(`${running.origin}/readyz`)).body.json()) as { epoch: number | null }).epoch;
+    ((await (await running.client.read('/readyz')).json()) as { epoch: number | null }).epoch;
 
   it('sets up an epoch with the available candidates, even late ones', async () => {
     // This member takes a seat but never signs, so no epoch that includes it can complete.
@@ -44,15 +44,11 @@ describe('fleet documents and epochs', () => {
 
   it('serves the latest documents and honours If-None-Match', async () => {
     expect(await running.client.fleet()).toEqual(first);
-    const reply = await request(`${running.origin}/v1/fleet`);
-    await reply.body.dump();
-    const again = await request(`${running.origin}/v1/fleet`, {
-      headers: { 'if-none-match': reply.headers.etag as string },
-    });
-    expect(again.statusCode).toBe(304);
+    const etag = (await running.client.read('/v1/fleet')).headers.get('etag') as string;
+    expect((await running.client.read('/v1/fleet', { 'if-none-match': etag })).status).toBe(304);
     // Clients compute this ETag themselves, and also send it to released coordinators.
     const signatures = Buffer.concat([first.policy.signature, first.roster.signature]);
-    expect(reply.headers.etag).toBe(`"${createHash('sha256').update(signatures).digest('hex')}"`);
+    expect(etag).toBe(`"${createHash('sha256').update(signatures).digest('hex')}"`);
     expect(await running.client.fleet({ known: first })).toBe(first);
   });
 

@@ -38,11 +38,9 @@ describe('when the policy requires freshness statements', () => {
   const start = async (config = {}) => {
     running = await InProcessCoordinator.start(fleet, fleet.config(config), { logger, now: () => nowMs });
   };
-  const readiness = async () => (await fetch(`${running.origin}/readyz`)).json() as Promise<{ documents: object }>;
+  const readiness = async () => (await running.client.read('/readyz')).json() as Promise<{ documents: object }>;
   const metric = async () =>
-    /^secure_agg_expires_in_seconds\{document="freshness"\} (\S+)$/m.exec(
-      await (await fetch(`${running.origin}/metrics`)).text(),
-    )?.[1];
+    /^secure_agg_expires_in_seconds\{document="freshness"\} (\S+)$/m.exec(await running.client.readMetrics())?.[1];
   const startEpoch = () =>
     getErrorCode(
       running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }, nowMs), {
@@ -125,7 +123,7 @@ it('starts epochs without a statement if the policy requires none', async () => 
   const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
   const running = await InProcessCoordinator.start(fleet);
   await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
-  const ready = await (await fetch(`${running.origin}/readyz`)).json();
+  const ready = await (await running.client.read('/readyz')).json();
   expect(ready).toMatchObject({ documents: { freshness: 'not_required', issued_at: null } });
   await running.stop();
 });

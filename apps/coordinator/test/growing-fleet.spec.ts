@@ -13,7 +13,13 @@ let running: InProcessCoordinator;
 /** Starts a coordinator for four routers, and then admits the others. */
 async function grow(routers: number, plan: object = {}, policy: Partial<ClusterPolicy> = {}): Promise<void> {
   const fleetPolicy = { protocol_versions: [1, 3, 4] };
-  fleet = new CoordinatorFleet({ routers: 4, committee: { size: 1, threshold: 1 }, fleetPolicy, policy });
+  fleet = new CoordinatorFleet({
+    preset: 'unsigned-layout',
+    routers: 4,
+    committee: { size: 1, threshold: 1 },
+    fleetPolicy,
+    policy,
+  });
   const config = fleet.config({ autoEpochs: false }, { maxParticipants: undefined, ...plan });
   running = await InProcessCoordinator.start(fleet, config);
   for (let i = 4; i < routers; i++) fleet.certify(`router-${i}`, ['router']);

@@ -6,6 +6,7 @@ import { systemRandom } from '@secagg/host';
 import { type OpenRound, partyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
+import { type PolicyPreset } from '@secagg/testbed/policy-presets';
 import { Contacts } from '../src/fleet/contacts';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
@@ -34,8 +35,8 @@ afterEach(async () => {
   jest.restoreAllMocks();
 });
 
-async function start(settings: object = {}, plan: object = {}): Promise<void> {
-  fleet = new CoordinatorFleet({ routers: 4, minParticipants: 3, committee: { size: 1, threshold: 1 } });
+async function start(settings: object = {}, plan: object = {}, preset?: PolicyPreset): Promise<void> {
+  fleet = new CoordinatorFleet({ preset, routers: 4, minParticipants: 3, committee: { size: 1, threshold: 1 } });
   config = fleet.config(settings, plan);
   running = await InProcessCoordinator.start(fleet, config);
 }
@@ -54,7 +55,7 @@ function startRound(overrides: object = {}): Promise<OpenRound> {
 
 async function contribute(open: OpenRound): Promise<void> {
   for (const router of fleet.routers.map((identity) => new HttpRouter(fleet.view, identity, host)))
-    await router.send(running.client, open, router.build(open, 100));
+    await router.send(running.client, open, router.build(open, 1000));
 }
 
 const signAs = (index: number): Caller => signWith(getKeys(fleet, fleet.routers[index]));
@@ -69,16 +70,16 @@ async function pass(minutes: number, routers: number): Promise<void> {
   offsetMs += minutes * MINUTE_MS;
   await read('/v1/committee/work?member=router-0&wait_ms=0', signAs(0));
   for (let i = 0; i < routers; i++)
-    await read(`/v1/clusters/${fleet.cluster}/rounds/open?router=router-${i}&wait_ms=0`, signAs(i));
+    await read(`/v1/clusters/${fleet.cluster}/rounds/open?router=router-${i}&wait_ms=0&mark_ms=1`, signAs(i));
 }
 
 async function expectBlockers(...reasons: string[]): Promise<void> {
-  for (const caller of [operator, stranger]) {
+  for (const caller of [operator, signAs(1)]) {
     const { due } = await readOverview(caller);
     expect(due.filter(({ severity }) => severity === 'broken').map(({ reason }) => reason)).toEqual(reasons);
   }
   const series = `federation_results_blocked{cluster="${fleet.cluster}"} ${Math.sign(reasons.length)}`;
-  expect(await read('/metrics', stranger)).toContain(series);
+  expect(await running.client.readMetrics()).toContain(series);
 }
 
 const waitForPhase = (round: number, phase: string): Promise<unknown> =>
@@ -108,15 +109,6 @@ describe('if two of four routers stop', () => {
     expect((await readOverview()).due).toContainEqual(expect.objectContaining({ reason: 'routers_missing' }));
   });
 
-  it('names them only to the operator', async () => {
-    const detail = 'a round needs 3 routers, but 2 of 4 are connected';
-    expect((await readOverview()).due[0].detail).toBe(`${detail} (missing: router-2, router-3)`);
-    for (const caller of [stranger, signAs(1)]) {
-      const { due, contacts } = await readOverview(caller);
-      expect([due[0].detail, contacts]).toEqual([detail, undefined]);
-    }
-  });
-
   it('remembers them and their last contacts after a restart', async () => {
     const listMinutes = ({ contacts = [] }: Overview): number[] =>
       contacts.map(({ last_seen: seen }) =>
@@ -131,6 +123,20 @@ describe('if two of four routers stop', () => {
     expect(overview.contacts?.map(({ in_contact: state }) => state)).toEqual([null, null, false, false]);
     expect(listMinutes(overview).slice(2)).toEqual([3, 3]);
   });
+});
+
+it.each<[string, PolicyPreset, () => Caller]>([
+  ['a member', 'recommended', () => signAs(1)],
+  ['a stranger of an open fleet', 'unsigned-layout', () => stranger],
+])('names missing routers to the operator, but not to %s', async (_name, preset, getCaller) => {
+  await start({}, {}, preset);
+  await startCommittee();
+  await pass(0, 4);
+  await pass(3, 2);
+  const detail = 'a round needs 3 routers, but 2 of 4 are connected';
+  expect((await readOverview()).due[0].detail).toBe(`${detail} (missing: router-2, router-3)`);
+  const { due, contacts } = await readOverview(getCaller());
+  expect([due[0].detail, contacts]).toEqual([detail, undefined]);
 });
 
 // Replicas use the database's clock, so no time passes here.
@@ -159,7 +165,6 @@ it('names a missing candidate until it has started', async () => {
   expect((await readOverview()).due).toMatchObject([
     { detail: expect.stringContaining('(missing: router-0)') },
     { reason: 'routers_connecting', severity: 'due' },
-    { reason: 'no_periods' },
   ]);
   await startCommittee();
   await expectBlockers();
@@ -168,7 +173,7 @@ it('names a missing candidate until it has started', async () => {
 it('reports an overdue result until the operator starts another round', async () => {
   await start({}, { trigger: { kind: 'interval', everyMs: 360 * MINUTE_MS } });
   await startCommittee();
-  await waitForPhase(1, 'collecting');
+  await running.client.waitForFirstRound();
   await pass(1, 4);
   await waitForPhase(1, 'aborted');
   await expectBlockers();
@@ -202,8 +207,7 @@ it('reports a stuck round until the committee works again', async () => {
 it("is not blocked while an operator's long round delays the schedule", async () => {
   await start({}, { trigger: { kind: 'interval', everyMs: 10 * MINUTE_MS } });
   await startCommittee();
-  await waitForPhase(1, 'collecting');
-  await contribute((await running.client.openRound(fleet.cluster, { after: 0, router: 'router-0', waitMs: 0 }))!);
+  await contribute(await running.client.waitForFirstRound());
   await waitForPhase(1, 'published');
   await startRound({ duration_ms: 45 * MINUTE_MS });
   await pass(30, 4);
@@ -216,12 +220,12 @@ it('is blocked while the allocated cost is too small for a round', async () => {
   await start({}, { privacy, trigger: { kind: 'interval', everyMs: 1440 * MINUTE_MS } });
   await running.client.putFleet(fleet.sign([], { max_round_rho_units: 1 }));
   await startCommittee();
-  await pass(0, 4);
-  await until(async () => /round_waits_for\{.*reason="policy".* 1/.test(await read('/metrics', stranger)));
+  const firstRound = running.client.waitForFirstRound();
+  await until(async () => /round_waits_for\{.*reason="policy".* 1/.test(await running.client.readMetrics()));
   await expectBlockers('result_overdue');
   await expect(startRound()).rejects.toThrow('invalid privacy parameters');
   await running.client.putFleet(fleet.sign());
-  await waitForPhase(1, 'collecting');
+  await firstRound;
   await expectBlockers();
 });
 

@@ -38,7 +38,7 @@ async function runRounds(fleet: CoordinatorFleet, plan: object, rounds: readonly
 const boast: Vectors = (router, round) => buildVector(round, router.identity.id === 'router-0' ? 13_806 : 100);
 
 it("marks a sum above the routers' combined limit as implausible", async () => {
-  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 5, committee: { size: 1, threshold: 1 } });
   const { phases, signal, metrics } = await runRounds(fleet, { maxRequestsPerRouter: 1000 }, [boast]);
   expect(phases).toEqual(['published']);
   expect(signal?.implausible).toEqual([
@@ -55,7 +55,7 @@ it("marks a sum above the routers' combined limit as implausible", async () => {
 });
 
 it('keeps serving the last usable result, with a notice', async () => {
-  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 5, committee: { size: 1, threshold: 1 } });
   const honest: Vectors = (_router, round) => buildVector(round, 100);
   const { signal } = await runRounds(fleet, { maxRequestsPerRouter: 1000 }, [honest, boast]);
   expect(signal?.signal).toMatchObject({ aggregation_round: 1, reward_signals: { 'm1:t1': { total_samples: 500 } } });
@@ -66,6 +66,7 @@ it('keeps serving the last usable result, with a notice', async () => {
 it('finishes a round in which every group has the maximum sum', async () => {
   const groups = 100;
   const fleet = new CoordinatorFleet({
+    preset: 'unsigned-layout',
     routers: 200,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,

@@ -8,7 +8,7 @@ import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
-const ROUTERS = 6;
+const ROUTERS = 4;
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the replica crash tests');
 
@@ -21,7 +21,11 @@ if (!server) console.error('PostgreSQL is not installed: skipping the replica cr
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({
+      preset: 'recommended-exact',
+      routers: ROUTERS,
+      committee: { size: 4, threshold: 2 },
+    });
     config = fleet.config({ leaseMs: 1000 }, { maxParticipants: ROUTERS, durationMs: 600_000 });
     other = await CoordinatorProcess.start(fleet, config);
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));

@@ -24,7 +24,7 @@ beforeAll(async () => {
     forwarded += 1;
     return losing-- > 0 ? undefined : answer;
   });
-  client = new CoordinatorClient({ url: proxy.origin });
+  client = new CoordinatorClient({ url: proxy.origin, signRead: (target, atMs) => fleet.signRead(target, atMs) });
 });
 afterAll(async () => {
   await client.close();
@@ -45,6 +45,7 @@ it('starts an epoch only once', async () => {
 });
 
 it('starts a round once and returns the lost receipts', async () => {
+  await running.client.connectRouters();
   lose(2);
   const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster });
   const open = await client.startRound(fleet.cluster, request);

@@ -56,6 +56,7 @@ interface Finished {
 }
 
 const fleet = new CoordinatorFleet({
+  preset: 'unsigned-layout',
   routers: ROUTERS,
   committee: { size: 1, threshold: 1 },
   minParticipants: 1,

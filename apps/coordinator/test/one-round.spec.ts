@@ -5,7 +5,7 @@ import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 describe('one round over HTTP', () => {
-  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
   let running: InProcessCoordinator;
 
   beforeAll(async () => {
@@ -57,7 +57,7 @@ describe('one round over HTTP', () => {
 
   it('includes the signed contribution list only for members that request it', async () => {
     const shown = async (query: string) => {
-      const response = await fetch(`${running.origin}/v1/clusters/${fleet.cluster}/rounds/1/views?member=0${query}`);
+      const response = await running.client.read(`/v1/clusters/${fleet.cluster}/rounds/1/views?member=0${query}`);
       return memberViewsMessage.decode(new Uint8Array(await response.arrayBuffer()));
     };
     const { closing, ...rest } = await shown('&closing=true');
@@ -67,13 +67,13 @@ describe('one round over HTTP', () => {
 
   it('keeps serving the previous signal after a round without data', async () => {
     const { client } = running;
-    const routers = fleet.routers.slice(0, 3).map((identity) => new HttpRouter(fleet.view, identity));
+    const routers = fleet.routers.slice(0, 4).map((identity) => new HttpRouter(fleet.view, identity));
     const started = await client.startRound(
       fleet.cluster,
       operatorRequest(fleet, fleet.operator, {
         action: 'start-round',
         cluster: fleet.cluster,
-        overrides: { max_participants: 3 },
+        overrides: { max_participants: 4 },
       }),
     );
     for (const router of routers) await router.send(client, started, router.build(started, 0));

@@ -28,7 +28,7 @@ describe("the coordinator's OpenAPI document", () => {
     const open = await client.startRound(cluster, operatorRequest(fleet, operator, { action: 'start-round', cluster }));
     for (const identity of routers) {
       const router = new HttpRouter(fleet.view, identity);
-      await router.send(client, open, router.build(open, 10));
+      await router.send(client, open, router.build(open, 1000));
     }
     expect(await client.roundStatus(cluster, 1, { waitMs: 50_000 })).toMatchObject({ phase: 'published' });
     // The attested outcome is the round's last event, so the state is stable afterwards.

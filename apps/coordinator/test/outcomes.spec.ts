@@ -2,7 +2,6 @@
 import { settleAborted } from '@secagg/protocol';
 import { roundConfigMessage, SecaggError, transcriptMessage } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
-import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { holdRounds } from './support/held-rounds';
 import { InProcessCoordinator } from './support/in-process';
@@ -15,7 +14,12 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   );
 
 describe('round outcomes', () => {
-  const fleet = new CoordinatorFleet({ routers: 6, committee: { size: 4, threshold: 2 }, minParticipants: 3 });
+  const fleet = new CoordinatorFleet({
+    preset: 'recommended-exact',
+    routers: 4,
+    committee: { size: 4, threshold: 2 },
+    minParticipants: 3,
+  });
   const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 };
   let running: InProcessCoordinator;
   const members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
@@ -64,7 +68,7 @@ describe('round outcomes', () => {
 
   it('closes immediately when the round is full', async () => {
     // The round's deadline is an hour away.
-    expect((await round(6)).status?.phase).toBe('published');
+    expect((await round(4)).status?.phase).toBe('published');
   });
 
   it('aborts with a verifiable decision if there are too few participants', async () => {
@@ -79,16 +83,16 @@ describe('round outcomes', () => {
     expect(transcriptMessage.encode(transcript).length).toBeGreaterThan(0);
     // The coordinator counts a round only after it has stored the transcript.
     const series = 'secure_agg_failures_total{reason="insufficient_participants"} 1';
-    await until(async () => (await (await request(`${running.origin}/metrics`)).body.text()).includes(series));
+    await until(async () => (await running.client.readMetrics()).includes(series));
   });
 
   it('publishes the exact sum if a member never answers', async () => {
     members[0].ignores.add('answer');
-    const { number, status } = await round(5);
+    const { number, status } = await round(4);
     expect(status?.phase).toBe('published');
     expect((await running.client.signal(fleet.cluster))?.signal).toMatchObject({
       aggregation_round: number,
-      reward_signals: { 'm1:t1': { total_samples: 15 } },
+      reward_signals: { 'm1:t1': { total_samples: 12 } },
     });
   });
 
@@ -109,13 +113,13 @@ describe('round outcomes', () => {
   });
 
   it('rejects a round that violates the policy without consuming the nonce', async () => {
-    const tooFew = operatorRequest(fleet, fleet.operator, {
+    const grouped = operatorRequest(fleet, fleet.operator, {
       action: 'start-round',
       cluster: fleet.cluster,
-      overrides: { min_participants_per_group: 2 },
+      overrides: { groups: 2 },
     });
-    expect(await getErrorCode(running.client.startRound(fleet.cluster, tooFew))).toBe('policy');
-    expect(await getErrorCode(running.client.startRound(fleet.cluster, tooFew))).toBe('policy');
+    expect(await getErrorCode(running.client.startRound(fleet.cluster, grouped))).toBe('policy');
+    expect(await getErrorCode(running.client.startRound(fleet.cluster, grouped))).toBe('policy');
   });
 
   it.each([
@@ -131,16 +135,16 @@ describe('round outcomes', () => {
     ['/v1/committee/work?member=router-0&wait_ms=-1', 422, 'invalid'],
     ['/v1/clusters/%E0%A4%A/rounds/latest', 400, 'malformed'],
   ])('responds to %s with %i %s', async (path, status, code) => {
-    const reply = await request(`${running.origin}${path}`);
-    expect([
-      reply.statusCode,
-      reply.headers['content-type'],
-      ((await reply.body.json()) as { code: string }).code,
-    ]).toEqual([status, 'application/problem+json', code]);
+    const reply = await running.client.read(path);
+    expect([reply.status, reply.headers.get('content-type'), ((await reply.json()) as { code: string }).code]).toEqual([
+      status,
+      'application/problem+json',
+      code,
+    ]);
   });
 
   it('serves health, readiness and OpenAPI endpoints', async () => {
-    const get = async (path: string) => (await request(`${running.origin}${path}`)).body.json();
+    const get = async (path: string) => (await running.client.read(path)).json();
     expect(await get('/healthz')).toEqual({ status: 'ok' });
     expect(await get('/readyz')).toMatchObject({ status: 'ready', epoch: 1, documents: { policy: 1, roster: 1 } });
     expect(Object.keys(((await get('/openapi.json')) as { paths: object }).paths)).toContain(

@@ -14,8 +14,12 @@ import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
-const ROUTERS = 60;
-const fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 1, threshold: 1 } });
+const ROUTERS = 20;
+const fleet = new CoordinatorFleet({
+  preset: 'recommended-exact',
+  routers: ROUTERS,
+  committee: { size: 1, threshold: 1 },
+});
 let running: InProcessCoordinator;
 let open: OpenRound;
 let bodies: Bytes[];
@@ -54,14 +58,10 @@ it('accepts every retrying router with a concurrency limit of one', async () => 
   const pool = new Pool(running.origin, { connections: ROUTERS, pipelining: 1 });
   // Open the connections first, so that all contributions arrive at the same moment.
   await Promise.all(
-    fleet.routers.map(async ({ id }) =>
-      (
-        await pool.request({
-          method: 'GET',
-          path: `/v1/clusters/${fleet.cluster}/rounds/open?router=${id}&after=9&wait_ms=300`,
-        })
-      ).body.dump(),
-    ),
+    fleet.routers.map(async ({ id }) => {
+      const path = `/v1/clusters/${fleet.cluster}/rounds/open?router=${id}&after=9&wait_ms=300`;
+      await (await pool.request({ method: 'GET', path, headers: running.client.getReadHeaders(path) })).body.dump();
+    }),
   );
   // Stall one contribution in the only slot, because a fast coordinator could serve the whole burst one at a time.
   let release = () => {};

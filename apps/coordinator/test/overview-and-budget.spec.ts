@@ -5,13 +5,13 @@ import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
-const committee = { size: 4, threshold: 2 };
+const committee = { size: 1, threshold: 1 };
 const planned = { minParticipantsPerGroup: 3, maxParticipants: 4, durationMs: 20_000 };
 let running: InProcessCoordinator;
 afterEach(() => running.stop());
 
 async function get<T>(path: string): Promise<T> {
-  const response = await fetch(`${running.origin}${path}`);
+  const response = await running.client.read(path);
   expect(response.status).toBe(200);
   return (await response.json()) as T;
 }
@@ -19,9 +19,7 @@ const fetchBudget = ({ cluster }: CoordinatorFleet) => get<ClusterBudget>(`/v1/c
 
 /** Has all routers contribute to the first round, and waits until it is published. */
 async function runRound(fleet: CoordinatorFleet): Promise<void> {
-  const [{ id: router }] = fleet.routers;
-  const open = await running.client.openRound(fleet.cluster, { after: 0, router, waitMs: 20_000 });
-  if (!open) throw new Error('no round started');
+  const open = await running.client.waitForFirstRound();
   await Promise.all(
     fleet.routers.map((identity) => {
       const each = new HttpRouter(fleet.view, identity);
@@ -34,9 +32,11 @@ async function runRound(fleet: CoordinatorFleet): Promise<void> {
 }
 
 it('reports a plan that violates a newer policy', async () => {
+  // With periods, the coordinator would raise the plan's minimum, and there would be no conflict.
   const fleet = new CoordinatorFleet({
+    preset: 'unsigned-layout',
     routers: 4,
-    committee: { size: 1, threshold: 1 },
+    committee,
     policy: { max_round_rho_units: 2 ** 41 },
   });
   running = await InProcessCoordinator.start(fleet, fleet.config({}, { ...planned, privacy: { epsilon: 1 } }));
@@ -49,12 +49,12 @@ it('reports a plan that violates a newer policy', async () => {
 
 it('reports no privacy guarantee after a round without noise', async () => {
   const fleet = new CoordinatorFleet({
+    preset: 'recommended-exact',
     routers: 4,
     committee,
-    policy: { unsafe_no_noise: true, min_assumed_colluders: 0 },
   });
-  running = await InProcessCoordinator.start(fleet, fleet.config({}, { ...planned, privacy: { rho: 'unsafe-none' } }));
-  running.startCommittee(4);
+  running = await InProcessCoordinator.start(fleet, fleet.config({}, planned));
+  running.startCommittee(1);
   await running.waitForEpoch();
   const about = { action: 'start-round', cluster: fleet.cluster, overrides: {} } as const;
   await running.client.startRound(fleet.cluster, operatorRequest(fleet, fleet.operator, about));
@@ -66,7 +66,7 @@ it('reports no privacy guarantee after a round without noise', async () => {
   const { clusters, due } = await get<Overview>('/v1/overview');
   expect(clusters[0].budget_left).toBeNull();
   expect(due.map(({ reason }) => reason)).toContain('no_noise');
-  expect(await (await fetch(`${running.origin}/metrics`)).text()).toContain(
+  expect(await running.client.readMetrics()).toContain(
     `secure_agg_privacy_budget_spent_epsilon{cluster="${fleet.cluster}"} +Inf`,
   );
 });
@@ -80,7 +80,7 @@ it('schedules the next round no earlier than the budget allows', async () => {
     fleet,
     fleet.config({}, { ...planned, privacy: { rho: units / 2 ** 40 }, trigger }),
   );
-  running.startCommittee(4);
+  running.startCommittee(1);
   await runRound(fleet);
   const { refusal } = await fetchBudget(fleet);
   const { clusters } = await get<Overview>('/v1/overview');

@@ -1,14 +1,24 @@
 /** Compares round metrics with the test's own counts, across clusters of different sizes and failed rounds. */
-import { type Overview } from '@secagg/client';
 import { createClusterHash, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
-import { keys, CoordinatorFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const small = createClusterHash('small', 'a-salt-for-tests-only');
-const fleet = new CoordinatorFleet({ routers: 7, committee: { size: 1, threshold: 1 }, otherClusters: [small] });
-const plan = { keys, minParticipantsPerGroup: 2, maxParticipants: 7, sendDelayMs: 0, privacy: { rho: 'unsafe-none' } };
+const fleet = new CoordinatorFleet({
+  preset: 'recommended-exact',
+  routers: 7,
+  committee: { size: 1, threshold: 1 },
+  otherClusters: [small],
+});
+const plan = {
+  keys: ['m1:t1'],
+  minParticipantsPerGroup: 2,
+  maxParticipants: 7,
+  sendDelayMs: 0,
+  privacy: { rho: 'unsafe-none' },
+};
 /** The coordinator's clock stands still until the test closes a round. */
 let nowMs = Date.now();
 const host = { random, now: () => nowMs };
@@ -39,14 +49,12 @@ const asked = new Map<string, Set<string>>([fleet.cluster, small].map((cluster) 
 /** Runs a round. The first `sending` polling routers contribute on time, and `late` more try after it closes. */
 async function round(cluster: typeof small, asking: readonly number[], sending: number, late = 0): Promise<Seen> {
   const { client } = running;
+  const polling = asking.map((i) => fleet.routers[i]);
+  for (const { id } of polling) asked.get(cluster)?.add(id);
   const about = { action: 'start-round', cluster, overrides: { duration_ms: 1500 } } as const;
-  const open = await client.startRound(cluster, operatorRequest(fleet, fleet.operator, about, nowMs));
+  const open = await client.startRoundWith(polling, cluster, operatorRequest(fleet, fleet.operator, about, nowMs));
   const { round: number, deadline_ms: deadlineMs } = roundConfigMessage.decode(open.announcement.body);
-  const routers = asking.map((i) => new HttpRouter(fleet.view, fleet.routers[i], host));
-  for (const { identity } of routers) {
-    await client.openRound(cluster, { after: number - 1, router: identity.id, waitMs: 0 });
-    asked.get(cluster)?.add(identity.id);
-  }
+  const routers = polling.map((identity) => new HttpRouter(fleet.view, identity, host));
   const built = routers.slice(0, sending + late).map((router) => ({ router, bytes: router.build(open, 3) }));
   for (const { router, bytes } of built.slice(0, sending)) await router.send(client, open, bytes);
   nowMs = deadlineMs;
@@ -56,11 +64,11 @@ async function round(cluster: typeof small, asking: readonly number[], sending: 
   return { cluster, round: number, accepted: sending, active: asked.get(cluster)?.size ?? 0, phase };
 }
 
-const metrics = async (): Promise<string> => (await fetch(`${running.origin}/metrics`)).text();
+const metrics = (): Promise<string> => running.client.readMetrics();
 const fetchRate = async (cluster: string): Promise<number> =>
   Number(new RegExp(`^federation_participation_rate\\{cluster="${cluster}"\\} (.+)$`, 'm').exec(await metrics())?.[1]);
 const fetchOverview = async (cluster: string) => {
-  const { clusters } = (await (await fetch(`${running.origin}/v1/overview`)).json()) as Overview;
+  const { clusters } = await running.client.overview();
   return clusters.find((each) => each.cluster === cluster);
 };
 

@@ -2,24 +2,31 @@
  * Tests plans that violate the fleet policy, both at process startup and when a running coordinator receives a new
  * policy.
  */
-import { type ClusterPolicy, type coordinatorReasons, createClusterHash, partyId } from '@secagg/schema';
+import { type ClusterPolicy, type coordinatorReasons, createClusterHash, defaultFields, partyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { CoordinatorFleet } from './support/fleet';
+import { toStartupFault } from '@secagg/host';
+import { CoordinatorFleet, keys } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { operatorRequest } from './support/parties';
-import { checkConfig, CoordinatorProcess } from './support/process';
+import { checkConfig } from './support/process';
 
-const options = { routers: 3, committee: { size: 1, threshold: 1 } };
+const recommended = { routers: 3, committee: { size: 1, threshold: 1 } };
+/** With periods, the coordinator raises a plan's minimum instead of reporting a conflict. */
+const options = { ...recommended, preset: 'unsigned-layout' } as const;
 const policy = { min_participants_per_group: 3, min_assumed_colluders: 1, max_round_rho_units: 2 ** 35 };
-const tryStart = (fleet: CoordinatorFleet, plan: object): Promise<string> =>
-  CoordinatorProcess.start(fleet, fleet.config({}, plan)).then(
-    async (running) => {
-      await running.stop();
-      return 'it has started';
-    },
-    (error: Error) => error.message,
-  );
+/** Starts the service in this process, and returns the exit status and message that main.ts would produce. */
+async function tryConfig(fleet: CoordinatorFleet, config: object): Promise<string> {
+  try {
+    await (await InProcessCoordinator.start(fleet, config)).stop();
+    return 'it has started';
+  } catch (error) {
+    const { exitCode, message } = toStartupFault(error);
+    return `exit ${exitCode}: ${message}`;
+  }
+}
+
+const tryStart = (fleet: CoordinatorFleet, plan: object): Promise<string> => tryConfig(fleet, fleet.config({}, plan));
 
 it.each<[string, object, RegExp]>([
   [
@@ -29,8 +36,8 @@ it.each<[string, object, RegExp]>([
   ],
   ['epsilon', { privacy: { epsilon: 3 } }, /clusters\.0\.privacy\.epsilon: .*epsilon 3 at .*allows at most epsilon \d/],
   ['noise', { privacy: { rho: 'unsafe-none' } }, /clusters\.0\.privacy\.rho: unsafe-none: .*without noise/],
-])('exits with 78 for invalid %s, as does --check-config', async (_field, plan, text) => {
-  const fleet = new CoordinatorFleet({ ...options, policy: { ...policy, unsafe_no_noise: false } });
+])('exits with 78 for invalid %s, as does --check-config', async (field, plan, text) => {
+  const fleet = new CoordinatorFleet({ ...(field === 'minParticipantsPerGroup' ? options : recommended), policy });
   const config = { minParticipantsPerGroup: 3, privacy: { epsilon: 0.5 }, ...plan };
   const output = await tryStart(fleet, config);
   expect(output).toMatch(/^exit 78: /);
@@ -50,14 +57,10 @@ it('checks the stored policy at startup and lists every violation', async () => 
     ...config
   } = fleet.config({}, { ...fits, privacy: { epsilon: 5 }, groups: 1 });
   const clusters = config.clusters as object[];
-  const start = CoordinatorProcess.start(fleet, {
+  const output = await tryConfig(fleet, {
     ...config,
     clusters: [{ ...clusters[0], groups: 2, maxParticipants: 9, minParticipantsPerGroup: 1 }],
   });
-  const output = await start.then(
-    () => '',
-    (error: Error) => error.message,
-  );
   expect(output).toMatch(/^exit 78: /);
   expect(output).toContain('clusters.0.minParticipantsPerGroup: 1');
   expect(output).toContain('clusters.0.groups: 2');
@@ -175,7 +178,7 @@ describe.each<[string, Partial<ClusterPolicy>]>([
 });
 
 it('becomes unready if its own certificate is revoked', async () => {
-  const fleet = new CoordinatorFleet(options);
+  const fleet = new CoordinatorFleet(recommended);
   const running = await InProcessCoordinator.start(fleet);
   try {
     await running.client.putFleet(fleet.sign([1]));
@@ -186,4 +189,15 @@ it('becomes unready if its own certificate is revoked', async () => {
   } finally {
     await running.stop();
   }
+});
+
+it('serves the planned catalogue if the policy signs no layout', async () => {
+  const fleet = new CoordinatorFleet(options);
+  const running = await InProcessCoordinator.start(fleet);
+  expect(await running.client.catalogue(fleet.cluster).finally(() => running.stop())).toEqual({
+    cluster: fleet.cluster,
+    keys,
+    fields: defaultFields({ unitsPerRequest: 32_768 }),
+    max_requests_per_router: 10_000,
+  });
 });

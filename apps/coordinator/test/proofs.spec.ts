@@ -1,7 +1,6 @@
 /** Tests the decision and inclusion proofs that a coordinator serves, including after a round has left memory. */
 import { deriveEpoch, deriveRound, verifyDecisionProof, verifyInclusionProof } from '@secagg/protocol';
 import { decisionProofMessage, inclusionProofMessage, roundConfigMessage, SecaggError } from '@secagg/schema';
-import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { holdRounds } from './support/held-rounds';
 import { InProcessCoordinator } from './support/in-process';
@@ -80,13 +79,13 @@ describe('proofs', () => {
             verifyInclusionProof(verified, id, await running.client.inclusion(fleet.cluster, number, id)).standing,
         ),
       );
-      const proof = await request(
-        `${running.origin}/v1/clusters/${fleet.cluster}/rounds/${number}/inclusion?router=router-3`,
+      const proof = await running.client.read(
+        `/v1/clusters/${fleet.cluster}/rounds/${number}/inclusion?router=router-3`,
       );
       return {
         places,
         decision: await shown(number).then(({ decision, decidedBy }) => ({ decision, decidedBy })),
-        bytes: Buffer.from(await proof.body.arrayBuffer()),
+        bytes: Buffer.from(await proof.arrayBuffer()),
       };
     };
     const served = await all();
@@ -114,7 +113,7 @@ describe('proofs', () => {
     ['/1/inclusion?router=..%2F', 422, 'invalid'],
     ['/0/decision', 422, 'invalid'],
   ])('responds to %s with %i %s', async (path, status, code) => {
-    const reply = await request(`${running.origin}/v1/clusters/${fleet.cluster}/rounds${path}`);
-    expect([reply.statusCode, ((await reply.body.json()) as { code: string }).code]).toEqual([status, code]);
+    const reply = await running.client.read(`/v1/clusters/${fleet.cluster}/rounds${path}`);
+    expect([reply.status, ((await reply.json()) as { code: string }).code]).toEqual([status, code]);
   });
 });

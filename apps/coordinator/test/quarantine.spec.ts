@@ -18,6 +18,7 @@ const now = () => nowMs;
 const createHost = (seed: number) => ({ random: unsafeBytes(uniform(700 + seed)), now });
 
 const fleet = new CoordinatorFleet({
+  preset: 'unsigned-layout',
   routers: 12,
   committee: { size: 1, threshold: 1 },
   minParticipants: 1,

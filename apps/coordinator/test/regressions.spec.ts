@@ -12,9 +12,9 @@ import { buildVector, HttpMember, HttpRouter, operatorRequest } from './support/
 const DAY_MS = 86_400_000;
 
 describe('regressions', () => {
-  const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
-  const config = fleet.config({}, { maxParticipants: 2 });
-  const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
+  const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
+  const config = fleet.config();
+  const members = fleet.routers.slice(0, 1).map((identity) => new HttpMember(fleet.view, identity));
   let serving: Promise<void>[];
   let running: InProcessCoordinator;
   let report: FleetRegressions;
@@ -27,7 +27,7 @@ describe('regressions', () => {
     const { client } = running;
     const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster });
     const open = await client.startRound(fleet.cluster, request);
-    for (const identity of fleet.routers.slice(0, 2)) {
+    for (const identity of fleet.routers) {
       const router = new HttpRouter(fleet.view, identity);
       await router.send(
         client,

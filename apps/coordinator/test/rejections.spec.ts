@@ -24,16 +24,17 @@ import { HttpRouter, operatorRequest } from './support/parties';
 const flip = (bytes: Bytes, at = 0): Bytes => bytes.map((byte, i) => (i === at ? byte ^ 1 : byte));
 
 describe('invalid contributions', () => {
-  const fleet = new CoordinatorFleet({ routers: 8, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 8, committee: { size: 4, threshold: 2 } });
   const expired = fleet.certify('router-expired', ['router'], Date.now() - 1);
   const operatorOnly = fleet.certify('not-a-router', ['operator']);
   const revoked = fleet.certify('router-revoked', ['router']);
   fleet.sign([fleet.lastSerial]);
   fleet.writeDocuments();
-  const good = fleet.routers.slice(0, 3).map((identity) => new HttpRouter(fleet.view, identity));
+  const good = [0, 1, 2, 3, 5].map((i) => new HttpRouter(fleet.view, fleet.routers[i]));
   let running: InProcessCoordinator;
   let open: OpenRound;
   let bodies: Bytes[];
+  let unsent: Bytes;
 
   beforeAll(async () => {
     running = await InProcessCoordinator.start(fleet);
@@ -45,10 +46,11 @@ describe('invalid contributions', () => {
       operatorRequest(fleet, fleet.operator, {
         action: 'start-round',
         cluster: fleet.cluster,
-        // The round stays open for all tests until the fifth valid contribution fills it.
-        overrides: { max_participants: 5, duration_ms: 600_000 },
+        // The round stays open for all tests until the seventh valid contribution fills it.
+        overrides: { max_participants: 7, duration_ms: 600_000 },
       }),
     );
+    unsent = new HttpRouter(fleet.view, fleet.routers[4]).build(open, 5);
     bodies = good.map((router) => router.build(open, 5));
     for (const [i, router] of good.entries()) await router.send(client, open, bodies[i]);
   });
@@ -64,14 +66,13 @@ describe('invalid contributions', () => {
     return 'accepted';
   };
 
-  /** Builds a contribution from an unused router, re-signs it with an altered header, and then alters its parts. */
+  /** Re-signs the contribution of an unused router with an altered header, and then alters its parts. */
   const altered = (
     change: (parts: ReturnType<typeof contributionMessage.decode>) => void,
     header: object = {},
     identity = fleet.routers[4],
   ): Bytes => {
-    const router = new HttpRouter(fleet.view, fleet.routers[4]);
-    const parts = contributionMessage.decode(router.build(open, 5));
+    const parts = contributionMessage.decode(unsent);
     parts.header = signDocument(
       headerMessage,
       fleet.authority.fleet,
@@ -179,7 +180,11 @@ describe('invalid contributions', () => {
     ['another configuration', () => altered(nothing, { config_hash: new Uint8Array(32) }), 'wrong_config'],
     ['another epoch', () => altered(nothing, { epoch_hash: new Uint8Array(32) }), 'wrong_epoch'],
     ['another group', () => altered(nothing, { group: 1 }), 'wrong_group'],
-    ['a second contribution from a router', () => altered(nothing, {}, fleet.routers[0]), 'duplicate'],
+    [
+      'a second contribution from a router',
+      () => new HttpRouter(fleet.view, fleet.routers[0]).build(open, 5),
+      'duplicate',
+    ],
     ['an unknown round', () => bodies[0], 'no_round', 99],
   ])('rejects %s', async (_name, make, code, round = 1) => {
     expect(await getErrorCode(make(), round)).toBe(code);
@@ -242,13 +247,13 @@ describe('invalid contributions', () => {
     await last.send(running.client, open, last.build(open, 5));
     expect((await running.client.roundStatus(fleet.cluster, 1, { waitMs: 20_000 }))?.phase).toBe('published');
     expect((await running.client.signal(fleet.cluster))?.signal).toMatchObject({
-      participant_count: 5,
-      reward_signals: { 'm1:t1': { total_samples: 25 } },
+      participant_count: 7,
+      reward_signals: { 'm1:t1': { total_samples: 35 } },
     });
     let text = '';
     // The coordinator counts a round only after it has stored the signal and reloaded the scores.
     await until(async () => {
-      text = await (await request(`${running.origin}/metrics`)).body.text();
+      text = await running.client.readMetrics();
       return /^federated_rounds_completed\{.*\} [1-9]/m.test(text);
     });
     const count = (name: string) => Number(new RegExp(`^${name.replace(/[{}]/g, '\\$&')} (\\d+)`, 'm').exec(text)?.[1]);
@@ -260,9 +265,9 @@ describe('invalid contributions', () => {
     expect(count('secure_agg_failures_total{reason="stale_round"}')).toBe(3);
     expect(count('federation_failed_authentications')).toBe(7);
     expect(count('federation_malformed_messages')).toBe(10);
-    expect(count(`federated_reward_batches_total{cluster="${fleet.cluster}"}`)).toBe(5);
+    expect(count(`federated_reward_batches_total{cluster="${fleet.cluster}"}`)).toBe(7);
     expect(count(`federated_rounds_completed{cluster="${fleet.cluster}"}`)).toBe(1);
-    expect(count(`secure_agg_participants{cluster="${fleet.cluster}"}`)).toBe(5);
+    expect(count(`secure_agg_participants{cluster="${fleet.cluster}"}`)).toBe(7);
     expect(text).not.toMatch(/router-\d/);
   });
 
@@ -289,7 +294,7 @@ describe('invalid contributions', () => {
     expect(await told({ body: new Uint8Array(9), signature: new Uint8Array(64) })).toBe('bad_signature');
     expect(await told(open.announcement)).toBe('noted');
     expect((await client.latestRound(fleet.cluster))?.phase).toBe('published');
-    const text = await (await request(`${running.origin}/metrics`)).body.text();
+    const text = await running.client.readMetrics();
     expect(text).toContain('federation_failed_authentications 10\n');
   });
 });

@@ -25,7 +25,7 @@ import pg from 'pg';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
-import { connectAs, pollAs, RECOMMENDED } from './support/recommended';
+import { FleetClient } from './support/client';
 
 const number = (name: string, byDefault: number): number => Number(process.env[name] ?? byDefault);
 const ROUTERS = number('TEST_REPLICA_ROUTERS', 80);
@@ -72,7 +72,11 @@ function seeded(seed: string): () => number {
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new CoordinatorFleet({ routers: ROUTERS, committee: { size: 4, threshold: 2 }, ...RECOMMENDED });
+    fleet = new CoordinatorFleet({
+      preset: 'recommended-exact',
+      routers: ROUTERS,
+      committee: { size: 4, threshold: 2 },
+    });
     const config = fleet.config(
       {
         leaseMs: 1000,
@@ -90,7 +94,7 @@ function seeded(seed: string): () => number {
         return { status: 502, body: Buffer.from('bad gateway') };
       }),
     );
-    client = connectAs(fleet, fleet.operator, balancer.origin);
+    client = new FleetClient(fleet, balancer.origin);
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => balancer.origin));
     await until(async () => (await client.currentEpoch()) !== undefined, 60_000);
@@ -161,7 +165,6 @@ function seeded(seed: string): () => number {
    */
   const startRound = async (round: number): Promise<OpenRound> => {
     // Each replica receives a third of the polls, so a round starts only after the replicas have shared them.
-    await Promise.all(fleet.routers.map((router) => patient(() => pollAs(fleet, router, balancer.origin))));
     await client
       .startRound(
         fleet.cluster,

@@ -1,29 +1,31 @@
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
+import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { CoordinatorProcess } from './support/process';
 
 describe('when the coordinator is killed', () => {
-  const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 4, committee: { size: 4, threshold: 2 } });
   // The timeouts leave enough time for a restart on a busy machine.
   const config = fleet.config(
     { timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 } },
     { durationMs: 120_000 },
   );
-  const members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
-  let coordinator: CoordinatorProcess;
+  const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
+  /** Only a coordinator that is about to crash or receive a signal is a separate process. */
+  let coordinator: CoordinatorProcess | InProcessCoordinator;
   let serving: Promise<void>[] = [];
 
   beforeAll(async () => {
-    coordinator = await CoordinatorProcess.start(fleet, config);
+    coordinator = await InProcessCoordinator.start(fleet, config);
     serving = members.map((member) => member.serve(() => coordinator.origin));
     await until(async () => (await coordinator.client.currentEpoch()) !== undefined);
   });
   afterAll(async () => {
     for (const member of members) member.stop();
     await Promise.all(serving);
-    await coordinator.kill();
+    await coordinator.stop();
   });
 
   /** Starts a round that closes once it has this many contributions. */
@@ -37,11 +39,16 @@ describe('when the coordinator is killed', () => {
       }),
     );
 
-  const restart = async (environment: Record<string, string> = {}) => {
-    coordinator = await CoordinatorProcess.start(fleet, config, environment);
+  const restart = async () => {
+    coordinator = await InProcessCoordinator.start(fleet, config);
+  };
+  const replaceWithProcess = async (environment: Record<string, string> = {}): Promise<CoordinatorProcess> => {
+    await coordinator.stop();
+    return (coordinator = await CoordinatorProcess.start(fleet, config, environment));
   };
 
   it('retains acknowledged contributions and repeats their receipts', async () => {
+    const dying = await replaceWithProcess();
     const open = await startRound(3);
     const routers = fleet.routers.slice(0, 3).map((identity) => new HttpRouter(fleet.view, identity));
     const bodies = routers.map((router) => router.build(open, 10));
@@ -49,7 +56,7 @@ describe('when the coordinator is killed', () => {
       await routers[0].send(coordinator.client, open, bodies[0]),
       await routers[1].send(coordinator.client, open, bodies[1]),
     ];
-    expect(await coordinator.kill()).toEqual({ code: null, signal: 'SIGKILL' });
+    expect(await dying.kill()).toEqual({ code: null, signal: 'SIGKILL' });
     await restart();
 
     expect(await coordinator.client.latestRound(fleet.cluster)).toMatchObject({
@@ -82,10 +89,9 @@ describe('when the coordinator is killed', () => {
     const before = ((await coordinator.client.latestRound(fleet.cluster)) as { round: number }).round;
     // Wait for the last transcript, or the new process would write it at startup and hit the crash point there.
     await coordinator.client.transcript(fleet.cluster, before);
-    await coordinator.kill();
-    await restart({ SECAGG_UNSAFE_CRASH_AT: failpoint });
-    const open = await startRound(5);
-    const dying = coordinator;
+    const dying = await replaceWithProcess({ SECAGG_UNSAFE_CRASH_AT: failpoint });
+    const open = await startRound(4);
+
     const routers = fleet.routers.map((identity) => new HttpRouter(fleet.view, identity));
     const retry = async (router: HttpRouter, bytes: Bytes) => {
       for (;;) {
@@ -102,21 +108,20 @@ describe('when the coordinator is killed', () => {
     await restart();
     await sending;
     const status = await coordinator.client.roundStatus(fleet.cluster, before + 1, { waitMs: 30_000 });
-    expect(status).toMatchObject({ round: before + 1, phase: 'published', contributions: 5 });
-    expect((await routers[4].settle(coordinator.client, fleet.cluster, before + 1)).outcome).toBe('included');
+    expect(status).toMatchObject({ round: before + 1, phase: 'published', contributions: 4 });
+    expect((await routers[3].settle(coordinator.client, fleet.cluster, before + 1)).outcome).toBe('included');
     const published = await coordinator.client.signal(fleet.cluster);
     expect(published?.signal).toMatchObject({
       aggregation_round: before + 1,
-      reward_signals: { 'm1:t1': { total_samples: 35 } },
+      reward_signals: { 'm1:t1': { total_samples: 28 } },
     });
   });
 
   it('exits cleanly on SIGTERM while a long poll is open', async () => {
+    await replaceWithProcess();
     const waiting = coordinator.client.openRound(fleet.cluster, { after: 1000, router: 'router-0', waitMs: 50_000 });
     // No router has polled before, so the gauge shows that this poll has arrived.
-    await until(async () =>
-      /^federation_nodes_active 1$/m.test(await (await fetch(`${coordinator.origin}/metrics`)).text()),
-    );
+    await until(async () => /^federation_nodes_active 1$/m.test(await coordinator.client.readMetrics()));
     const ended = coordinator.stop();
     expect(await waiting).toBeUndefined();
     expect(await ended).toEqual({ code: 0, signal: null });

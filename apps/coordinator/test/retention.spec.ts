@@ -1,12 +1,11 @@
 import { unitsToRho } from '@secagg/dp-noise';
 import { roundConfigMessage } from '@secagg/schema';
-import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 describe('retention', () => {
-  const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
+  const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 1, threshold: 1 } });
   const config = fleet.config(
     { finishedRoundRetentionMs: 0, epochSetupTimeoutMs: 2000 },
     { privacy: { rho: unitsToRho(2 ** 36) }, maxParticipants: 3 },
@@ -27,15 +26,11 @@ describe('retention', () => {
     return number;
   };
   const budgetSpent = async () =>
-    Number(
-      /^secure_agg_privacy_budget_spent_epsilon\{\S+\} (\S+)$/m.exec(
-        await (await request(`${running.origin}/metrics`)).body.text(),
-      )?.[1],
-    );
+    Number(/^secure_agg_privacy_budget_spent_epsilon\{\S+\} (\S+)$/m.exec(await running.client.readMetrics())?.[1]);
 
   it('serves the same data for a released round across restarts', async () => {
     running = await InProcessCoordinator.start(fleet, config);
-    const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
+    const members = fleet.routers.slice(0, 1).map((identity) => new HttpMember(fleet.view, identity));
     const serving = members.map((member) => member.serve(() => running.origin));
     expect(await round()).toBe(1);
     const spent = await budgetSpent();

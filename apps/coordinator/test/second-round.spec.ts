@@ -33,7 +33,7 @@ it('rejects a second open round without consuming the request', async () => {
       details: { status: 409, round: 1 },
     });
   expect(await client.latestRound(fleet.cluster)).toMatchObject({ round: 1, phase: 'collecting' });
-  const metrics = await (await fetch(`${running.origin}/metrics`)).text();
+  const metrics = await running.client.readMetrics();
   expect(metrics).toMatch(/^secure_agg_failures_total\{reason="policy"\} 3$/m);
 });
 

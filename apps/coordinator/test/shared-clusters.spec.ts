@@ -10,7 +10,7 @@ afterAll(() => server?.stop());
 
 (server ? it : it.skip)('propagates reloaded clusters to replicas that had the same configuration', async () => {
   useDatabases(() => (server as TestPostgres).createDatabase());
-  const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 3, committee: { size: 1, threshold: 1 } });
   const more = [...keys, 'm3:t1'];
   const before = fleet.config({ autoEpochs: false });
   const other = fleet.config({ autoEpochs: false }, { keys: ['m9:t1'] });

@@ -19,7 +19,7 @@ let keys: ReaderKeys;
 let token: string;
 let monitorPort: number;
 
-async function start(options: Partial<CoordinatorFleetOptions>): Promise<void> {
+async function start(options: Partial<CoordinatorFleetOptions> = {}): Promise<void> {
   fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 }, ...options });
   token = fleet.writeLogin('reader', 'viewer');
   keys = getKeys(fleet, fleet.routers[0]);
@@ -47,7 +47,7 @@ async function pollAsNode(url: string): Promise<void> {
 }
 
 describe('if only members can read', () => {
-  beforeEach(() => start({ fleetPolicy: { readers: 'members' } }));
+  beforeEach(() => start());
 
   it('rejects a header for another path, query, fleet or time', async () => {
     const captured = signWith(keys)(getPoll());
@@ -163,14 +163,14 @@ describe('if only members can read', () => {
 });
 
 it('serves expired documents to an expired member and the authority', async () => {
-  await start({ fleetPolicy: { readers: 'members' }, issuedAtMs: Date.now() - 4000 * DAY_MS });
+  await start({ issuedAtMs: Date.now() - 4000 * DAY_MS });
   expect([await check(signWith(keys), '/v1/fleet'), await check(signWith(keys))]).toEqual(['admitted', 'expired']);
   const authority = signWith({ authorityKey: keys.authorityKey, secretKeys: [fleet.authority.secretKey] });
   expect(await check(authority, '/v1/enrolments')).toBe('admitted');
 });
 
 it("signs again with the coordinator's time if the clocks differ", async () => {
-  await start({ fleetPolicy: { readers: 'members' } });
+  await start();
   await running.stop();
   const config = fleet.config({ autoEpochs: false, loginsFile: fleet.at('logins') });
   running = await InProcessCoordinator.start(fleet, config, { now: () => Date.now() + 3_600_000 });
@@ -180,7 +180,7 @@ it("signs again with the coordinator's time if the clocks differ", async () => {
 });
 
 it('records unsigned polls of an open fleet until the router signs', async () => {
-  await start({});
+  await start({ preset: 'unsigned-layout' });
   const released: Caller = () => ({ 'user-agent': 'secagg/0.1.0' });
   await check(released, getPoll());
   expect((await fetchActivity()).version).toBe('0.1.0');
@@ -191,7 +191,7 @@ it('records unsigned polls of an open fleet until the router signs', async () =>
 
 it('does not count a signing router as waiting in another cluster', async () => {
   const other = createClusterHash('other', 'a-salt-for-tests-only');
-  await start({ otherClusters: [other] });
+  await start({ preset: 'unsigned-layout', otherClusters: [other] });
   await pollAsNode(running.origin);
   const enter = jest.spyOn(WaitingRouters.prototype, 'enter');
   for (const router of ['router-0', 'router-1'])

@@ -1,15 +1,20 @@
 /** Tests that round and budget metrics are labelled by cluster. */
 import { createClusterHash, roundConfigMessage } from '@secagg/schema';
 import { request } from 'undici';
-import { keys, CoordinatorFleet } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const other = createClusterHash('other', 'a-salt-for-tests-only');
 const unknown = 'ffffffffffffffff';
-const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 }, otherClusters: [other] });
+const fleet = new CoordinatorFleet({
+  preset: 'recommended-exact',
+  routers: 3,
+  committee: { size: 1, threshold: 1 },
+  otherClusters: [other],
+});
 const plan = {
-  keys,
+  keys: ['m1:t1'],
   minParticipantsPerGroup: 2,
   maxParticipants: 3,
   sendDelayMs: 0,
@@ -33,7 +38,7 @@ beforeAll(async () => {
 afterAll(() => running.stop());
 
 const samples = async () => {
-  const text = await (await request(`${running.origin}/metrics`)).body.text();
+  const text = await running.client.readMetrics();
   return new Map(text.split('\n').map((line) => [line.slice(0, line.lastIndexOf(' ')), line.split(' ').pop()]));
 };
 async function round(cluster: string, participants: number): Promise<void> {
@@ -70,7 +75,7 @@ it('counts each cluster separately and adds no labels for unknown clusters', asy
   await round(fleet.cluster, 3);
   await round(other, 2);
   await request(`${running.origin}/v1/clusters/${unknown}/rounds/1/contributions`, { method: 'POST', body: 'x' });
-  await request(`${running.origin}/v1/clusters/${unknown}/signal`);
+  await running.client.read(`/v1/clusters/${unknown}/signal`);
 
   const after = await samples();
   expect(counts(after, fleet.cluster)).toEqual(['2', '5', '2', '3', '0']);

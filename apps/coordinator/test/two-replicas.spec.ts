@@ -4,10 +4,10 @@ import { decisionProofMessage, type OpenRound, roundConfigMessage, SecaggError }
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
-import { request } from 'undici';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
+import { type FleetClient } from './support/client';
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the replica tests');
@@ -26,7 +26,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
   beforeAll(async () => {
     useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new CoordinatorFleet({ routers: 8, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
     const config = fleet.config(
       { finishedRoundRetentionMs: 0 },
       { maxParticipants: 4, trigger: { kind: 'waiting', routers: 4, atMostEveryMs: 500 } },
@@ -56,8 +56,8 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       }),
     );
   };
-  const gauge = async (origin: string, name: string): Promise<string | undefined> => {
-    const text = await (await request(`${origin}/metrics`)).body.text();
+  const gauge = async (client: FleetClient, name: string): Promise<string | undefined> => {
+    const text = await client.readMetrics();
     return new RegExp(`^${name}\\{cluster="${fleet.cluster}"\\} (.*)$`, 'm').exec(text)?.[1];
   };
   const getRoundNumber = (open: OpenRound): number => roundConfigMessage.decode(open.announcement.body).round;
@@ -70,15 +70,15 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     expect(opens.map(getRoundNumber)).toEqual([1, 1, 1, 1]);
     expect(opens.slice(1)).toEqual([opens[0], opens[0], opens[0]]);
     await contributeTo(opens[0], [one, two, two, one]);
-    for (const { client, origin } of [two, one]) {
+    for (const { client } of [two, one]) {
       await until(async () => (await client.roundStatus(fleet.cluster, 1, { waitMs: 1000 }))?.phase === 'published');
       expect((await client.signal(fleet.cluster))?.signal).toMatchObject({
         aggregation_round: 1,
         reward_signals: { 'm1:t1': { total_samples: 8 } },
       });
       expect((await client.transcript(fleet.cluster, 1)).contributions).toHaveLength(4);
-      await until(async () => (await gauge(origin, 'secure_agg_participants')) === '4');
-      expect(await gauge(origin, 'federation_participation_rate')).toBe('1');
+      await until(async () => (await gauge(client, 'secure_agg_participants')) === '4');
+      expect(await gauge(client, 'federation_participation_rate')).toBe('1');
       // The round is recorded, although a single group cannot be scored.
       expect(await client.suspicion(fleet.cluster)).toMatchObject({ rounds: 0, latest_round: 1, suspects: [] });
       const proof = decisionProofMessage.encode(await client.decision(fleet.cluster, 1));
@@ -93,8 +93,8 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   });
 
   it('reports the same active routers and members at both replicas', async () => {
-    const counts = async ({ origin }: InProcessCoordinator): Promise<string> => {
-      const text = await (await fetch(`${origin}/metrics`)).text();
+    const counts = async ({ client }: InProcessCoordinator): Promise<string> => {
+      const text = await client.readMetrics();
       return ['federation_nodes_active', 'federation_committee_answering']
         .map((name) => new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1])
         .join();
@@ -108,8 +108,8 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster }),
     );
     const [first, second] = [
-      new HttpRouter(fleet.view, fleet.routers[5]),
-      new HttpRouter(fleet.view, fleet.routers[5]),
+      new HttpRouter(fleet.view, fleet.routers[4]),
+      new HttpRouter(fleet.view, fleet.routers[4]),
     ];
     const outcomes = await Promise.all([
       getErrorCode(first.send(one.client, open, first.build(open, 1))),
@@ -120,21 +120,18 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     await until(async () => (await one.client.evidenceList()).length > 0);
     const kept = await two.client.evidenceList();
     expect(kept).toMatchObject([
-      { kind: 'two-contributions', party: fleet.routers[5].id, round: getRoundNumber(open), excluded: false },
+      { kind: 'two-contributions', party: fleet.routers[4].id, round: getRoundNumber(open), excluded: false },
     ]);
     expect(await one.client.evidenceList()).toEqual(kept);
     const evidence = await two.client.evidence(kept[0].id);
     expect(verifyEvidence(fleet.authority.publicKey, evidence)).toMatchObject({
       kind: 'two-contributions',
-      party: fleet.routers[5].id,
+      party: fleet.routers[4].id,
     });
     await Promise.all([one.client.sendEvidence(evidence), two.client.sendEvidence(evidence)]);
     expect(await two.client.evidenceList()).toEqual(kept);
     // The round's capacity is also enforced across both replicas.
-    const others = fleet.routers
-      .filter((_, i) => i !== 5)
-      .slice(0, 6)
-      .map((identity) => new HttpRouter(fleet.view, identity));
+    const others = fleet.routers.slice(0, 4).map((identity) => new HttpRouter(fleet.view, identity));
     const sent = await Promise.all(
       others.map((router, i) => getErrorCode(router.send([one, two][i % 2].client, open, router.build(open, 1)))),
     );

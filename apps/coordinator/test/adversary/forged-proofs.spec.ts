@@ -11,12 +11,11 @@ import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';
 import { buildVector, HttpMember, HttpRouter, operatorRequest } from '../support/parties';
 import { CoordinatorProcess } from '../support/process';
-import { connectAs, pollAs, RECOMMENDED } from '../support/recommended';
 
 const fleet = new CoordinatorFleet({
+  preset: 'recommended-exact',
   routers: 8,
   committee: { size: 4, threshold: 2 },
-  ...RECOMMENDED,
 });
 /** The honest routers are exactly the three quarters that a period needs. */
 const routers = fleet.routers.slice(0, 6).map((identity) => new HttpRouter(fleet.view, identity));
@@ -45,7 +44,7 @@ beforeAll(async () => {
   // Wait for every report, so that the malicious member's report is never late.
   const timings = { reportGraceMs: 30_000, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 240_000 };
   coordinator = await CoordinatorProcess.start(fleet, fleet.config({ autoEpochs: false, timings }));
-  operator = connectAs(fleet, fleet.operator, coordinator.origin);
+  operator = coordinator.client;
   serving = members.map((member) => member.serve(() => coordinator.origin));
   await operator.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
   await until(async () => (await operator.currentEpoch()) !== undefined);
@@ -53,7 +52,7 @@ beforeAll(async () => {
 afterEach(() => lies.clear());
 afterAll(async () => {
   for (const member of members) member.stop();
-  await operator.close();
+
   await coordinator.stop();
   await Promise.all(serving);
 });
@@ -63,7 +62,6 @@ afterAll(async () => {
  * @returns the check that rejected the attacker's contribution, if any
  */
 async function runRound(attack?: { readonly router: number; readonly forgery: Forgery }): Promise<unknown> {
-  for (const router of fleet.routers) await pollAs(fleet, router, coordinator.origin);
   const overrides = { max_participants: routers.length + (attack?.forgery === 'false-share' ? 1 : 0) };
   const request = { action: 'start-round', cluster: fleet.cluster, overrides, force: true } as const;
   const open = await operator.startRound(fleet.cluster, operatorRequest(fleet, fleet.operator, request));

@@ -37,7 +37,7 @@ import { CoordinatorProcess } from '../support/process';
 
 type Lie = (answer: AnswerBody, liar: MaliciousMember) => AnswerBody | Promise<AnswerBody>;
 
-const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 }, policy: { max_groups: 2 } });
+const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
 const switches = join(fleet.folder, 'checks-off');
 let coordinator: CoordinatorProcess;
 let members: HttpMember[];
@@ -144,6 +144,7 @@ const openRound = (groups = 1): Promise<OpenRound> =>
     operatorRequest(fleet, fleet.operator, {
       action: 'start-round',
       cluster: fleet.cluster,
+
       overrides: { groups },
       force: true,
     }),
@@ -280,7 +281,7 @@ const forged: Record<
   {
     readonly layers: readonly string[];
     readonly identity?: Identity;
-    readonly change?: (round: VerifiedRound) => Partial<ContributionHeader>;
+    readonly change?: () => Partial<ContributionHeader>;
   }
 > = {
   'from an unknown router': {
@@ -291,10 +292,6 @@ const forged: Record<
     layers: ['header.signature'],
     identity: { id: fleet.routers[1].id, secretKey: random(32) },
   },
-  'for another group': {
-    layers: ['header.group'],
-    change: ({ config }) => ({ group: 1 - groupOf(config, fleet.routers[4].id) }),
-  },
   'for another round': { layers: ['header.round'], change: () => ({ round: 999 as ContributionHeader['round'] }) },
   'for another configuration': { layers: ['header.config'], change: () => ({ config_hash: random(32) }) },
   'for another epoch': { layers: ['header.epoch'], change: () => ({ epoch_hash: random(32) }) },
@@ -304,20 +301,32 @@ const forged: Record<
   },
 };
 
+/** Expects each check to reject the contribution in turn, and the coordinator to accept it once all are disabled. */
+async function expectLayers({ config }: VerifiedRound, bytes: Bytes, layers: readonly string[]): Promise<void> {
+  for (let taken = 0; taken <= layers.length; taken++) {
+    writeFileSync(switches, layers.slice(0, taken).join('\n'));
+    const outcome = await coordinator.client.contribute(fleet.cluster, config.round, bytes).then(
+      () => 'accepted',
+      (error: SecaggError) => error.details.check,
+    );
+    expect(outcome).toBe(layers.at(taken) ?? 'accepted');
+  }
+  writeFileSync(switches, '');
+}
+
 it.each(Object.entries(forged))(
   'rejects a contribution %s',
   async (_name, { layers, identity = fleet.routers[4], change = () => ({}) }) => {
-    const open = await openRound(2);
-    const round = verifyRound(open);
-    const bytes = contribution(round, identity, change(round));
-    for (let taken = 0; taken <= layers.length; taken++) {
-      writeFileSync(switches, layers.slice(0, taken).join('\n'));
-      const refusal = await coordinator.client.contribute(fleet.cluster, round.config.round, bytes).then(
-        () => undefined,
-        (error: SecaggError) => error.details.check,
-      );
-      expect(refusal).toBe(layers.at(taken));
-    }
-    writeFileSync(switches, '');
+    const round = verifyRound(await openRound());
+    await expectLayers(round, contribution(round, identity, change()), layers);
   },
 );
+
+// This test runs last, because it replaces the policy.
+it('rejects a contribution for another group if the policy allows groups', async () => {
+  await coordinator.client.putFleet(fleet.switchPreset('unsigned-layout', { max_groups: 2 }));
+  const router = new HttpRouter(fleet.view, fleet.routers[4]);
+  const round = checkRound(router.state, router, await openRound(2), Date.now());
+  const group = 1 - groupOf(round.config, router.identity.id);
+  await expectLayers(round, contribution(round, router.identity, { group }), ['header.group']);
+});

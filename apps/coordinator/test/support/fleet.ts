@@ -6,8 +6,16 @@ import { type generateIdentityKey } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
 import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import {
+  createPresetTerms,
+  type PolicyPreset,
+  type PresetOptions,
+  type PresetTerms,
+} from '@secagg/testbed/policy-presets';
+import { createReadSigner } from '@secagg/testbed/signed-reads';
+import { listSignedKeys } from '@secagg/schema/internal';
 
-export interface CoordinatorFleetOptions {
+export interface CoordinatorFleetOptions extends PresetOptions {
   readonly routers: number;
   readonly committee: { readonly size: number; readonly threshold: number };
   /** How many of the first routers are committee candidates. Defaults to the committee size. */
@@ -23,6 +31,7 @@ export interface CoordinatorFleetOptions {
   readonly issuedAtMs?: number;
 }
 
+/** The catalogue of a cluster whose policy signs no pairs. */
 export const keys = ['m1:t1', 'm1:t2', 'm2:t1'];
 
 let newDatabase: (() => string) | undefined;
@@ -37,6 +46,9 @@ export class CoordinatorFleet extends TrialFleetDirectory {
   readonly operator: Identity;
   readonly coordinator: Identity;
   readonly databaseUrl = newDatabase?.();
+  terms: PresetTerms;
+  /** The routers' latest keys, by id. */
+  private readonly readers = new Map<string, Identity>();
 
   constructor(private readonly options: CoordinatorFleetOptions) {
     const { issuedAtMs } = options;
@@ -46,12 +58,14 @@ export class CoordinatorFleet extends TrialFleetDirectory {
       cluster: createClusterHash('test', 'a-salt-for-tests-only'),
       ...(issuedAtMs === undefined ? {} : { nowMs: () => issuedAtMs }),
     });
+    this.terms = createPresetTerms(options, options.policy);
     const candidates = options.candidates ?? options.committee.size;
     this.coordinator = this.enrol('coordinator', ['coordinator']);
     this.operator = this.certify('operator', ['operator']);
     this.routers = Array.from({ length: options.routers }, (_, i) =>
       this.certify(`router-${i}`, i < candidates ? ['router', 'committee'] : ['router']),
     );
+    for (const router of this.routers) this.readers.set(router.id, router);
     this.sign();
     this.writeDocuments();
   }
@@ -59,7 +73,16 @@ export class CoordinatorFleet extends TrialFleetDirectory {
   /** Replaces a party's certificate, optionally with a new key. */
   certifyAgain({ id, secretKey }: Identity, key?: ReturnType<typeof generateIdentityKey>): Identity {
     this.recertify(id, key?.publicKey);
-    return { id, secretKey: key?.secretKey ?? secretKey };
+    const identity = { id, secretKey: key?.secretKey ?? secretKey };
+    this.readers.set(id, identity);
+    return identity;
+  }
+
+  /** Signs a read as the router or member that its query names, and otherwise as the operator. */
+  signRead(target: string, atMs: number): string {
+    const query = new URLSearchParams(target.split('?')[1]);
+    const party = this.readers.get(query.get('router') ?? query.get('member') ?? '') ?? this.operator;
+    return createReadSigner(this.authority.publicKey, party)(target, atMs);
   }
 
   /** Signs new versions of the policy and roster, including all certificates issued so far. */
@@ -67,13 +90,14 @@ export class CoordinatorFleet extends TrialFleetDirectory {
     const { committee, candidates, minParticipants = 2, policy: terms, fleetPolicy, otherClusters = [] } = this.options;
     return this.signDocuments(
       {
+        ...this.terms.fleet,
         ...fleetPolicy,
         clusters: [this.cluster, ...otherClusters].sort().map((cluster) =>
           clusterTerms(cluster, {
             min_participants_per_group: minParticipants,
             max_round_rho_units: 2 ** 45,
             budget_rho_units: 2 ** 50,
-            unsafe_no_noise: true,
+            ...this.terms.cluster,
             ...terms,
             ...otherTerms,
           }),
@@ -85,6 +109,12 @@ export class CoordinatorFleet extends TrialFleetDirectory {
       },
       revokedSerials,
     );
+  }
+
+  /** Signs new documents with another preset. */
+  switchPreset(preset: PolicyPreset, otherTerms: Partial<ClusterPolicy>): FleetDocuments {
+    this.terms = createPresetTerms({ preset });
+    return this.sign([], otherTerms);
   }
 
   /** Returns the contents of a coordinator configuration file, with relative paths. */
@@ -102,10 +132,10 @@ export class CoordinatorFleet extends TrialFleetDirectory {
       clusters: [
         {
           cluster: this.cluster,
-          keys,
+          keys: this.terms.cluster.layout?.pairs ? listSignedKeys(this.terms.cluster.layout.pairs) : keys,
           minParticipantsPerGroup: this.options.minParticipants ?? 2,
           maxParticipants: Math.max(this.options.routers, this.options.minParticipants ?? 2),
-          privacy: { rho: 'unsafe-none' },
+          privacy: { rho: this.terms.rho },
           sendDelayMs: 0,
           durationMs: 20_000,
           ...plan,

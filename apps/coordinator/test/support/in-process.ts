@@ -1,10 +1,10 @@
 /** Runs a coordinator inside the test process, on a free port. */
 import { utimesSync } from 'node:fs';
-import { CoordinatorClient } from '@secagg/client';
 import { type HostOptions } from '@secagg/host';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { type Service, startCoordinator } from '../../src/service';
+import { FleetClient } from './client';
 import { type CoordinatorFleet } from './fleet';
 import { HttpMember, type UnsafeHost } from './parties';
 
@@ -16,7 +16,7 @@ export class InProcessCoordinator {
   private constructor(
     readonly fleet: CoordinatorFleet,
     readonly service: Service,
-    readonly client: CoordinatorClient,
+    readonly client: FleetClient,
     readonly configFile: string,
   ) {}
 
@@ -35,12 +35,7 @@ export class InProcessCoordinator {
       },
       ...options,
     });
-    return new InProcessCoordinator(
-      fleet,
-      service,
-      new CoordinatorClient({ url: service.url, connections: 64 }),
-      configFile,
-    );
+    return new InProcessCoordinator(fleet, service, new FleetClient(fleet, service.url, options.now), configFile);
   }
 
   get origin(): string {

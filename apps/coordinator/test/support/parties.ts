@@ -40,9 +40,9 @@ import {
   voteReady,
 } from '@secagg/protocol';
 import {
+  accumulate,
   type Bytes,
   type ClusterHash,
-  encodeObservation,
   epochCertificateMessage,
   epochMessage,
   type MemberIndex,
@@ -80,18 +80,11 @@ export const operatorRequest = (
     operator.secretKey,
   );
 
-/** Builds a vector with `requests` successful requests for the first key, each taking `latency` seconds. */
+/** Builds a vector with `requests` successful requests for `m1:t1`, each taking `latency` seconds. */
 export function buildVector(round: VerifiedRound, requests: number, latency = 1): Float64Array {
-  const { layout } = round.config;
-  const vector = new Float64Array(round.dimension);
-  const row = new Float64Array(layout.fields.length);
-  for (let i = 0; i < requests; i++) {
-    const k = encodeObservation(layout, { model: 'm1', task: 't1', success: true, latency_s: latency }, row);
-    row.forEach((value, f) => {
-      vector[k * layout.fields.length + f] += value;
-    });
-  }
-  return vector;
+  const request = { model: 'm1', task: 't1', success: true, latency_s: latency };
+  // Adding zero turns a negative zero into the zero that a decrypted sum has.
+  return accumulate(round.config.layout, [request]).vector.map((value) => requests * value + 0);
 }
 
 /** Replaces a party's random source and clock, to make a run deterministic. */
@@ -154,6 +147,7 @@ export class HttpRouter implements RouterContext {
 export class HttpMember {
   readonly state: MemberState;
   private readonly opened = new Map<string, OpenedViews>();
+  private readonly clients = new Map<string, CoordinatorClient>();
   private readonly stopped = new AbortController();
   /** The unexpected error that ended `serve`, if any. */
   failure: Error | undefined;
@@ -175,11 +169,9 @@ export class HttpMember {
 
   /** Polls for work until stopped, retrying while the coordinator is unreachable. */
   async serve(origin: () => string): Promise<void> {
-    const { authorityKey, policy } = this.state.view;
-    const signRead = policy.readers && createReadSigner(authorityKey, this.identity);
     let seen: string | undefined;
     while (!this.stopped.signal.aborted) {
-      const client = new CoordinatorClient({ url: origin(), signRead });
+      const client = this.connect(origin());
       try {
         const reply = await client.work(
           this.identity.id,
@@ -194,17 +186,26 @@ export class HttpMember {
           if (!isAllHandled) await new Promise((resolve) => setTimeout(resolve, 50));
         }
       } catch (error) {
-        if (this.stopped.signal.aborted) return;
+        if (this.stopped.signal.aborted) break;
         if (!(error instanceof SecaggError)) {
           this.failure = error as Error;
-          return;
+          break;
         }
         seen = undefined;
         await new Promise((resolve) => setTimeout(resolve, 50));
-      } finally {
-        await client.close();
       }
     }
+    await Promise.all([...this.clients.values()].map((client) => client.close()));
+    this.clients.clear();
+  }
+
+  private connect(url: string): CoordinatorClient {
+    const { authorityKey, policy } = this.state.view;
+    const sign = createReadSigner(authorityKey, this.identity);
+    const signRead = policy.readers && ((target: string) => sign(target, this.unsafeHost.now()));
+    const client = this.clients.get(url) ?? new CoordinatorClient({ url, signRead });
+    this.clients.set(url, client);
+    return client;
   }
 
   stop(): void {

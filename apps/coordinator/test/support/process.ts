@@ -1,10 +1,10 @@
 /** Runs the coordinator as a separate process that tests can kill. */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { CoordinatorClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
+import { FleetClient } from './client';
 import { type CoordinatorFleet } from './fleet';
 
 /** The production build, or one whose checks a test can disable (libs/protocol/test/support/doubles.ts). */
@@ -47,7 +47,7 @@ export class CoordinatorProcess {
   private constructor(
     private readonly service: ServiceProcess,
     readonly port: number,
-    readonly client: CoordinatorClient,
+    readonly client: FleetClient,
     readonly log: readonly LogLine[],
   ) {}
 
@@ -75,12 +75,7 @@ export class CoordinatorProcess {
     const port = await service.port.catch(async () => {
       throw new Error(`exit ${(await service.kill()).code}: ${output}`);
     });
-    return new CoordinatorProcess(
-      service,
-      port,
-      new CoordinatorClient({ url: `http://127.0.0.1:${port}`, connections: 64 }),
-      log,
-    );
+    return new CoordinatorProcess(service, port, new FleetClient(fleet, `http://127.0.0.1:${port}`), log);
   }
 
   /** Signals the most recently started process, which may not be listening yet. */
