@@ -21,7 +21,7 @@ let fleet: TestFleet;
 const services: ServiceProcess[] = [];
 
 beforeEach(() => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new TestFleet({ preset: 'unsigned-layout', routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   for (const service of services.splice(0)) await service.kill();

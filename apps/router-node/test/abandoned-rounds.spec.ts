@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type RewardObservation, roundStatusMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from './support/fleet';
+import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
@@ -21,8 +21,8 @@ let coordinator: CoordinatorDouble;
 let node: NodeProcess;
 let member: NodeProcess;
 
-async function begin(settings: Record<string, string>, cluster: TestFleetOptions['cluster']): Promise<void> {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1, cluster });
+async function begin(settings: Record<string, string>): Promise<void> {
+  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   // The offset, which is read from a file, advances both of the process's clocks and shortens its long timers.
@@ -42,7 +42,7 @@ async function begin(settings: Record<string, string>, cluster: TestFleetOptions
   node = await NodeProcess.start(
     fleet.environment('router-1', port, {
       ...settings,
-      NODE_OPTIONS: `--require ${join(fleet.folder, 'clock.cjs')}`,
+      NODE_OPTIONS: `--require ${join(fleet.folder, 'clock.cjs')} ${coordinator.clock.environment.NODE_OPTIONS}`,
       CLOCK_FILE: join(fleet.folder, 'ahead'),
     }),
   );
@@ -71,7 +71,7 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
     response.end(roundStatusMessage.encode({ cluster, round: 1 as never, phase: 'undecided', contributions: 2 }));
     return true;
   };
-  coordinator.startRound(noisy);
+  await coordinator.publishRound([member, node], noisy);
   await eventually('its part in the round', async () => (await node.client.status()).observations.taken === 2, 40_000);
   await eventually(
     'the undecided state',
@@ -98,7 +98,7 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
   await node.stop('SIGTERM');
   node = await NodeProcess.start(fleet.environment('router-1', coordinator.port, settings));
   expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
-  coordinator.startRound({ ...noisy, durationMs: 30_000 });
+  await coordinator.publishRound([member, node], noisy);
   await eventually(
     'the next round',
     async () => (await node.client.status()).participations[0]?.state === 'included',
@@ -108,7 +108,7 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
 
 it("excludes an abandoned round's observations from later rounds and keeps its charge", async () => {
   const settings = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '1' };
-  await begin(settings, {});
+  await begin(settings);
   await givenUp(settings);
   const { privacy } = await node.client.status();
   expect(privacy?.request_rho).toBeCloseTo(0.05, 6);

@@ -15,7 +15,12 @@ let coordinator: CoordinatorDouble;
 const running: NodeProcess[] = [];
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new TestFleet({
+    preset: 'recommended-exact',
+    routers: 1,
+    committee: { size: 1, threshold: 1 },
+    minParticipants: 1,
+  });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
 });
@@ -59,6 +64,7 @@ const NO_STORE_KEY = { SECAGG_STORE_KEY_FILE: '' };
 it('seals observations, epoch secrets and the identity key on disk', async () => {
   await sealIdentity();
   const node = await start();
+  coordinator.beginPeriod();
   expect(await node.client.postObservations([secret], { idempotencyKey: 'k' })).toMatchObject({ accepted: 1 });
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
@@ -79,8 +85,7 @@ it('seals observations, epoch secrets and the identity key on disk', async () =>
   const again = await start();
   expect(await again.client.postObservations([secret], { idempotencyKey: 'k' })).toMatchObject({ accepted: 1 });
   expect((await again.client.status()).observations.waiting).toBe(1);
-  const key = coordinator.startRound({ maxParticipants: 1, minParticipantsPerGroup: 1 });
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
+  await coordinator.publishRound([again], { minParticipantsPerGroup: 1 });
   await eventually(
     'its settlement',
     async () => (await again.client.signal())?.signal.reward_signals['m1:t1'].total_samples === 1,
@@ -182,8 +187,7 @@ it('rotates the store key safely despite repeated crashes', async () => {
 
   const after = await start();
   expect((await after.client.status()).observations.waiting).toBe(1);
-  const key = coordinator.startRound({ maxParticipants: 1, minParticipantsPerGroup: 1 });
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
+  await coordinator.publishRound([after], { minParticipantsPerGroup: 1 });
   await after.stop();
 
   writeFileSync(storeKeyFile(), old);
@@ -201,20 +205,16 @@ it('requires the right store key for a sealed identity key', async () => {
   expect(node.stderr.join('')).toContain('SECAGG_IDENTITY_KEY_FILE');
 });
 
-it.each([
-  ['the store key', storeKeyFile],
-  ['the identity key', identityFile],
-  ['router.db', () => join(dataDir(), 'router.db')],
-  ['observations.db', () => join(dataDir(), 'observations.db')],
-  ['committee.db', () => join(dataDir(), 'committee.db')],
-])('fails to start if others can read %s', async (_, path) => {
-  const node = await start();
-  await node.stop();
-  chmodSync(path(), 0o640);
-  const refused = await start();
-  await refused.untilEnded();
-  expect(refused.exit).toEqual({ code: 77, signal: null });
-  expect(refused.stderr.join('')).toContain(`chmod 600 ${path()}`);
-  chmodSync(path(), 0o600);
+it('fails to start if others can read a key or a database', async () => {
+  await (await start()).stop();
+  const databases = ['router.db', 'observations.db', 'committee.db'].map((name) => join(dataDir(), name));
+  for (const path of [storeKeyFile(), identityFile(), ...databases]) {
+    chmodSync(path, 0o640);
+    const rejected = await start();
+    await rejected.untilEnded();
+    expect([path, rejected.exit]).toEqual([path, { code: 77, signal: null }]);
+    expect(rejected.stderr.join('')).toContain(`chmod 600 ${path}`);
+    chmodSync(path, 0o600);
+  }
   expect((await (await start()).client.status()).id).toBe('router-0');
 });

@@ -75,9 +75,12 @@ const hasPeriods = expect.getState().testPath?.endsWith('closed-loop-periods.spe
 const fleet = new TestFleet({
   routers: 2,
   committee: { size: 1, threshold: 1 },
-  cluster: hasPeriods ? { periods: { min_ms: 1 }, layout: createSignedLayout(), privacy_units: ['request'] } : {},
+  // Signed pairs would be every model of every scenario with every task.
+  ...(hasPeriods
+    ? { cluster: { periods: { min_ms: 1 }, layout: createSignedLayout(), privacy_units: ['request'] } }
+    : { preset: 'unsigned-layout' }),
 });
-let startMs: number | undefined;
+
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 /** The number of later requests for which the two nodes chose different models. */
@@ -189,27 +192,19 @@ async function runControl(): Promise<void> {
   route.mockRestore();
 }
 
-/** Repeats a round that a busy machine has aborted. */
 async function publishRound(): Promise<void> {
   const keys = [...SCENARIOS, CONTROL].flatMap((scenario) => [0, 1].flatMap((side) => listKeys(scenario, side))).sort();
-  for (;;) {
-    const key = coordinator.startRound({ keys, startMs, fields: defaultFields({ quality: true }), durationMs: 30_000 });
-    await eventually('the outcome', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
-    if (coordinator.round(key).phase === 'aborted') continue;
-    ({ config } = coordinator.round(key).verified);
-    const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
-    if (!('sums' in audited)) throw new Error('the round has no sums');
-    if (hasPeriods) startMs = config.round_time_ms;
-    sums = audited.sums[0].values;
-    return;
-  }
+  const key = await coordinator.publishRound(nodes, { keys, fields: defaultFields({ quality: true }) });
+  ({ config } = coordinator.round(key).verified);
+  const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
+  if (!('sums' in audited)) throw new Error('the round has no sums');
+  sums = audited.sums[0].values;
 }
 
 beforeAll(async () => {
   const all = [...SCENARIOS, CONTROL];
   const draw = jest.spyOn(TrialService.prototype, 'draw');
   const settings = {
-    SECAGG_PREPARE_MS: '3000',
     SECAGG_SCORED_SHARE: String(SCORED_SHARE),
     SECAGG_MAX_COST_RATIO: '2',
     SECAGG_LOG_LEVEL: 'warn',
@@ -218,7 +213,7 @@ beforeAll(async () => {
   for (const { id } of fleet.routers)
     nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, settings)));
   coordinator.startEpoch();
-  if (hasPeriods) startMs = Date.now();
+
   const seedRow = { success: true, latency_s: 1, quality: 0.5 };
   for (const [side, { client }] of nodes.entries())
     await client.postObservations(

@@ -1,8 +1,9 @@
 /** Kills processes just before and just after every durable write and every send. */
-import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
+import { type RouterNodeClient } from '@secagg/client';
+import { auditTranscript, type OpenedRound } from '@secagg/protocol';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { TestFleet, type TestFleetOptions } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 
 jest.setTimeout(400_000);
@@ -17,8 +18,11 @@ const start = async (id: string, overrides: Record<string, string> = {}): Promis
   return node;
 };
 
-async function begin(...options: ConstructorParameters<typeof TestFleet>): Promise<void> {
-  fleet = new TestFleet(...options);
+/** Long enough for all restarts on a busy machine. */
+const plan = { durationMs: 600_000 };
+
+async function begin(options: TestFleetOptions): Promise<void> {
+  fleet = new TestFleet({ preset: 'recommended-exact', ...options });
   coordinator = new CoordinatorDouble(fleet, {
     reportGraceMs: 60_000,
     answerGraceMs: 60_000,
@@ -50,94 +54,69 @@ it('counts observations in exactly one round, whenever the router is killed', as
     ...around('round-settled'),
     ...around('observations-released'),
   ];
-  await begin({ routers: points.length + 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
-  const keys = points.map((_, i) => `m${String(i).padStart(2, '0')}:t`);
-  const rows = (i: number): RewardObservation[] =>
-    Array.from({ length: 5 }, () => ({ model: keys[i].split(':')[0], task: 't', success: true, latency_s: 1 }));
-
-  // Use short slots, because a node that misses a round joins the next one.
-  const shortSlot = { SECAGG_PREPARE_MS: '1500' };
-  const witness = await start('router-0', shortSlot);
-  const settled = new Set<number>();
-  const first = await Promise.all(
-    points.map((point, i) => start(`router-${i + 1}`, { ...shortSlot, SECAGG_UNSAFE_CRASH_AT: point })),
+  const models = points.map((_, i) => `m${String(i).padStart(2, '0')}`);
+  const pairs = { models, tasks: [], measures: ['success'] };
+  await begin({ routers: points.length + 1, committee: { size: 1, threshold: 1 }, pairs });
+  const witness = await start('router-0');
+  const nodes = await Promise.all(
+    points.map((point, i) => start(`router-${i + 1}`, { SECAGG_UNSAFE_CRASH_AT: point })),
   );
-  const drive = async (point: string, i: number): Promise<void> => {
-    const id = `router-${i + 1}`;
-    let node = first[i];
-    let accepted = false;
-    let crashes = 0;
-    await eventually(
-      `${id} with ${point}`,
-      async () => {
-        if (node.exit) {
-          expect(node.exit.signal).toBe('SIGKILL');
-          crashes += 1;
-          node = await start(id, shortSlot);
-        }
-        try {
-          if (!accepted)
-            accepted =
-              (await node.client.postObservations(rows(i), { idempotencyKey: 'only', attempts: 1 })).accepted === 5;
-          const { waiting, taken } = (await node.client.status()).observations;
-          return accepted && crashes > 0 && waiting + taken === 0;
-        } catch {
-          return false;
-        }
-      },
-      300_000,
+  const crashes = points.map(() => 0);
+  /** Waits until the condition is true at every node, and restarts any node that crashes. */
+  const untilAll = (what: string, condition: (client: RouterNodeClient, i: number) => Promise<boolean>) =>
+    Promise.all(
+      points.map((point, i) => {
+        const check = async (): Promise<boolean> => {
+          if (nodes[i].exit) {
+            expect(nodes[i].exit.signal).toBe('SIGKILL');
+            crashes[i] += 1;
+            nodes[i] = await start(`router-${i + 1}`);
+          }
+          return nodes[i].port !== undefined && condition(nodes[i].client, i).catch(() => false);
+        };
+        return eventually(`${what} with ${point}`, check, 300_000);
+      }),
     );
-    expect(crashes).toBe(1);
-    // The priors also count the observations once, and still have them after publication.
-    let own = 0;
-    await eventually(
-      `priors of ${id}`,
-      async () => {
-        const found = await node.client.priors({ model: keys[i].split(':')[0] }).catch(() => undefined);
-        own = found?.pack.priors[0]?.own_requests ?? 0;
-        return own > 0;
-      },
-      60_000,
-    );
-    expect(Math.abs(own - 5)).toBeLessThan(0.5);
-    settled.add(i);
-  };
-  coordinator.startEpoch();
-  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const drivers = points.map(drive);
+  const once = { attempts: 1 };
 
-  const totals = new Map<string, number>();
-  for (let rounds = 0; settled.size < points.length && rounds < 60; rounds++) {
-    const key = coordinator.startRound({ keys, durationMs: 4000, minParticipantsPerGroup: 1 });
-    await eventually('the end of the round', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
-    if (coordinator.round(key).phase === 'aborted') continue;
-    const { round } = coordinator.round(key).verified.config;
-    const isObserved = () =>
-      witness.log.some((line) => line.round === round && line.msg.startsWith('verified a round'));
-    await eventually(
-      'the witness has verified it',
-      async () =>
-        isObserved() ||
-        (await witness.client.status()).participations.some(
-          (each) => each.round === round && ['included', 'left_out'].includes(each.state),
-        ),
-    );
-    const published = (await witness.client.signal())?.signal;
-    // An empty round does not replace the previous signal.
-    if (published?.aggregation_round !== round) continue;
-    for (const [name, entry] of Object.entries(published.reward_signals))
-      totals.set(name, (totals.get(name) ?? 0) + entry.total_samples);
-  }
-  await Promise.all(drivers);
-  expect(Object.fromEntries(totals)).toEqual(Object.fromEntries(keys.map((name) => [name, 5])));
+  coordinator.startEpoch();
+  await untilAll('the acknowledgement', async (client, i) => {
+    const rows = Array.from({ length: 5 }, () => ({ model: models[i], task: 'general', success: true, latency_s: 1 }));
+    return (await client.postObservations(rows, { idempotencyKey: 'only', ...once })).accepted === 5;
+  });
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+  const first = coordinator.startRound(plan);
+  await untilAll('the preparation', async (client) => (await client.status(once)).participations.length > 0);
+  await coordinator.releaseSlots(first, [witness]);
+  await untilAll('the settlement', async (client, i) => {
+    const { waiting, taken } = (await client.status(once)).observations;
+    return crashes[i] > 0 && waiting + taken === 0;
+  });
+  expect(crashes).toEqual(points.map(() => 1));
+
+  // The priors also count the observations once, and still have them after publication.
+  const own = points.map(() => 0);
+  await untilAll('the priors', async (client, i) => {
+    own[i] = (await client.priors({ model: models[i] }))?.pack.priors[0]?.own_requests ?? 0;
+    return own[i] > 0;
+  });
+  expect(own.map(Math.round)).toEqual(points.map(() => 5));
+
+  const second = await coordinator.publishRound([witness, ...nodes], plan);
+  const countRequests = (key: string): number[] => {
+    const audited = auditTranscript(fleet.authority.publicKey, coordinator.local.transcript(key)) as OpenedRound;
+    const { fields } = audited.round.config.layout;
+    expect([fields[0].name, audited.sums[0].size]).toEqual(['samples', points.length + 1]);
+    return models.map((_, i) => audited.sums[0].values[i * fields.length] / fields[0].scale);
+  };
+  expect([first, second].map(countRequests)).toEqual([points.map(() => 5), points.map(() => 0)]);
 });
 
 it('completes a round without conflicting messages, whenever a member is killed', async () => {
   // With threshold 2 of 3, every member is needed at every step.
   await begin({ routers: 3, committee: { size: 3, threshold: 2 } });
   const others = [await start('router-0'), await start('router-1')];
-  for (const node of others)
-    await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
+
   coordinator.startEpoch();
 
   const steps = (events: [string, string][]) =>
@@ -164,7 +143,11 @@ it('completes a round without conflicting messages, whenever a member is killed'
   // The third contribution closes the round, so the member that sends it may report immediately.
   const member = await doomed(first);
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const key = coordinator.startRound({ maxParticipants: 3 });
+  coordinator.beginPeriod();
+  for (const node of others)
+    await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
+  const key = coordinator.startRound(plan);
+  await coordinator.releaseSlots(key, [...others, member]);
   await eventually('its own contribution', () => coordinator.round(key).accepted.size === 3);
   await death(member, first);
   for (const point of later) await crash(point);

@@ -5,7 +5,10 @@ import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
-import { createRows, KEY, PAIRS } from './support/summed-rounds';
+import { createRows, PAIRS } from './support/summed-rounds';
+
+/** Signals must not span more than one period. */
+const PERIOD_MS = 60_000;
 
 describe.each(['requests', 'signals'] as const)('when a router reports %s in milliseconds', (input) => {
   let fleet: TestFleet;
@@ -28,7 +31,7 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
 
   async function runRound(round: number, latencies: readonly number[]): Promise<void> {
     await Promise.all(latencies.map((latency, index) => report(index, latency)));
-    coordinator.startRound({ keys: [KEY], durationMs: 60_000 });
+    await coordinator.publishRound(nodes);
     for (const { client } of nodes)
       await eventually('the result', async () => (await client.status()).signal_round === round);
   }
@@ -45,13 +48,17 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
     fleet = new TestFleet({
       routers: 2,
       committee: { size: 1, threshold: 1 },
-      cluster: { layout, privacy_units: ['request'] },
+      preset: 'recommended-exact',
+      periodMs: PERIOD_MS,
+      cluster: { layout },
     });
     coordinator = new CoordinatorDouble(fleet);
     await coordinator.listen();
     for (const index of [0, 1]) await start(index);
     coordinator.startEpoch();
     await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+    // A node may date a signal a sixtieth of a period early.
+    coordinator.clock.advance(PERIOD_MS / 60);
     await runRound(1, [3, 3000]);
   });
 

@@ -31,7 +31,7 @@ const start = async (id: string): Promise<NodeProcess> => {
 };
 
 const startFleet = async (): Promise<void> => {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [];
@@ -74,8 +74,7 @@ it('erases keys, seeds and their sealed forms when the epoch ends', async () => 
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   await router.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
-  const key = coordinator.startRound({ durationMs: 10_000, minParticipantsPerGroup: 2, maxParticipants: 2 });
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
+  const key = await coordinator.publishRound([member, router]);
 
   const { sealed, kem, vote } = secretsOfFirstEpoch();
   const { verified } = roundOf(coordinator.local.state, key);
@@ -99,6 +98,8 @@ it('erases keys, seeds and their sealed forms when the epoch ends', async () => 
   const { epoch: first } = coordinator.local.state;
   coordinator.startEpoch();
   await eventually('the next epoch', () => coordinator.local.state.epoch !== first);
+  // A member retains its secrets until the deadline of the epoch's last round.
+  coordinator.expireRound(key);
   await untilErased(member);
   expect(inFiles(secrets)).toEqual([]);
   if (canReadMemory) expect(inMemory(member, secrets)).toEqual([]);

@@ -11,20 +11,22 @@ let coordinator: CoordinatorDouble;
 let node: LocalNode;
 
 const openRound = jest.spyOn(CoordinatorClient.prototype, 'openRound');
-const plan = { minParticipantsPerGroup: 1, maxParticipants: 1, durationMs: 20_000 };
+const plan = { minParticipantsPerGroup: 1, maxParticipants: 1 };
 const timings = { reportGraceMs: 200, answerGraceMs: 3000, proposalTimeoutMs: 30_000, undecidedTimeoutMs: 300_000 };
 const getOperation = (url = ''): string => url.split('?')[0].replace(/.*\//, '');
 const findWarning = async (name: string) => (await node.client.status()).warnings?.find(({ code }) => code === name);
 
-beforeEach(async () => {
+async function start(settings: Record<string, string> = {}): Promise<void> {
   openRound.mockClear();
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet, timings);
   await coordinator.listen();
-  node = await LocalNode.start(fleet.environment('router-0', coordinator.port, { SECAGG_POLL_WAIT_MS: '25000' }));
+  node = await LocalNode.start(
+    fleet.environment('router-0', coordinator.port, { SECAGG_POLL_WAIT_MS: '25000', ...settings }),
+  );
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-});
+}
 
 afterEach(async () => {
   await node.stop();
@@ -33,6 +35,8 @@ afterEach(async () => {
 });
 
 it('publishes a round that loses one request of every step', async () => {
+  // The timeouts under test follow from the round's length, so this round is too short to be held.
+  await start({ SECAGG_PREPARE_MS: '8000' });
   const steps = ['contributions', 'views', 'reports', 'votes', 'answers'];
   const lost = new Map<string, ServerResponse>();
   const hedged = new Set<string>();
@@ -44,13 +48,15 @@ it('publishes a round that loses one request of every step', async () => {
     if (isLost) lost.set(operation, response);
     return isLost;
   };
-  const key = coordinator.startRound(plan);
+  const key = coordinator.startRound({ ...plan, durationMs: 20_000 });
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   expect([...hedged]).toEqual(expect.arrayContaining(steps));
   expect(lost.get('work')?.req.url).toContain('wait_ms=3334');
 });
 
 describe('the poll for the next round', () => {
+  beforeEach(() => start());
+
   async function readPoll(after: number): Promise<{ waitMs?: number; silenceMs?: number }> {
     const find = () => openRound.mock.calls.find(([, query]) => query.after === after);
     await eventually('a poll', () => find() !== undefined);
@@ -65,7 +71,7 @@ describe('the poll for the next round', () => {
   });
 
   it.each([
-    [12_000, 5000],
+    [80_000, 5000],
     [600_000, 25_000],
   ])('after a round of %i ms, lasts %i ms', async (durationMs, waitMs) => {
     coordinator.startRound({ ...plan, durationMs });
@@ -74,6 +80,8 @@ describe('the poll for the next round', () => {
 });
 
 describe('when the proxy rejects contributions', () => {
+  beforeEach(() => start());
+
   const rejectWith = (status: number): void => {
     coordinator.intercept = ({ url }, response) =>
       getOperation(url) === 'contributions' && Boolean(response.writeHead(status).end('<h1>Error</h1>'));
@@ -81,7 +89,7 @@ describe('when the proxy rejects contributions', () => {
 
   it('reports each status with its fix until an upload succeeds', async () => {
     rejectWith(413);
-    coordinator.startRound({ ...plan, durationMs: 600_000 });
+    await coordinator.releaseSlots(coordinator.startRound({ ...plan, durationMs: 600_000 }), [node]);
     for (const [status, fix] of [
       [413, /client_max_body_size in nginx\) above \d{3,} bytes/],
       [403, /firewall/],
@@ -100,11 +108,12 @@ describe('when the proxy rejects contributions', () => {
 
   it('reports the missed round until a later contribution is acknowledged', async () => {
     rejectWith(413);
-    coordinator.startRound({ ...plan, durationMs: 5000 });
+    await coordinator.releaseSlots(coordinator.startRound(plan), [node], 0);
     await eventually('a warning', async () => Boolean(await findWarning('contribution_unacknowledged')));
     expect((await findWarning('contribution_unacknowledged'))?.detail).toMatch(/round 1 .* status 413/);
     coordinator.intercept = () => false;
-    coordinator.startRound(plan);
+    await eventually('the abort', async () => (await node.client.status()).participations[0].state === 'aborted');
+    await coordinator.publishRound([node], plan);
     await eventually('recovery', async () => !(await findWarning('contribution_unacknowledged')));
   });
 });

@@ -61,8 +61,8 @@ const deliverStatement = (target: AnyNode, proof: () => FreshnessProof) =>
 it('takes part while its documents are fresh', async () => {
   await eventually('a fresh state', async () => (await isIn(node, 'fresh')) && (await isIn(member, 'fresh')));
   expect(await readMetric(node)).toBeGreaterThan(3600);
-  coordinator.startRound({ durationMs: 60_000, maxParticipants: 3 });
-  await eventually('both contributions', () => contributors().has('router-0') && contributors().has('router-1'));
+  await coordinator.publishRound([member, node]);
+  expect(contributors()).toEqual(new Set(['router-0', 'router-1']));
 });
 
 it('stops contributing and reports it when its documents become stale', async () => {
@@ -84,13 +84,14 @@ it('stops contributing and reports it when its documents become stale', async ()
   await eventually('the line', () => findLogLines(node, 'not taking part: give this node').length > 0);
 
   const before = coordinator.received.length;
-  const key = coordinator.startRound({ durationMs: 8000, minParticipantsPerGroup: 1 });
+  const key = coordinator.startRound({ minParticipantsPerGroup: 1 });
   const { round } = coordinator.round(key).verified.config;
   await eventually('its rejection', async () => (await node.client.status()).last_refusal?.round === round);
   expect((await node.client.status()).last_refusal).toMatchObject({ code: 'stale_documents', check: 'fleet.fresh' });
   coordinator.startEpoch();
   await eventually('the rejection of a seat', () => findLogLines(member, 'work deferred').length > 0);
-  await eventually('the end of the round', () => coordinator.round(key).phase !== 'collecting');
+  expect((await node.client.status()).participations.map((entry) => entry.round)).not.toContain(round);
+  await coordinator.closeRound(key, 0);
   expect(coordinator.received.length).toBe(before);
   expect(findLogLines(node, 'not taking part: give this node')).toHaveLength(1);
   fleet.documents = first;
@@ -106,10 +107,11 @@ async function documentsReachTheNodeDirectly(later: FleetDocuments): Promise<voi
   expect(await getDocuments(node)).toMatchObject({ freshness: 'fresh', policy: 2, roster: 2 });
   await eventually('the line', () => findLogLines(node, 'are current again').length === 1);
   // The node now rejects rounds that the coordinator announces under the old documents.
-  const key = coordinator.startRound({ durationMs: 5000, minParticipantsPerGroup: 1 });
+  const key = coordinator.startRound({ minParticipantsPerGroup: 1 });
   const { round } = coordinator.round(key).verified.config;
   await eventually('its rejection', async () => (await node.client.status()).last_refusal?.round === round);
   expect((await node.client.status()).last_refusal).toMatchObject({ code: 'policy', check: 'fleet.newest' });
+  await coordinator.closeRound(key, 0);
 }
 
 it('retains the latest documents and rejects older or forged ones', async () => {
@@ -154,9 +156,7 @@ it('resumes when the coordinator serves the latest documents again', async () =>
   await eventually('a fresh member', () => isIn(member, 'fresh'), 90_000);
   coordinator.startEpoch();
   await eventually('an epoch under them', () => coordinator.local.state.epoch?.body.policy_version === 3);
-  const before = coordinator.received.length;
-  coordinator.startRound({ durationMs: 60_000, maxParticipants: 2, minParticipantsPerGroup: 1 });
-  await eventually('contributions', () => coordinator.received.length > before);
+  await coordinator.publishRound([member, node]);
 });
 
 it('starts with only the documents in its directory', async () => {

@@ -7,7 +7,6 @@ import { computeFleetEtag } from '@secagg/client/internal';
 import { signDocument } from '@secagg/protocol';
 import {
   type Bytes,
-  contributionMessage,
   memberViewsMessage,
   openRoundMessage,
   type RewardObservation,
@@ -17,7 +16,7 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { emptyContribution } from './adversary/support/forge';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
@@ -35,7 +34,12 @@ type Forgery = (url: URL, response: ServerResponse) => boolean;
 let forgeries: Forgery[] = [];
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new TestFleet({
+    preset: 'recommended-exact',
+    routers: 3,
+    committee: { size: 1, threshold: 1 },
+    minParticipants: 1,
+  });
   coordinator = new CoordinatorDouble(fleet);
   forgeries = [];
   coordinator.intercept = (request: IncomingMessage, response) => {
@@ -60,14 +64,6 @@ afterEach(async () => {
   fleet.remove();
 });
 
-const contributed = (key: string, router = 'router-1') =>
-  eventually(`the contribution of ${router} to ${key}`, () => coordinator.round(key).accepted.has(router as never));
-/** A round for three routers stays open until the test contributes for the third, which has no process. */
-const untilClosed = { ...plan, maxParticipants: 3 };
-function close(key: string): void {
-  const contribution = emptyContribution(coordinator.round(key).verified, fleet.routers[2]);
-  coordinator.local.contribute(key, contributionMessage.encode(contribution));
-}
 const settled = (round: number) =>
   eventually('settlement', async () =>
     (await node.client.status()).participations.some((entry) => entry.round === round && entry.state === 'included'),
@@ -86,18 +82,13 @@ const failPoll = () =>
     return true;
   });
 
-async function firstRound(): Promise<string> {
-  const key = coordinator.startRound(plan);
-  await contributed(key);
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
-  return key;
-}
+const publishRound = (): Promise<string> => coordinator.publishRound(nodes, plan);
 
 /** Builds an announcement based on an earlier round. */
 function announcement(key: string, change: Partial<RoundConfig>, signature?: Bytes): Bytes {
   const { verified: round } = coordinator.round(key);
   const now = Date.now();
-  const times = { round_time_ms: now, send_from_ms: now, deadline_ms: now + 60_000 };
+  const times = { round_time_ms: now, send_from_ms: now, deadline_ms: now + HELD_ROUND_MS };
   const config: RoundConfig = { ...round.config, ...times, ...change };
   const signed = signDocument(roundConfigMessage, config.fleet, config, fleet.coordinator.secretKey);
   return openRoundMessage.encode({
@@ -119,21 +110,15 @@ async function offered(bytes: Bytes): Promise<void> {
   );
 }
 
-it.each([
-  ['the highest possible number', Number.MAX_SAFE_INTEGER],
-  ['a plausible number', 1000],
-])('keeps joining rounds after an unsigned announcement with %s', async (_name, round) => {
-  const first = await firstRound();
-  await offered(announcement(first, { round: round as never }, new Uint8Array(64)));
-  await contributed(coordinator.startRound(plan));
+it('keeps joining rounds after unsigned and rejected announcements', async () => {
+  const first = await publishRound();
+  for (const round of [Number.MAX_SAFE_INTEGER, 1000])
+    await offered(announcement(first, { round: round as never }, new Uint8Array(64)));
+  await publishRound();
   expect((await node.client.status()).last_refusal).toBeNull();
-});
-
-it('keeps joining rounds after rejecting a signed announcement', async () => {
-  const first = await firstRound();
   await offered(announcement(first, { round: Number.MAX_SAFE_INTEGER as never }));
   await offered(announcement(first, { round: 1000 as never, groups: 2 }));
-  await contributed(coordinator.startRound(plan));
+  await publishRound();
 });
 
 it('downloads the fleet documents only after they change', async () => {
@@ -168,37 +153,34 @@ it('joins a rejected round once the cause is resolved', async () => {
   await eventually('the rejection', async () => (await node.client.status()).last_refusal !== null);
   fleet.documents = newer;
   isHidden = false;
-  await contributed(key);
+  await coordinator.finishRound(key, nodes);
+  expect(coordinator.round(key).phase).toBe('published');
 });
 
-describe.each(['undecided', 'published', 'aborted', 'no_round', 'not_found'] as const)(
-  'when a round is falsely reported as `%s`',
-  (claimed) => {
-    it('still settles the round', async () => {
-      await node.client.postObservations([row]);
-      // Forge enough responses for both routers, because this request does not identify its sender.
-      let forgedCount = 0;
-      for (let i = 0; i < 6; i++)
-        forgeries.push((url, response) => {
-          if (!/\/rounds\/[0-9]+$/.test(url.pathname)) return false;
-          forgedCount += 1;
-          if (claimed === 'no_round' || claimed === 'not_found') problem(response, 404, claimed);
-          else {
-            const status = { cluster: fleet.cluster, round: 1 as never, phase: claimed, contributions: 2 };
-            response.writeHead(200).end(roundStatusMessage.encode(status));
-          }
-          return true;
-        });
-      const key = coordinator.startRound(untilClosed);
-      await contributed(key);
-      await eventually('the last forgery', () => forgedCount === 6);
-      close(key);
-      await settled(1);
-      expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
-      expect((await node.client.signal())?.signal.aggregation_round).toBe(1);
-    });
-  },
-);
+it('settles rounds that are falsely reported as finished or unknown', async () => {
+  for (const [index, claimed] of (['undecided', 'published', 'aborted', 'no_round', 'not_found'] as const).entries()) {
+    const round = index + 1;
+    await node.client.postObservations([row]);
+    // Forge enough responses for both routers, because this request does not identify its sender.
+    for (let i = 0; i < 6; i++)
+      forgeries.push((url, response) => {
+        if (!url.pathname.endsWith(`/rounds/${round}`)) return false;
+        if (claimed === 'no_round' || claimed === 'not_found') problem(response, 404, claimed);
+        else {
+          const status = { cluster: fleet.cluster, round: round as never, phase: claimed, contributions: 2 };
+          response.writeHead(200).end(roundStatusMessage.encode(status));
+        }
+        return true;
+      });
+    const key = coordinator.startRound({ ...plan, maxParticipants: 3 });
+    await coordinator.releaseSlots(key, nodes);
+    await eventually(`the last \`${claimed}\``, () => forgeries.length === 0);
+    await coordinator.closeRound(key, 2);
+    await settled(round);
+    expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
+    expect((await node.client.signal())?.signal.aggregation_round).toBe(round);
+  }
+});
 
 it('resends a contribution after a forged rejection', async () => {
   await node.client.postObservations([row]);
@@ -207,10 +189,8 @@ it('resends a contribution after a forged rejection', async () => {
     problem(response, 409, 'stale_round');
     return true;
   });
-  // A shorter round makes the node retry sooner.
-  const key = coordinator.startRound({ ...plan, durationMs: 15_000 });
-  await contributed(key, 'router-0');
-  await contributed(key);
+  // The node retries after a quarter of the remaining time.
+  await coordinator.releaseSlots(coordinator.startRound(plan), nodes, 15_000);
   await settled(1);
 });
 
@@ -221,7 +201,7 @@ it('does not report on a list that was truncated in transit', async () => {
     response.writeHead(200).end(memberViewsMessage.encode({ ...shown, views: views.slice(1) }));
     return true;
   });
-  const key = await firstRound();
+  const key = await publishRound();
   expect(forgeries).toEqual([]);
   expect(coordinator.round(key).headers).toHaveLength(2);
   await settled(1);
@@ -229,8 +209,7 @@ it('does not report on a list that was truncated in transit', async () => {
 
 it('finds the result despite a forged latest round', async () => {
   await node.stop();
-  const key = coordinator.startRound({ ...plan, maxParticipants: 1 });
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
+  await coordinator.publishRound([nodes[0]], plan);
   for (let i = 0; i < 2; i++)
     forgeries.push((url, response) => {
       if (!url.pathname.endsWith('/rounds/latest')) return false;
@@ -247,15 +226,15 @@ it('finds the result despite a forged latest round', async () => {
   await eventually('the result', async () => (await again.client.signal())?.signal.aggregation_round === 1);
 });
 
-it.each(['reports', 'votes', 'answers'])('resends %s that were acknowledged but lost', async (part) => {
-  forgeries.push((url, response) => {
-    if (!url.pathname.endsWith(`/${part}`)) return false;
-    response.writeHead(204).end();
-    return true;
-  });
-  const key = await firstRound();
+it('resends reports, votes and answers that were acknowledged but lost', async () => {
+  for (const part of ['reports', 'votes', 'answers'])
+    forgeries.push((url, response) => {
+      if (!url.pathname.endsWith(`/${part}`)) return false;
+      response.writeHead(204).end();
+      return true;
+    });
+  await publishRound();
   expect(forgeries).toEqual([]);
-  expect(coordinator.round(key).phase).toBe('published');
 });
 
 describe('when the coordinator seems to have forgotten a round', () => {
@@ -296,10 +275,10 @@ describe('when the coordinator seems to have forgotten a round', () => {
 
   it('sends back acknowledged announcements but not merely prepared ones', async () => {
     answer = (response) => response.writeHead(204).end();
-    await firstRound();
+    await publishRound();
     await settled(1);
     forget();
-    const key = coordinator.startRound({ ...plan, sendDelayMs: 8000, durationMs: 30_000 });
+    const key = coordinator.startRound(plan);
     await eventually('its preparation', async () =>
       (await node.client.status()).participations.some(({ round }) => round === 2),
     );
@@ -307,7 +286,7 @@ describe('when the coordinator seems to have forgotten a round', () => {
     expect(coordinator.round(key).accepted.size).toBe(0);
     await eventually('the first reminder', () => shown.length > 0);
     expect(new Set(shown)).toEqual(new Set([1]));
-    await contributed(key);
+    await coordinator.finishRound(key, nodes);
     await eventually('the reminder of the next round', async () => {
       await triggerPoll();
       return node.log.filter(({ msg }) => msg.includes('seems to have forgotten')).length === 2;
@@ -315,18 +294,23 @@ describe('when the coordinator seems to have forgotten a round', () => {
     expect(shown).toContain(2);
   });
 
-  it.each([
-    ['bad_signature', 422],
-    ['not_found', 404],
-    ['unavailable', 503],
-  ])('continues without a warning if the reminder fails with `%s`', async (code, status) => {
-    answer = (response) => problem(response, status, code);
-    await firstRound();
+  it('continues without a warning if the reminder fails', async () => {
+    await publishRound();
     await settled(1);
     forget();
-    for (let i = 0; i < 3; i++) await triggerPoll();
-    await eventually('a reminder', () => shown.length > 0);
-    await contributed(coordinator.startRound(plan));
+    for (const [code, status] of [
+      ['bad_signature', 422],
+      ['not_found', 404],
+      ['unavailable', 503],
+    ] as const) {
+      answer = (response) => problem(response, status, code);
+      shown = [];
+      await eventually(`a reminder that fails with \`${code}\``, async () => {
+        await triggerPoll();
+        return shown.length > 0;
+      });
+      await publishRound();
+    }
     expect(node.log.filter(({ msg }) => msg.includes('seems to have forgotten'))).toEqual([]);
   });
 });

@@ -12,15 +12,16 @@ import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
 
 it("retains the last usable result and names the implausible round's routers", async () => {
-  const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const node = await LocalNode.start(fleet.environment('router-0', coordinator.port));
   const attacker = new MaliciousRouter(fleet);
   const runRound = async (requests: number): Promise<string> => {
     await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
-    const key = coordinator.startRound({ maxParticipants: 2, durationMs: 20_000, maxRequestsPerRouter: 100 });
+    const key = coordinator.startRound({ maxParticipants: 2, maxRequestsPerRouter: 100 });
     coordinator.local.contribute(key, attacker.contribution(coordinator, key, requests));
+    await coordinator.releaseSlots(key, [node]);
     await eventually('publication', () => coordinator.round(key).phase === 'published');
     await eventually('the node has settled', async () => {
       const { participations } = await node.client.status();

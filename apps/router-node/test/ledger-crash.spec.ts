@@ -22,7 +22,7 @@ const points = [
 ];
 const ids = points.map((_, i) => `router-${i + 1}`);
 
-const fleet = new TestFleet({ routers: points.length + 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+const fleet = new TestFleet({ routers: points.length + 1, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet, {
   reportGraceMs: 60_000,
   answerGraceMs: 60_000,
@@ -32,7 +32,8 @@ const coordinator = new CoordinatorDouble(fleet, {
 const nodes = new Map<string, NodeProcess>();
 const noisy = {
   privacy: { unit: 'request' as const, rho: 0.05, deltaInverse: 1_000_000 },
-  minParticipantsPerGroup: 1,
+  // Long enough for all restarts on a busy machine.
+  durationMs: 600_000,
 };
 
 const start = async (id: string, crashAt = ''): Promise<void> => {
@@ -41,8 +42,6 @@ const start = async (id: string, crashAt = ''): Promise<void> => {
     SECAGG_BUDGET_RHO: '1',
     SECAGG_MAX_ROUND_RHO: '0.06',
     SECAGG_UNSAFE_CRASH_AT: crashAt,
-    // Allow extra time, because twelve nodes start concurrently.
-    SECAGG_PREPARE_MS: '5000',
   };
   nodes.set(id, await NodeProcess.start(fleet.environment(id, coordinator.port, limits)));
 };
@@ -87,8 +86,11 @@ it('charges, corrects and refunds exactly once despite crashes', async () => {
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
 
   // The round closes once all nodes have contributed, including those that crashed before any write and rejoined.
-  const opened = coordinator.startRound({ ...noisy, durationMs: 90_000 });
-  await Promise.all(ids.map((id) => survive(id, opened)));
+  const opened = coordinator.startRound(noisy);
+  const beforeSlot = around('contribution-prepared').length;
+  await Promise.all(ids.slice(0, beforeSlot).map((id) => survive(id, opened)));
+  await coordinator.releaseSlots(opened, [...nodes.values()]);
+  await Promise.all(ids.slice(beforeSlot).map((id) => survive(id, opened)));
   await eventually('publication', () => coordinator.round(opened).phase === 'published');
   const { verified: round, accepted } = coordinator.round(opened);
   const cost = roundCost(round.config, [accepted.size]).rho;
@@ -103,23 +105,17 @@ it('charges, corrects and refunds exactly once despite crashes', async () => {
   }
 
   const releasing = ids.slice(0, 3);
-  await Promise.all(
-    releasing.map(async (id, i) => {
-      await getNode(id).stop('SIGKILL');
-      await start(id, around('round-settled')[i]);
-    }),
-  );
-  coordinator.intercept = (request, response) =>
-    request.url?.endsWith('/contributions') ? response.writeHead(503).end() !== undefined : false;
-  const aborted = coordinator.startHeldRound({ ...noisy, durationMs: 12_000 });
+  await Promise.all(ids.map((id) => getNode(id).stop('SIGKILL')));
+  await Promise.all(releasing.map((id, i) => start(id, around('round-settled')[i])));
+  const aborted = coordinator.startRound(noisy);
   await eventually('all nodes to be charged', async () =>
     (await Promise.all(releasing.map((id) => getHistory(id, 2)))).every((history) => history.length === 1),
   );
   for (const id of releasing)
     expect((await getLedger(id)).open_rho).toBe(worstCaseRho(coordinator.round(aborted).verified.config));
-  await coordinator.closeRound(aborted, 0);
+  await coordinator.releaseSlots(aborted, releasing.map(getNode), 0);
   await eventually('the abort', () => coordinator.round(aborted).phase === 'aborted');
-  coordinator.intercept = () => false;
+
   await Promise.all(releasing.map((id) => survive(id, aborted)));
   for (const id of releasing) {
     await eventually(`${id} has settled`, async () => (await getHistory(id, 2)).length === 2);

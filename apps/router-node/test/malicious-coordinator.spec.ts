@@ -3,7 +3,7 @@
  * receives, computed from the announcements alone, must equal the ledger's charges and never exceed the budget.
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import { configHash, headerHash, signDocument, signPolicy } from '@secagg/protocol';
+import { configHash, headerHash, signDocument } from '@secagg/protocol';
 import {
   type ClusterHash,
   contributionMessage,
@@ -19,26 +19,18 @@ import {
   transcriptMessage,
 } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { OTHER_CLUSTER, TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 
 const BUDGET_RHO = 0.2;
 const ROUND_RHO = 0.05;
-const other = createClusterHash('other', 'a-salt-for-tests-only');
+
 const invented = createClusterHash('invented', 'a-salt-for-tests-only');
 
+/** This policy also lists `OTHER_CLUSTER`, with the same routers. One ledger must cover both clusters. */
 const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
-const { v: _v, fleet: _fleet, ...terms } = fleet.view.policy;
-// Add a second cluster with the same routers. One ledger must cover both.
-fleet.documents = {
-  ...fleet.documents,
-  policy: signPolicy(fleet.authority, {
-    ...terms,
-    version: 2,
-    clusters: [...terms.clusters, { ...terms.clusters[0], cluster: other }],
-  }),
-};
 const coordinator = new CoordinatorDouble(fleet);
 let member: NodeProcess;
 let node: NodeProcess;
@@ -138,12 +130,15 @@ function announce(
   epoch: EpochCertificate = template.epoch,
   epochFields: Partial<RoundConfig> = {},
 ): Uint8Array {
+  // The period follows that of every earlier announcement.
+  coordinator.clock.advance(1);
   const now = Date.now();
   const config: RoundConfig = {
     ...template.config,
+    start_ms: now - 1,
     round_time_ms: now,
     send_from_ms: now,
-    deadline_ms: now + 60_000,
+    deadline_ms: now + HELD_ROUND_MS,
     ...epochFields,
     ...change,
   };
@@ -157,6 +152,14 @@ const noise = (change: Partial<RoundConfig['privacy']>): Partial<RoundConfig> =>
   privacy: { ...template.config.privacy, ...change },
 });
 const numbered = (round: number): Partial<RoundConfig> => ({ round: round as RoundConfig['round'] });
+
+/** Lets the node send as soon as it has prepared this round or a later one. */
+async function releaseSlot(from: number): Promise<void> {
+  await eventually(`the preparation of round ${from}`, async () =>
+    (await node.client.status()).participations.some(({ round }) => round >= from),
+  );
+  coordinator.clock.releaseSlots();
+}
 
 /** Returns the reasons for every rejected round since the node started. */
 const rejections = () => node.log.flatMap(({ msg, detail }) => (msg === 'round rejected' ? [detail] : []));
@@ -191,7 +194,7 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   const plan = {
     privacy: { unit: 'request' as const, rho: ROUND_RHO, deltaInverse: 1_000_000 },
     minParticipantsPerGroup: 1,
-    durationMs: 30_000,
+
     maxParticipants: 2,
   };
   const waitForState = async (state: string): Promise<void> => {
@@ -200,19 +203,14 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   };
 
   // Run one honest round, and one honestly aborted round whose charge is refunded.
-  const published = coordinator.startRound(plan);
+  const published = await coordinator.publishRound([member, node], plan);
   await waitForState('included');
   const honest = coordinator.round(published).verified;
   template = { config: honest.config, epoch: honest.epoch.certificate };
   announced.set(toHex(honest.configHash), honest.config);
   for (const { router, bytes } of coordinator.received) if (router === 'router-1') note(bytes);
-  coordinator.intercept = (request, response) =>
-    request.url?.endsWith('/contributions') ? response.writeHead(503).end() !== undefined : false;
-  const aborted = coordinator.startHeldRound({ ...plan, durationMs: 5000 });
-  await waitForState('prepared');
-  await coordinator.closeRound(aborted, 0);
-  await eventually('the abort', () => coordinator.round(aborted).phase === 'aborted');
-  coordinator.intercept = () => false;
+  const aborted = coordinator.startRound(plan);
+  await coordinator.releaseSlots(aborted, [member, node], 0);
   await waitForState('aborted');
   const afterHonest = await ledger();
   expect(afterHonest.spent_rho / computeRho(honest.config, 2)).toBeCloseTo(1, 6);
@@ -242,7 +240,7 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   );
   await offer(announce({ ...numbered(4), ...noise({ noise_variance_numerator: 0, noise_variance_denominator: 1 }) }));
   await offer(announce({ ...numbered(5), ...noise({ clip_norm: Math.ceil(privacy.clip_norm / 10) }) }));
-  await offer(announce({ ...numbered(6), cluster: other }), announce({ ...numbered(7), cluster: invented }));
+  await offer(announce({ ...numbered(6), cluster: OTHER_CLUSTER }), announce({ ...numbered(7), cluster: invented }));
   await offer(announce({ ...numbered(8), ...noise({ unit: 'router' }) }));
   await offer(announce({ ...numbered(9), epoch: 7 as RoundConfig['epoch'], epoch_hash: new Uint8Array(32).fill(1) }));
   expect(received.size).toBe(1);
@@ -272,6 +270,7 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
       epoch_hash: second.hash,
     });
   await offer(newer(numbered(10)), announce(numbered(10)), announce(numbered(11)));
+  await releaseSlot(10);
   await eventually('the contribution under the newer epoch', () => received.size === 2);
   await ledger();
   await offer(announce(numbered(12)), announce(numbered(10)), newer(numbered(10)), old);
@@ -281,19 +280,21 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   // including between a charge and its contribution.
   await ledger({ SECAGG_UNSAFE_CRASH_AT: 'before-send:contribution#2' });
   offers.push(newer(numbered(20)));
+  await releaseSlot(20);
   await eventually('the crash', () => node.exit !== undefined);
   await startNode();
   await eventually('the charged contribution', () => received.size === 3);
   await ledger();
   for (let round = 21; round < 29; round++) await offer(newer(numbered(round)));
+  await releaseSlot(21);
   await eventually('the last affordable contribution', () => received.size === 4);
   // Offer the last round only now, because the node may reject overlapping rounds in any order.
   await offer(newer(numbered(29)));
   expect((await node.client.status()).last_refusal).toMatchObject({ round: 29, code: 'budget_exhausted' });
 
   // The operator moves the node to another cluster, where round numbers restart. The same ledger still applies.
-  await ledger({ SECAGG_CLUSTER: other });
-  await offer(newer({ ...numbered(1), cluster: other }), newer({ ...numbered(2), cluster: other }));
+  await ledger({ SECAGG_CLUSTER: OTHER_CLUSTER });
+  await offer(newer({ ...numbered(1), cluster: OTHER_CLUSTER }), newer({ ...numbered(2), cluster: OTHER_CLUSTER }));
   expect((await node.client.status()).last_refusal).toMatchObject({ round: 2, code: 'budget_exhausted' });
 
   // The forged outcomes refunded nothing, and the charges match the received contributions.
@@ -304,8 +305,7 @@ it('never exceeds the budget, whatever the coordinator announces or replays', as
   expect(spent_rho / paid.reduce((sum, rho) => sum + rho, 0)).toBeCloseTo(1, 6);
   expect(open_rho / (3 * ROUND_RHO)).toBeCloseTo(1, 3);
 
-  // The history shows each round charged once. A busy node may have missed the first affordable round and joined a
-  // later one.
+  // The history shows each round charged once. Any of the overlapping rounds may have been the last affordable one.
   const last = [...received.values()][3].config.round;
   const { entries, next_before } = await node.client.budgetHistory();
   expect(entries.map(({ round, kind }) => [round, kind]).reverse()).toEqual([

@@ -2,6 +2,7 @@
 import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
 import { type RewardObservation, signalFromObservations, splitSignalKey } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
+import { computePairSignal } from '@secagg/sandbox/recommended';
 import { catalogue, CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
 import { NodeProcess } from './support/node-process';
@@ -11,13 +12,15 @@ let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
 let nodes: AnyNode[] = [];
 
+const pairs = { models: ['m1', 'm2'], tasks: ['t1', 't2'] };
+
 const buildRows = (router: number, count = 12): RewardObservation[] =>
   Array.from({ length: count }, (_, i) => {
     const { model, task } = splitSignalKey(catalogue[(i + router) % catalogue.length]);
     return {
       model,
       task,
-      success: (i + router) % 3 !== 0,
+      success: i % 4 !== 0,
       latency_s: 0.25 * ((i % 7) + 1),
       cost_usd: 0.002 * (i + 1),
       tokens: 500,
@@ -34,8 +37,14 @@ const start = async (
   return node;
 };
 
-async function setUpFleet(options: Pick<TestFleetOptions, 'suite'> = {}): Promise<void> {
-  fleet = new TestFleet({ routers: 4, committee: { size: 4, threshold: 2 }, ...options });
+async function setUpFleet(options: Pick<TestFleetOptions, 'preset' | 'suite'> = {}): Promise<void> {
+  fleet = new TestFleet({
+    preset: 'recommended-exact',
+    pairs,
+    routers: 4,
+    committee: { size: 4, threshold: 2 },
+    ...options,
+  });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [];
@@ -53,17 +62,17 @@ const settledEverywhere = (states: readonly string[]) => async (): Promise<boole
 };
 
 it.each([
-  ['pad', 'all'],
-  ['pad', 'no'],
-  ['rlwe-4096', 'all'],
-] as const)('serves the sum of all observations with %s and %s features', async (suite, features) => {
-  await setUpFleet({ suite });
+  ['recommended-exact', 'all', {}],
+  ['unsigned-layout', 'no', { suite: 'rlwe-4096' }],
+] as const)('serves the sum of all observations with %s and %s features', async (preset, features, options) => {
+  await setUpFleet({ preset, ...options });
   const { port } = coordinator;
   await coordinator.hangUp();
   for (const { id } of fleet.routers) {
     const environment = fleet.environment(id, coordinator.port);
     nodes.push(await LocalNode.start(environment, undefined, features === 'no'));
   }
+  coordinator.beginPeriod();
   const ranking = nodes[0].client.rank({ task: 't', candidates: ['m'], taken: 'm' }).catch((error: unknown) => error);
   expect(await ranking).toMatchObject(features === 'no' ? { code: 'not_found' } : { best: 'm' });
   const rows = nodes.map((_, i) => buildRows(i));
@@ -74,11 +83,10 @@ it.each([
   await coordinator.listen(port);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const key = coordinator.startRound({ durationMs: 60_000 });
-  await eventually('publication', () => coordinator.round(key)?.phase === 'published');
+  await coordinator.publishRound(nodes);
   await eventually('all nodes to settle', settledEverywhere(['included']));
 
-  const truth = signalFromObservations(rows.flat(), {
+  const truth = (preset === 'unsigned-layout' ? signalFromObservations : computePairSignal)(rows.flat(), {
     aggregation_round: 1,
     cluster_hash: fleet.cluster,
     timestamp: new Date().toISOString(),
@@ -98,42 +106,18 @@ it.each([
   }
 });
 
-it('relies on committee attestations, even after being offline', async () => {
-  await setUpFleet();
-  for (let i = 0; i < 4; i++) await start(i);
-  coordinator.startEpoch();
-  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  // The last node is offline during the round.
-  await nodes[3].stop();
-  for (const [i, node] of nodes.slice(0, 3).entries()) await node.client.postObservations(buildRows(i));
-  const key = coordinator.startRound({ durationMs: 60_000, maxParticipants: 3 });
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
-  await eventually('all nodes to settle', settledEverywhere(['included']));
-  nodes[3] = await LocalNode.start(fleet.environment('router-3', coordinator.port));
-  await eventually(
-    'the result at the node that was offline',
-    async () => (await nodes[3].client.signal()) !== undefined,
-  );
-  const audited = auditTranscript(fleet.authority.publicKey, coordinator.local.transcript(key));
-  const { signal } = publishedResult(audited as OpenedRound);
-  for (const result of await Promise.all(nodes.map((node) => node.client.signal()))) {
-    // Only the full transcript lists the participants.
-    expect(result?.participants).toBeUndefined();
-    expect(result?.signal).toEqual(signal);
-  }
-});
-
-it('fetches and pools every round that it missed while offline', async () => {
+it('relies on attestations for the rounds that it missed while offline', async () => {
   await setUpFleet();
   for (let i = 0; i < 4; i++) await start(i);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   await nodes[3].stop();
+  let key = '';
   for (let round = 1; round <= 3; round++) {
     await nodes[0].client.postObservations(Array.from({ length: round }, () => buildRows(0)[0]));
-    const key = coordinator.startRound({ durationMs: 60_000, maxParticipants: 3 });
-    await eventually('publication', () => coordinator.round(key).phase === 'published');
+    key = await coordinator.publishRound(nodes.slice(0, 3));
   }
+  await eventually('all nodes to settle', settledEverywhere(['included']));
   const ownHash = '0123456789abcdef';
   nodes[3] = await LocalNode.start(
     fleet.environment('router-3', coordinator.port, { SECAGG_SERVED_CLUSTER_HASH: ownHash }),
@@ -143,6 +127,14 @@ it('fetches and pools every round that it missed while offline', async () => {
     const { rounds } = await nodes[3].client.history({ model, task });
     return rounds.map(({ round }) => round).join() === '3,2,1';
   });
+  const audited = auditTranscript(fleet.authority.publicKey, coordinator.local.transcript(key));
+  const { signal } = publishedResult(audited as OpenedRound);
+  for (const node of nodes) {
+    const result = await node.client.signal();
+    // Only the full transcript lists the participants.
+    expect(result?.participants).toBeUndefined();
+    expect(result?.signal).toEqual({ ...signal, cluster_hash: node === nodes[3] ? ownHash : fleet.cluster });
+  }
   expect(await nodes[3].client.signal({ rounds: 2 })).toMatchObject({
     signal: { cluster_hash: ownHash, reward_signals: { [catalogue[0]]: { total_samples: 5 } } },
     pooled: { rounds: [3, 2], skipped: [] },
@@ -156,19 +148,11 @@ it('requeues the observations of an aborted round for the next one', async () =>
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   for (const [i, node] of nodes.entries()) await node.client.postObservations(buildRows(i, 5));
-  // The nodes receive the announcement, but their contributions fail.
-  coordinator.intercept = (request, response) => {
-    if (!request.url?.endsWith('/contributions')) return false;
-    response.writeHead(503).end();
-    return true;
-  };
-  const aborted = coordinator.startRound({ durationMs: 7000 });
-  await eventually('the abort', () => coordinator.round(aborted).phase === 'aborted');
-  coordinator.intercept = () => false;
+  // The nodes prepare the round, but send after its deadline.
+  await coordinator.releaseSlots(coordinator.startRound(), nodes, 0);
   await eventually('all nodes to settle', settledEverywhere(['aborted']));
   for (const node of nodes) expect((await node.client.status()).observations).toEqual({ waiting: 5, taken: 0 });
-  const next = coordinator.startRound({ durationMs: 60_000 });
-  await eventually('publication', () => coordinator.round(next).phase === 'published');
+  await coordinator.publishRound(nodes);
   await eventually('all nodes to settle', settledEverywhere(['included', 'aborted']));
   const published = await nodes[0].client.signal();
   expect(
@@ -183,18 +167,15 @@ it('tolerates a member that crashes before answering and later returns', async (
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   for (const [i, node] of nodes.entries()) await node.client.postObservations(buildRows(i, 5));
-  // Only the first three voters are asked for answers, so it may take several rounds until this member is chosen.
-  for (let rounds = 0; doomed.exit === undefined; rounds++) {
-    expect(rounds).toBeLessThan(20);
-    const key = coordinator.startRound({ durationMs: 20_000 });
-    await eventually('publication', () => coordinator.round(key).phase === 'published');
-  }
-  expect(doomed.exit.signal).toBe('SIGKILL');
+  // Only the first three voters are asked for answers, so another member gets no work until this one has crashed.
+  coordinator.intercept = ({ url = '' }, response) =>
+    !doomed.exit && url.includes('/work?member=router-2') && Boolean(response.writeHead(503).end());
+  await coordinator.publishRound(nodes);
+  expect(doomed.exit?.signal).toBe('SIGKILL');
   await nodes.pop()?.stop();
   const back = await start(3);
   await eventually('all nodes to settle', settledEverywhere(['included']));
   expect((await back.client.status()).committee).toEqual({ epoch: 1, seats: [1] });
-  const next = coordinator.startRound({ durationMs: 60_000 });
-  await eventually('publication', () => coordinator.round(next).phase === 'published');
+  const next = await coordinator.publishRound(nodes);
   expect(coordinator.round(next).votes.size).toBeGreaterThanOrEqual(3);
 });

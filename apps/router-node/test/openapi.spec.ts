@@ -10,7 +10,7 @@ import { TestFleet } from './support/fleet';
 import { observationProgram } from './support/node-process';
 
 describe('the OpenAPI document of a router-node', () => {
-  const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   const token = 'correct-horse-battery';
   const nodes: RouterNode[] = [];
@@ -19,7 +19,7 @@ describe('the OpenAPI document of a router-node', () => {
   beforeAll(async () => {
     await coordinator.listen();
     const workerScript = await observationProgram();
-    const limits = { SECAGG_PREPARE_MS: '5000', SECAGG_TOKEN_FILE: fleet.write('token', token, 0o600) };
+    const limits = { SECAGG_TOKEN_FILE: fleet.write('token', token, 0o600) };
     for (const { id } of fleet.routers)
       nodes.push(
         await startRouterNode(
@@ -29,11 +29,10 @@ describe('the OpenAPI document of a router-node', () => {
       );
     const [{ url }] = nodes;
     const client = new RouterNodeClient({ url, token });
-    await client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
     coordinator.startEpoch();
+    await client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);
     await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-    const key = coordinator.startRound({ durationMs: 60_000 });
-    await eventually('publication', () => coordinator.round(key).phase === 'published');
+    await coordinator.publishRound(nodes.map((node) => ({ client: node })));
     await eventually('its result here', async () => (await client.signal()) !== undefined);
     // The store's thread still writes after the result has appeared. The regression report waits for those writes.
     await eventually('the release', async () => (await client.status()).observations.taken === 0);

@@ -12,10 +12,15 @@ let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
 let nodes: LocalNode[] = [];
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
-const plan = { minParticipantsPerGroup: 1, durationMs: 3000 };
+const plan = { minParticipantsPerGroup: 1 };
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new TestFleet({
+    preset: 'recommended-exact',
+    routers: 2,
+    committee: { size: 1, threshold: 1 },
+    minParticipants: 1,
+  });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [
@@ -54,7 +59,8 @@ it('honours Retry-After and resends the same bytes', async () => {
   await nodes[0].stop();
   await nodes[1].client.postObservations([row]);
   const seen = turnAway(() => seen.bodies.length < 2, 1);
-  const key = coordinator.startRound({ ...plan, durationMs: 20_000, maxParticipants: 1 });
+  const key = coordinator.startRound(plan);
+  await coordinator.releaseSlots(key, [nodes[1]]);
   await eventually('its contribution', () => coordinator.round(key).accepted.size === 1);
   expect(seen.bodies).toHaveLength(2);
   expect(seen.bodies[1].equals(seen.bodies[0])).toBe(true);
@@ -66,15 +72,11 @@ it('honours Retry-After and resends the same bytes', async () => {
 it('uses its observations in the next round if it is too late', async () => {
   await nodes[1].client.postObservations([row, row]);
   await nodes[0].client.postObservations([row]);
-  let open = false;
-  coordinator.intercept = (request, response) => {
-    if (open || !request.url?.endsWith('/contributions')) return false;
-    request.resume().on('end', () => response.writeHead(503, { 'retry-after': '1' }).end());
-    return true;
-  };
-  const key = coordinator.startRound({ ...plan, durationMs: 4000, maxParticipants: 2 });
-  await eventually('the close', () => coordinator.round(key).phase !== 'collecting');
-  open = true;
+  const key = coordinator.startRound(plan);
+  const seen = turnAway(() => coordinator.round(key).phase === 'collecting', 1);
+  await coordinator.releaseSlots(key, nodes);
+  await eventually('both first attempts', () => new Set(seen.bodies.map((body) => body.toString('hex'))).size === 2);
+  coordinator.expireRound(key);
   expect(coordinator.round(key).accepted.size).toBe(0);
   const late = () =>
     coordinator.refused.filter(({ path, code }) => path.endsWith('/contributions') && code === 'stale_round');
@@ -84,8 +86,8 @@ it('uses its observations in the next round if it is too late', async () => {
     const [first, second] = await Promise.all(nodes.map(({ client }) => client.status()));
     return first.observations.waiting === 1 && second.observations.waiting === 2;
   });
-  const next = coordinator.startRound({ ...plan, durationMs: 30_000, maxParticipants: 2 });
-  await eventually('the next round', () => coordinator.round(next).phase === 'published');
+  coordinator.intercept = () => false;
+  await coordinator.publishRound(nodes, plan);
   await eventually(
     'all observations',
     async () => (await nodes[0].client.signal())?.signal.reward_signals['m1:t1']?.total_samples === 3,

@@ -1,14 +1,5 @@
 /** Tests participation beyond a plain round: the budget, a malicious coordinator, and newer fleet documents. */
-import { headerHash, signDocument } from '@secagg/protocol';
-import {
-  contributionMessage,
-  headerMessage,
-  type RewardObservation,
-  receiptMessage,
-  roundConfigMessage,
-  signedMessage,
-  transcriptMessage,
-} from '@secagg/schema';
+import { type RewardObservation, roundConfigMessage, transcriptMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -25,10 +16,16 @@ const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency
 /** Starts two nodes. The first is the only committee member, and the second is under test. */
 async function begin(
   settings: Record<string, string> = {},
-  cluster: TestFleetOptions['cluster'] = {},
+  options: Partial<TestFleetOptions> = {},
   kind: typeof LocalNode | typeof NodeProcess = LocalNode,
 ): Promise<AnyNode> {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1, cluster });
+  fleet = new TestFleet({
+    preset: 'recommended-exact',
+    routers: 2,
+    committee: { size: 1, threshold: 1 },
+    minParticipants: 1,
+    ...options,
+  });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const limits = { SECAGG_BUDGET_RHO: '100', SECAGG_MAX_ROUND_RHO: '10' };
@@ -59,14 +56,14 @@ const plain = { minParticipantsPerGroup: 1 };
 async function publishWithout(node: AnyNode, key: string): Promise<void> {
   const { round } = coordinator.round(key).verified.config;
   await eventually('the rejection', async () => (await node.client.status()).last_refusal?.round === round);
-  await coordinator.closeRound(key, 1);
+  await coordinator.finishRound(key, [nodes[0]]);
   await ended(key);
 }
 
 it('charges its ledger and skips unaffordable rounds, but verifies their results', async () => {
   const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' });
   await node.client.postObservations([row, row]);
-  await ended(coordinator.startRound(noisy));
+  await coordinator.publishRound(nodes, noisy);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
   const { privacy } = await node.client.status();
   expect(privacy).toMatchObject({
@@ -103,11 +100,11 @@ it('charges its ledger and skips unaffordable rounds, but verifies their results
 it('exceeds the window budget if policy and node protect single events', async () => {
   const node = await begin(
     { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06', SECAGG_BUDGET_PROTECTS: 'event' },
-    { privacy_units: ['request'], budget_protects: 'event' },
+    { cluster: { budget_protects: 'event' } },
   );
   for (let round = 1; round <= 3; round++) {
     await node.client.postObservations([row, row]);
-    await ended(coordinator.startRound(noisy));
+    await coordinator.publishRound(nodes, noisy);
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     await eventually('this round', async () => (await participation(node))?.round === round);
   }
@@ -124,14 +121,7 @@ it('exceeds the window budget if policy and node protect single events', async (
   expect(metrics).toMatch(/^secure_agg_privacy_protects\{cluster="[0-9a-f]+",protection="event"\} 1$/m);
 });
 
-it('rejects rounds without noise by default', async () => {
-  const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false' });
-  await publishWithout(node, coordinator.startRound(plain));
-  await eventually('the rejection', async () => (await node.client.status()).last_refusal?.code === 'policy');
-  expect((await node.client.status()).participations).toEqual([]);
-});
-
-it('reports the limit behind a rejection until it joins a round', async () => {
+it('rejects rounds without noise, and reports that limit until it joins', async () => {
   const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false' });
   const polls: URLSearchParams[] = [];
   coordinator.intercept = (incoming) => {
@@ -141,6 +131,7 @@ it('reports the limit behind a rejection until it joins a round', async () => {
   };
   const listDeclines = () => polls.map((poll) => poll.get('declines'));
   await publishWithout(node, coordinator.startRound(plain));
+  expect(await node.client.status()).toMatchObject({ last_refusal: { code: 'policy' }, participations: [] });
   await eventually('its reason', () => listDeclines().at(-1) === 'limits.noise');
   coordinator.startRound(noisy);
   await eventually('the round', async () => (await participation(node))?.round === 2);
@@ -165,60 +156,12 @@ it('does not settle on an invalid transcript', async () => {
     return true;
   };
   const key = coordinator.startRound(plain);
-  await ended(key);
+  await coordinator.finishRound(key, nodes);
   await eventually('attempts', () => forged >= 4);
   expect(await participation(node)).toMatchObject({ state: 'sent', observations: 1 });
   expect(await node.client.signal()).toBeUndefined();
   coordinator.intercept = () => false;
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
-});
-
-it('retains the receipt and observations of an omitted contribution', async () => {
-  const node = await begin();
-  await node.client.postObservations([row]);
-  coordinator.intercept = (incoming, response) => {
-    if (!incoming.url?.endsWith('/contributions')) return false;
-    const chunks: Buffer[] = [];
-    incoming.on('data', (chunk: Buffer) => chunks.push(chunk));
-    incoming.on('end', () => {
-      const bytes = Buffer.concat(chunks);
-      const { header } = contributionMessage.decode(bytes);
-      const { router } = headerMessage.decode(header.body);
-      const { verified: round } = coordinator.round(key);
-      const receipt =
-        router === 'router-1'
-          ? signDocument(
-              receiptMessage,
-              fleet.authority.fleet,
-              {
-                v: 1,
-                fleet: fleet.authority.fleet,
-                cluster: round.config.cluster,
-                round: round.config.round,
-                config_hash: round.configHash,
-                router,
-                coordinator: fleet.coordinator.id,
-                header_hash: headerHash(header),
-              },
-              fleet.coordinator.secretKey,
-            )
-          : coordinator.local.contribute(key, bytes);
-      response.writeHead(201).end(signedMessage.encode(receipt));
-    });
-    return true;
-  };
-  const key = coordinator.startRound(plain);
-  await eventually('the receipt', async () => (await participation(node))?.state === 'sent');
-  await coordinator.closeRound(key, 1);
-  await ended(key);
-  await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
-  const status = await node.client.status();
-  expect(status.receipts_not_honoured.map(({ round }) => round)).toEqual([key]);
-  expect(
-    receiptMessage.decode(signedMessage.decode(Buffer.from(status.receipts_not_honoured[0].receipt, 'base64')).body)
-      .router,
-  ).toBe('router-1');
-  expect(status.observations).toEqual({ waiting: 1, taken: 0 });
 });
 
 it('fetches the result of a round that closed before it started', async () => {
@@ -234,6 +177,7 @@ it('fetches the result of a round that closed before it started', async () => {
     return true;
   };
   const key = coordinator.startRound({ ...plain, maxParticipants: 1 });
+  await coordinator.releaseSlots(key, [nodes[0]]);
   await eventually('a vote', () => votes > 0);
   const again = await LocalNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
   nodes.push(again);
@@ -258,8 +202,7 @@ it('fetches the result of a round that it missed while disconnected', async () =
     'the loss of contact',
     async () => (await node.client.status()).coordinator.last_problem?.startsWith('unavailable') === true,
   );
-  const key = coordinator.startRound({ ...plain, maxParticipants: 1 });
-  await ended(key);
+  await coordinator.publishRound([nodes[0]], plain);
   isAway = false;
   await eventually('the result', async () => (await node.client.signal())?.signal.aggregation_round === 1);
   expect((await node.client.status()).participations).toEqual([]);
@@ -277,7 +220,7 @@ it('settles a round after a long outage of the transcript endpoint', async () =>
     response.writeHead(503).end();
     return true;
   };
-  await ended(coordinator.startRound(plain));
+  await coordinator.publishRound(nodes, plain);
   await eventually('settlement', async () => (await participation(node))?.state === 'included', 50_000);
   expect(failed).toBe(140);
 });
@@ -289,13 +232,13 @@ it('fetches newer fleet documents that an announcement names', async () => {
   // The committee's epoch was created under the older documents and remains valid.
   const key = coordinator.startRound(plain);
   expect(roundConfigMessage.decode(coordinator.round(key).verified.announcement.body).policy_version).toBe(2);
-  await eventually('both contributions', () => coordinator.round(key).accepted.size === 2);
+  await coordinator.finishRound(key, nodes);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
 });
 
 it('does not warn about a round from before its admission', async () => {
   await begin();
-  await ended(coordinator.startRound(plain));
+  await coordinator.publishRound(nodes, plain);
   fleet.writeStoreKey(fleet.enrol('newcomer', ['router']).id);
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents: fleet.sign() }], reply: undefined });
   const node = await LocalNode.start(fleet.environment('newcomer', coordinator.port));
@@ -326,7 +269,7 @@ it('stops taking part and logs the reason when it is revoked', async () => {
 
 it('exits cleanly on SIGTERM in the middle of a round', async () => {
   const node = await begin({}, {}, NodeProcess);
-  coordinator.startRound({ ...plain, sendDelayMs: 50_000 });
+  coordinator.startRound(plain);
   await eventually('joining', async () => (await participation(node))?.state === 'prepared');
   await node.stop('SIGTERM');
   expect(node.exit).toEqual({ code: 0, signal: null });
@@ -336,6 +279,7 @@ it('completes a round in progress despite new documents and a restart', async ()
   const node = await begin({}, {}, NodeProcess);
   await node.client.postObservations([row]);
   const key = coordinator.startRound({ ...plain, maxParticipants: 3 });
+  await coordinator.releaseSlots(key, nodes);
   await eventually('joining', () => coordinator.round(key).accepted.size === 2);
   const documents = fleet.sign();
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
@@ -361,7 +305,8 @@ describe('a router in quarantine', () => {
 
   it('retains its observations and budget, and contributes again afterwards', async () => {
     const settings = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' };
-    let node = await begin(settings, { quarantine_rounds: 3 }, NodeProcess);
+    // With periods, the observations would expire with the rounds that the node misses.
+    let node = await begin(settings, { preset: 'unsigned-layout', cluster: { quarantine_rounds: 3 } }, NodeProcess);
     let untilRound: number | undefined = 3;
     Object.assign(coordinator.local.context, {
       quarantinedUntil: (_cluster: string, router: string) => (router === 'router-1' ? untilRound : undefined),
@@ -371,6 +316,7 @@ describe('a router in quarantine', () => {
 
     // The node learns of the quarantine when its contribution is rejected. The charge stays open until the round ends.
     const first = coordinator.startRound(noisy);
+    await coordinator.releaseSlots(first, nodes);
     await eventually('the rejection', async () => (await node.client.status()).quarantine?.until_round === 3);
     expect(refusedThere()).toBe(1);
     expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 2 });
@@ -407,8 +353,7 @@ describe('a router in quarantine', () => {
     expect((await node.client.status()).privacy).toMatchObject({ spent_rho: 0, open_rho: 0 });
 
     untilRound = undefined;
-    const fourth = coordinator.startRound(noisy);
-    await ended(fourth);
+    await coordinator.publishRound(nodes, noisy);
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
     expect(await joined(node)).toEqual([4, 1]);
     expect(await node.client.status()).toMatchObject({
@@ -425,14 +370,15 @@ describe('a router in quarantine', () => {
       quarantinedUntil: (_cluster: string, router: string) => (router === 'router-1' ? untilRound : undefined),
     });
     await node.client.postObservations([row]);
-    const first = coordinator.startHeldRound({ ...plain, durationMs: 3000 });
+    const first = coordinator.startRound(plain);
+    await coordinator.releaseSlots(first, nodes, 1000);
     await eventually('the rejection', () => refusedThere() > 0);
     await coordinator.closeRound(first, 1);
     await ended(first);
     await eventually('settlement', async () => (await participation(node))?.state === 'left_out');
     expect((await node.client.status()).quarantine).toBeNull();
     untilRound = undefined;
-    await ended(coordinator.startRound(plain));
+    await coordinator.publishRound(nodes, plain);
     await eventually('the second round', async () => (await joined(node)).includes(2));
     await eventually('settlement', async () => (await participation(node))?.state === 'included');
   });

@@ -26,10 +26,10 @@ const noisy = {
   privacy: { unit: 'request' as const, rho: 0.01, assumedColluders: 0, deltaInverse: 1_000_000 },
   minParticipantsPerGroup: 1,
   maxParticipants: 2,
-  durationMs: 60_000,
 };
 
-LocalNode.slotGraceMs = 0;
+/** These tests need a slot that passes before the store responds, which no machine is too slow for. */
+const SHORT_SLOT = { SECAGG_PREPARE_MS: '500' };
 
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
@@ -72,7 +72,7 @@ async function startWith(delayMs: number, settings: Record<string, string>): Pro
 const accepted = (key: string): string[] => [...coordinator.round(key).accepted.keys()];
 
 it('keeps polling while preparation hangs, and skips the round', async () => {
-  await startWith(Infinity, { SECAGG_PREPARE_MS: '3000' });
+  await startWith(Infinity, SHORT_SLOT);
   const key = coordinator.startRound(noisy);
   await eventually('the next poll', () => polls.some((query) => query.get('after') === '1'));
   await eventually('the missed slot', async () => (await client.status()).last_refusal?.code === 'slot_missed');
@@ -87,7 +87,7 @@ it('keeps polling while preparation hangs, and skips the round', async () => {
 });
 
 it('releases a contribution that was prepared too late without sending it', async () => {
-  await startWith(8000, { SECAGG_PREPARE_MS: '500' });
+  await startWith(8000, SHORT_SLOT);
   const key = coordinator.startRound(noisy);
   await eventually('the missed slot', async () => (await client.status()).last_refusal?.code === 'slot_missed');
   await eventually('the release', async () => (await client.status()).missing_keys[`${fleet.cluster}/1 unused`] === 1);
@@ -96,7 +96,7 @@ it('releases a contribution that was prepared too late without sending it', asyn
 });
 
 it('immediately rejects a round that closes before preparation could finish', async () => {
-  await startWith(0, { SECAGG_PREPARE_MS: '5000' });
+  await startWith(0, {});
   coordinator.startRound({ ...noisy, durationMs: 5000 });
   await eventually('the rejection', async () => (await client.status()).last_refusal?.code === 'slot_missed');
   expect((await client.status()).last_refusal?.problem).toContain('5000 ms after its announcement');

@@ -3,7 +3,7 @@ import { LocalPriors, toLitellm } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { TestFleet, type TestFleetOptions } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 import { type AnyNode, LocalNode } from './support/running-node';
 
@@ -11,18 +11,21 @@ let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
 let nodes: AnyNode[];
 
-beforeEach(async () => {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 2 });
+/** @param kind how to run the first node. Use a process if the test kills it. */
+async function begin(
+  options: Partial<TestFleetOptions> = {},
+  kind: typeof LocalNode | typeof NodeProcess = LocalNode,
+): Promise<void> {
+  fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 }, ...options });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
-  // The first node is a separate process, because a test kills it.
   nodes = [
-    await NodeProcess.start(fleet.environment('router-0', coordinator.port)),
+    await kind.start(fleet.environment('router-0', coordinator.port)),
     await LocalNode.start(fleet.environment('router-1', coordinator.port)),
   ];
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-});
+}
 
 afterEach(async () => {
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
@@ -39,8 +42,7 @@ const rows = (count: number, successes: number, model = 'm1') =>
   Array.from({ length: count }, (_, i) => ({ model, task: 't1', success: i < successes, latency_s: 2 }));
 
 async function runRound(plan: { keys?: string[] } = {}): Promise<number> {
-  const key = coordinator.startRound({ durationMs: 60_000, maxRequestsPerRouter: 1000, ...plan });
-  await eventually('publication', () => coordinator.round(key).phase === 'published');
+  const key = await coordinator.publishRound(nodes, plan);
   for (const node of nodes)
     await eventually('the node has settled', async () =>
       (await node.client.status()).participations.some(
@@ -59,6 +61,7 @@ const untilRounds = (count: number, node = nodes[0]) =>
   eventually('the priors to be updated', async () => (await getPack('private', node))?.rounds.length === count);
 
 it('counts rounds and local requests once, and retains priors across restarts', async () => {
+  await begin({}, NodeProcess);
   const [node, other] = nodes;
   expect((await getPack())?.problems.map(({ code }) => code)).toEqual(['no_round', 'no_own_requests']);
 
@@ -119,6 +122,7 @@ it('counts rounds and local requests once, and retains priors across restarts', 
 });
 
 it("gives an idle node the fleet's evidence across catalogue changes", async () => {
+  await begin({ preset: 'unsigned-layout' });
   const [idle, busy] = nodes;
   const getProblems = async (node: AnyNode) => (await getPack('private', node))?.problems.map(({ code }) => code);
   const getPrior = async (model: string, kind: 'private' | 'published') =>
@@ -147,12 +151,13 @@ it("gives an idle node the fleet's evidence across catalogue changes", async () 
 });
 
 it("detects a request's task and ranks the models for it", async () => {
+  await begin({ pairs: { models: ['m1', 'm2'], tasks: ['writing'] } });
   const [node, other] = nodes;
   const at = (task: string, model: string, successes: number) =>
     rows(60, successes, model).map((row) => ({ ...row, task }));
   await other.client.postObservations([...at('writing', 'm1', 55), ...at('writing', 'm2', 5)]);
   await other.client.postObservations([...at('general', 'm1', 5), ...at('general', 'm2', 55)]);
-  await runRound({ keys: ['m1:general', 'm1:writing', 'm2:general', 'm2:writing'] });
+  await runRound();
   await untilRounds(1);
   const candidates = ['m2', 'm1'];
   const poem = 'Write a short poem about the sea in autumn.';
@@ -170,6 +175,7 @@ it("detects a request's task and ranks the models for it", async () => {
 });
 
 it('ranks models remotely and locally, and streams changes', async () => {
+  await begin({ pairs: { models: ['m1', 'm2'] } });
   const [node] = nodes;
   await node.client.postObservations([...rows(60, 54), ...rows(60, 12, 'm2')]);
   await eventually('own requests count', async () => ((await getPack())?.priors.length ?? 0) >= 2);

@@ -176,6 +176,8 @@ describe('a contribution that is dropped after its receipt', () => {
     });
     const { receipts_not_honoured } = await node.client.status();
     expect(receipts_not_honoured).toMatchObject([{ round: `${fleet.cluster}/1`, evidence: evidence[0].path }]);
+    const receipt = signedMessage.decode(Buffer.from(receipts_not_honoured[0].receipt, 'base64'));
+    expect(receiptMessage.decode(receipt.body).router).toBe('router-1');
     expect(await alarms(node)).toBe(1);
     const listAlarms = () => node.log.filter(({ level, msg }) => level === 50 && String(msg).includes('/v1/evidence'));
     await eventually('the alarm in the log', () => listAlarms().length > 0);
@@ -189,6 +191,7 @@ describe('a contribution that is dropped after its receipt', () => {
     let key = '';
     dropping(() => key, ['/transcript']);
     key = coordinator.startRound(plan);
+    await coordinator.releaseSlots(key, nodes);
     await inState(node, 'sent');
     await coordinator.closeRound(key, 1);
     await eventually('the alarm', async () => (await alarms(node)) === 1);
@@ -209,6 +212,7 @@ describe('a contribution that is dropped after its receipt', () => {
     let key = '';
     dropping(() => key, ['/inclusion']);
     key = coordinator.startRound(plan);
+    await coordinator.releaseSlots(key, nodes);
     await inState(node, 'sent');
     await coordinator.closeRound(key, 1);
     await inState(node, 'left_out');
@@ -227,7 +231,7 @@ describe('a contribution that is dropped after its receipt', () => {
       response.writeHead(200).end(inclusionProofMessage.encode({ ...proof, router: 'router-1' as never }));
       return true;
     };
-    await coordinator.closeRound(key, 2);
+    await coordinator.finishRound(key, nodes);
     await inState(node, 'included');
     expect(shown).toBeGreaterThan(0);
     expect(await alarms(node)).toBe(0);
@@ -256,8 +260,8 @@ describe('a decision that the coordinator hides', () => {
       await node.client.postObservations([row, row]);
       pretended = phase;
       const key = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3 });
-      await coordinator.closeRound(key, 2);
-      await eventually('the abort', () => coordinator.round(key).phase === 'aborted');
+      await coordinator.finishRound(key, nodes);
+
       await inState(peer, 'aborted');
       await inState(node, phase === 'undecided' ? 'undecided' : 'sent');
       expect(await participation(node)).toMatchObject({ observations: 2, decision: null });
@@ -299,16 +303,16 @@ describe('a decision that the coordinator hides', () => {
     // Round 1 is aborted while this node is offline.
     await node.stop();
     const first = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3 });
-    await coordinator.closeRound(first, 1);
-    await eventually('the abort', () => coordinator.round(first).phase === 'aborted');
+    await coordinator.finishRound(first, [nodes[0]]);
+
     const proof = decisionProofMessage.decode(coordinator.decision(first));
     nodes[1] = await LocalNode.start(fleet.environment('router-1', getPort(proxy as TestProxy), noisy));
     const tested = nodes[1];
     pretended = 'voting';
     const second = coordinator.startRound(plan);
-    await coordinator.closeRound(second, 2);
+    await coordinator.finishRound(second, nodes);
     await inState(tested, 'sent');
-    await eventually('publication', () => coordinator.round(second).phase === 'published');
+
     const ready = decisionProofMessage.decode(coordinator.decision(second));
     const before = await tested.client.status();
     const refused = (changed: Partial<typeof proof>) =>

@@ -14,7 +14,7 @@ import { TestFleet, type TestFleetOptions } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 import { type AnyNode, LocalNode } from './support/running-node';
 
-const terms: TestFleetOptions = { routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 };
+const terms: TestFleetOptions = { routers: 3, committee: { size: 1, threshold: 1 } };
 const fleets: TestFleet[] = [];
 const doubles: CoordinatorDouble[] = [];
 const servers: Server[] = [];

@@ -10,6 +10,7 @@ import { LocalNode } from './support/running-node';
 
 it("reports the groups' scores and how they were combined", async () => {
   const fleet = new TestFleet({
+    preset: 'unsigned-layout',
     routers: 2,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,
@@ -35,8 +36,7 @@ it("reports the groups' scores and how they were combined", async () => {
         groups: 3,
         combination: 'median',
       });
-      await coordinator.closeRound(key, 2);
-      await eventually('the end of the round', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
+      await coordinator.finishRound(key, nodes);
     } while (coordinator.round(key).phase === 'aborted');
     const audited = auditTranscript(fleet.authority.publicKey, coordinator.local.transcript(key));
     if (audited.kind !== 'opened') throw new Error('not opened');

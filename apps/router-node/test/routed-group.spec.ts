@@ -1,5 +1,4 @@
 /** One of four members routes a group whose calls count under the name of the model behind it. */
-import { createSignedLayout } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
@@ -7,7 +6,7 @@ import { createPayload, createSpan, wrapSpans } from './support/named-calls';
 import { LocalNode } from './support/running-node';
 
 const MODEL = 'claude-sonnet-4-5';
-const KEY = `${MODEL}:general`;
+
 const OUTCOMES = Array.from({ length: 200 }, (_, i) => i % 4 > 0);
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
@@ -25,11 +24,13 @@ async function post({ url }: LocalNode, path: string, body: object): Promise<voi
 }
 
 beforeAll(async () => {
-  const layout = createSignedLayout({ pairs: { models: [MODEL], maxRequests: 1000 } });
   fleet = new TestFleet({
     routers: 4,
     committee: { size: 1, threshold: 1 },
-    cluster: { layout, privacy_units: ['request'] },
+    preset: 'recommended-exact',
+    pairs: { models: [MODEL], tasks: [] },
+    // A report must arrive within one period of its end.
+    periodMs: 600_000,
   });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
@@ -50,7 +51,7 @@ beforeAll(async () => {
     'observations',
     OUTCOMES.map((success) => ({ model: 'anthropic/claude-sonnet-4.5', success, latency_s: 2 })),
   );
-  coordinator.startRound({ keys: [KEY], durationMs: 60_000 });
+  await coordinator.publishRound(nodes);
   for (const { client } of nodes)
     await eventually('the result', async () => (await client.status()).signal_round === 1);
 }, 120_000);

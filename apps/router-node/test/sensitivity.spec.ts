@@ -24,7 +24,7 @@ const groups = [
 }));
 const pairs = groups.flatMap((group) => group.pairs);
 
-const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 let config: RoundConfig;
@@ -45,13 +45,12 @@ beforeAll(async () => {
   for (const { common, extra, tasks } of pairs)
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const key = coordinator.startRound({
+  const key = await coordinator.publishRound(nodes, {
     keys: pairs.flatMap(({ tasks }) => tasks.flatMap((task) => MODELS.map((model) => `${model}:${task}`))).sort(),
     fields: defaultFields({ quality: true, cost: true }),
     maxRequestsPerRouter: 2000,
-    durationMs: 120_000,
   });
-  await eventually('the published round', () => coordinator.round(key).phase === 'published');
+
   ({ config } = coordinator.round(key).verified);
   const transcript = transcriptMessage.decode(coordinator.local.publish(key));
   const audited = auditTranscript(fleet.view.authorityKey, transcript);

@@ -1,5 +1,6 @@
 /** Shares comparisons from real node processes that have no private candidates. */
 import { writeFileSync } from 'node:fs';
+import { RouterNodeClient } from '@secagg/client';
 import { auditTranscript } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
 import { accumulate, defaultFields, splitSignalKey, transcriptMessage } from '@secagg/schema';
@@ -13,7 +14,7 @@ jest.setTimeout(300_000);
 
 const TOKEN = 'a-token-for-this-test-0123456789abcdef';
 const [PAIR] = buildWatchKeys(['better', 'usual']);
-const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: NodeProcess[] = [];
 let mock: MockGateway;
@@ -41,17 +42,14 @@ async function send(path: string, body?: object) {
 const waitFor = (field: string, value: number) =>
   eventually(`${value} ${field}`, async () => (await send('/v1/status')).shared_comparisons?.[field] === value);
 
-/** Repeats a round that a busy machine has aborted. */
 async function publishRound() {
   const keys = [...buildWatchKeys(['better', 'usual', 'worse'], 'worse'), 'usual:general'];
-  for (;;) {
-    const key = coordinator.startRound({ keys, fields: defaultFields({ quality: true }), durationMs: 30_000 });
-    await eventually('the outcome', () => ['published', 'aborted'].includes(coordinator.round(key).phase));
-    if (coordinator.round(key).phase === 'aborted') continue;
-    const { layout } = coordinator.round(key).verified.config;
-    const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
-    return { layout, sums: 'sums' in audited ? Array.from(audited.sums[0].values) : [] };
-  }
+  const plan = { keys, fields: defaultFields({ quality: true }) };
+  const client = new RouterNodeClient({ url: `http://127.0.0.1:${nodes[1].port}`, token: TOKEN });
+  const key = await coordinator.publishRound([nodes[0], { client }], plan).finally(() => client.close());
+  const { layout } = coordinator.round(key).verified.config;
+  const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
+  return { layout, sums: 'sums' in audited ? Array.from(audited.sums[0].values) : [] };
 }
 
 beforeAll(async () => {

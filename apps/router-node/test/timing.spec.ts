@@ -18,7 +18,13 @@ const CANDIDATES = ['router-1', 'router-2'];
 // Choose the busy router at random, so that neither its name nor its start order can hide or fake a difference.
 const [BUSY, IDLE] = randomInt(2) === 0 ? CANDIDATES : CANDIDATES.toReversed();
 
-const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+/** Only a fleet without periods retains a backlog. `adversary/timing-leaks` tests the recommended policy. */
+const fleet = new TestFleet({
+  preset: 'unsigned-layout',
+  routers: 3,
+  committee: { size: 1, threshold: 1 },
+  minParticipants: 1,
+});
 const coordinator = new CoordinatorDouble(fleet);
 const stopwatch = new Stopwatch();
 const nodes = new Map<string, NodeProcess>();

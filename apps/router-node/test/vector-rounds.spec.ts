@@ -29,14 +29,14 @@ function servePlan(intercept: CoordinatorDouble['intercept'] = () => false, leng
 }
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
   coordinator = new CoordinatorDouble(fleet);
   servePlan();
   await coordinator.listen();
   const environment = fleet.environment('router-0', coordinator.port, { SECAGG_LOG_LEVEL: 'silent' });
   clockOffsetMs = 0;
   const options = { environment, workerScript: await observationProgram(), now: () => Date.now() + clockOffsetMs };
-  node = await startRouterNode({ privacyUnit: 'router', prepareMs: 3500 }, options);
+  node = await startRouterNode({ privacyUnit: 'router' }, options);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
 });
@@ -74,6 +74,7 @@ describe('when a round starts before the node has learned that the previous roun
     });
     await submit();
     const key = coordinator.startRound(vectorPlan);
+    await coordinator.releaseSlots(key, [{ client: node }]);
     await eventually('a poll for the outcome', () => revealAbort !== undefined);
     await coordinator.closeRound(key, 1);
     await eventually('an abort', () => coordinator.round(key).phase === 'aborted');

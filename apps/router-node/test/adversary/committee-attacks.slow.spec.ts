@@ -29,6 +29,7 @@ import {
   voteMessage,
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
+import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { emptyContribution, reheaded, withBadBoxes } from './support/forge';
 import {
@@ -45,15 +46,14 @@ import { empties, openAll, same } from './support/rounds';
 
 let harness: AttackHarness;
 beforeAll(async () => {
-  harness = await AttackHarness.create({ cluster: { max_groups: 8 } });
+  // The attacks need one router more than the minimum, apart from the victim.
+  harness = await AttackHarness.create({ routers: 8 });
 });
 afterAll(() => harness.stop());
 
-/** Returns certified routers that the coordinator controls. */
-const own = (count: number): Identity[] =>
-  [ACCOMPLICE, 'router-5', 'router-6', 'router-7', 'router-8', 'router-9']
-    .slice(0, count)
-    .map((id) => harness.identity(id));
+/** The minimum of a round with a period. */
+const MINIMUM = 6;
+const own = (count: number): Identity[] => harness.others(count);
 
 let count = 0;
 /** Opens a round in which the victim has a unique vector, and returns the round and that vector. */
@@ -64,6 +64,9 @@ async function victimsRound(
   const round = await harness.openRound(plan);
   return { round, expected: vector(round) };
 }
+
+/** A lattice suite has no proofs. */
+const SHARES_CHECK = suiteUnderTest() === 'pad' ? ['input.shares'] : [];
 
 const attacks: Record<string, Attack> = {
   'a sum without enough contributions': {
@@ -78,42 +81,30 @@ const attacks: Record<string, Attack> = {
     layers: ['header.certificate', 'header.signature'],
     run: async () => {
       const { round, expected } = await victimsRound();
-      const ghosts = ['ghost-1', 'ghost-2'].map((id): Identity => ({ id: id as PartyId, secretKey: random(32) }));
+      const ghosts = own(MINIMUM - 1).map(({ id }): Identity => ({
+        id: `ghost-${id}` as PartyId,
+        secretKey: random(32),
+      }));
       const answers = await openAll(harness, round, [harness.getContribution(round), ...empties(round, ghosts)]);
       return same(harness.opened(round, answers), expected);
     },
   },
-  "routers that choose the victim's group": {
-    layers: ['header.group'],
-    run: async () => {
-      const { round, expected } = await victimsRound({ groups: 2 });
-      const group = groupOf(round.config, VICTIM as PartyId);
-      // Move routers from the other group first. Otherwise, every claimed group could be the assigned one by chance.
-      const isWithVictim = (id: PartyId) => Number(groupOf(round.config, id) === group);
-      const routers = own(6).toSorted((a, b) => isWithVictim(a.id) - isWithVictim(b.id));
-      const steered = routers.map((identity, i) =>
-        reheaded(emptyContribution(round, identity), identity, { group: i < 2 ? group : 1 - group }),
-      );
-      const answers = await openAll(harness, round, [harness.getContribution(round), ...steered]);
-      return same(harness.opened(round, answers, group), expected);
-    },
-  },
   'a contribution replayed from an earlier round': {
-    layers: ['header.round', 'header.config', 'box.bound', 'box.commitments', quietly('pad.bound')],
+    layers: ['header.round', 'header.config', 'box.bound', 'box.commitments', ...SHARES_CHECK, quietly('pad.bound')],
     failsInLattice: true,
     run: async () => {
       const { round: before, expected } = await victimsRound();
       const { round } = await victimsRound();
       const replayed = harness.getContribution(before);
-      const answers = await openAll(harness, round, [replayed, ...empties(round, own(3))]);
+      const answers = await openAll(harness, round, [replayed, ...empties(round, own(MINIMUM))]);
       return same(openedWithout(round, answers), expected);
     },
   },
   "the victim's ciphertext and boxes under another name": {
-    layers: ['box.bound', 'box.commitments', quietly('pad.bound')],
+    layers: ['box.bound', 'box.commitments', ...SHARES_CHECK, quietly('pad.bound')],
     run: async () => {
       const { round, expected } = await victimsRound();
-      const [thief, ...others] = own(4);
+      const [thief, ...others] = own(MINIMUM + 1);
       const answers = await openAll(harness, round, [
         reheaded(harness.getContribution(round), thief),
         ...empties(round, others),
@@ -135,7 +126,7 @@ const attacks: Record<string, Attack> = {
         round,
         await harness.answers(round, others, second, HONEST),
         0,
-        own(3).map(({ id }) => id),
+        own(MINIMUM).map(({ id }) => id),
       );
       return same(
         withVictim.map((value, i) => value - without[i]),
@@ -147,11 +138,11 @@ const attacks: Record<string, Attack> = {
     layers: ['report.once'],
     run: async () => {
       const { round } = await victimsRound();
-      harness.show(round, [harness.getContribution(round), ...empties(round, own(3))]);
+      harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM))]);
       const first = await harness.reports(round);
-      harness.show(round, empties(round, own(4)));
+      harness.show(round, empties(round, own(MINIMUM + 1)));
       // A member caches the views, so restart it to make it fetch them again.
-      await Promise.all(HONEST.map((id) => restart(id)));
+      await Promise.all(HONEST.map((id) => harness.restart(id)));
       const second = await harness.reports(round);
       return second.every(({ body }, i) => Buffer.compare(body, first[i].body) !== 0);
     },
@@ -160,7 +151,7 @@ const attacks: Record<string, Attack> = {
     layers: [quietly('set.false_reports')],
     run: async () => {
       const { round, expected } = await victimsRound();
-      harness.show(round, [harness.getContribution(round), ...empties(round, own(2))]);
+      harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM - 1))]);
       const proposal = harness.propose(round, [
         ...(await harness.reports(round)),
         harness.falseReport(round, () => false),
@@ -176,7 +167,7 @@ const attacks: Record<string, Attack> = {
     layers: [quietly('set.usable')],
     run: async () => {
       const { round } = await victimsRound();
-      const [spoiler, ...others] = own(4);
+      const [spoiler, ...others] = own(MINIMUM);
       const spoiled = withBadBoxes(
         emptyContribution(round, spoiler),
         spoiler,
@@ -201,7 +192,7 @@ const attacks: Record<string, Attack> = {
     layers: [quietly('transfer.commitments')],
     run: async () => {
       const { round } = await victimsRound();
-      const [spoiler, ...others] = own(4);
+      const [spoiler, ...others] = own(MINIMUM);
       const [robbed, ...helpers] = HONEST;
       const spoiled = withBadBoxes(emptyContribution(round, spoiler), spoiler, [harness.memberIndex(robbed)]);
       harness.show(round, [harness.getContribution(round), spoiled, ...empties(round, others)]);
@@ -257,7 +248,7 @@ const attacks: Record<string, Attack> = {
     layers: ['decision.quorum'],
     run: async () => {
       const { round } = await victimsRound();
-      harness.show(round, [harness.getContribution(round), ...empties(round, own(2))]);
+      harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM - 1))]);
       const proposal = harness.propose(round, [
         ...(await harness.reports(round)),
         harness.falseReport(round, () => true),
@@ -301,7 +292,7 @@ function openedWithout(round: VerifiedRound, answers: readonly MemberReply[]): F
 
 /** Builds two valid proposals, with and without the victim. The accomplice reports its box as usable in only one. */
 async function twoProposals(round: VerifiedRound): Promise<[Signed, Signed]> {
-  harness.show(round, [harness.getContribution(round), ...empties(round, own(3))]);
+  harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM))]);
   const victim = harness.headers(round).findIndex(({ header }) => header.router === VICTIM);
   const reports = await harness.reports(round);
   return [
@@ -315,11 +306,6 @@ function accompliceOpens(round: VerifiedRound): OpenedViews {
   const secrets = harness.accomplice.state.seats.get(round.config.epoch)?.secrets;
   if (!secrets) throw new Error('the accomplice has no seat');
   return openViews(round, index, secrets.kemSecret, harness.shownTo(round, index));
-}
-
-async function restart(id: string): Promise<void> {
-  await harness.node(id).stop('SIGKILL');
-  await harness.start(id);
 }
 
 it.each(Object.entries(attacks))('defeats %s', async (_name, attack) => {
@@ -380,7 +366,7 @@ describe('a member that restarts from an older disk', () => {
           round,
           [...reply, accompliceAnswers(round, others, decisions[1])],
           0,
-          own(3).map(({ id }) => id),
+          own(MINIMUM).map(({ id }) => id),
         ),
       ),
     ]);
@@ -426,4 +412,22 @@ describe('a member that restarts from an older disk', () => {
       expect(reply.refused).toMatchObject({ code: 'no_seat', check: 'seat.secrets' });
     }
   });
+});
+
+// This attack runs last, because it replaces the policy.
+it("defeats routers that choose the victim's group, if the policy allows groups", async () => {
+  await harness.switchToUnsignedLayout({ max_groups: 2, min_participants_per_group: 3 });
+  const run = async () => {
+    const { round, expected } = await victimsRound({ groups: 2 });
+    const group = groupOf(round.config, VICTIM as PartyId);
+    // Move routers from the other group first. Otherwise, every claimed group could be the assigned one by chance.
+    const isWithVictim = (id: PartyId) => Number(groupOf(round.config, id) === group);
+    const routers = own(6).toSorted((a, b) => isWithVictim(a.id) - isWithVictim(b.id));
+    const steered = routers.map((identity, i) =>
+      reheaded(emptyContribution(round, identity), identity, { group: i < 2 ? group : 1 - group }),
+    );
+    const answers = await openAll(harness, round, [harness.getContribution(round), ...steered]);
+    return same(harness.opened(round, answers, group), expected);
+  };
+  await expectLayers(harness, { layers: ['header.group'], run });
 });

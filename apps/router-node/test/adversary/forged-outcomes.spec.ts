@@ -15,7 +15,6 @@ import {
   type Bytes,
   contributionMessage,
   type Decision,
-  headerMessage,
   roundStatusMessage,
   signedMessage,
   type Transcript,
@@ -26,7 +25,6 @@ import {
 import { eventually } from '@secagg/test-support/wait';
 import { type LogLine } from '../support/node-process';
 import { type Attack, expectLayers, quietly } from './support/attack';
-import { emptyContribution } from './support/forge';
 import { keystreamSum, openSum } from './support/open-sum';
 import {
   about,
@@ -38,6 +36,7 @@ import {
   AttackHarness,
   VICTIM,
 } from './support/attack-harness';
+import { empties } from './support/rounds';
 
 let harness: AttackHarness;
 beforeAll(async () => {
@@ -130,10 +129,7 @@ const aborts: Record<string, Attack> = {
     layers: ['decision.kind'],
     run: async () => {
       const round = await victimsRound();
-      harness.show(round, [
-        harness.getContribution(round),
-        ...['router-5', 'router-6'].map((id) => emptyContribution(round, harness.identity(id))),
-      ]);
+      harness.show(round, [harness.getContribution(round), ...empties(round, harness.others(harness.minimum - 1))]);
       const proposal = harness.propose(round, [
         ...(await harness.reports(round)),
         harness.falseReport(round, () => true),
@@ -181,8 +177,8 @@ async function publish(tamper: (transcript: Transcript, round: VerifiedRound) =>
   const from = harness.node(VICTIM).log.length;
   await harness.victimObserves(3);
   return harness.honestly(async () => {
-    const key = harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: 4, durationMs: 20_000 });
-    const { verified: round } = harness.coordinator.round(key);
+    const round = harness.announceWith(harness.minimum - 1);
+    const { key } = round;
     harness.answer = (url, _request, response) => {
       if (url.pathname !== `/v1/clusters/${round.config.cluster}/rounds/${round.config.round}/transcript`) return false;
       response.writeHead(200).end(transcriptMessage.encode(tamper(harness.coordinator.local.transcript(key), round)));
@@ -236,20 +232,14 @@ async function drop(): Promise<boolean> {
   const from = harness.node(VICTIM).log.length;
   await harness.victimObserves(3);
   return harness.honestly(async () => {
-    const key = harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: 64 });
-    const { config } = harness.coordinator.round(key).verified;
+    const announced = harness.announce();
+    const { key, config } = announced;
+    harness.contributeZeros(announced, harness.minimum);
     harness.answer = (url, request, response) => {
       if (url.pathname !== `/v1/clusters/${config.cluster}/rounds/${config.round}/contributions`) return false;
       void readBody(request).then((bytes) => {
         const { header } = contributionMessage.decode(bytes);
-        const isVictims = headerMessage.decode(header.body).router === VICTIM;
-        response
-          .writeHead(201)
-          .end(
-            signedMessage.encode(
-              isVictims ? harness.receiptFor(header) : harness.coordinator.local.contribute(key, bytes),
-            ),
-          );
+        response.writeHead(201).end(signedMessage.encode(harness.receiptFor(header)));
       });
       return true;
     };
@@ -257,7 +247,7 @@ async function drop(): Promise<boolean> {
     await eventually("the victim's receipt", () =>
       node.log.some(({ msg, round }) => msg === 'contribution acknowledged' && round === config.round),
     );
-    await harness.coordinator.closeRound(key, HONEST.length);
+    await harness.coordinator.closeRound(key, harness.minimum);
     expect((await settled(config, from)).state).toBe('left_out');
     const proofs = (await node.client.evidence()).evidence.filter(
       (entry) => entry.kind === 'receipt-not-honoured' && entry.round === config.round,

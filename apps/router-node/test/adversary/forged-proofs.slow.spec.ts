@@ -4,7 +4,7 @@
  */
 import './support/without-checks';
 import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto';
-import { buildContribution, type VerifiedRound } from '@secagg/protocol';
+import { buildContribution, type Identity, type VerifiedRound } from '@secagg/protocol';
 import {
   type Bytes,
   type Contribution,
@@ -18,31 +18,24 @@ import {
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
+import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type Attack, expectLayers } from './support/attack';
-import { AttackHarness, HONEST, RejectedError, VICTIM } from './support/attack-harness';
+import { ACCOMPLICE, AttackHarness, RejectedError, VICTIM } from './support/attack-harness';
 import { reheaded } from './support/forge';
-import { keystreamSum, openSum } from './support/open-sum';
+import { openWithSeeds } from './support/open-sum';
 import { empties, openAll, same } from './support/rounds';
 
-const FORGER = 'router-9';
-const fields = defaultFields({ quality: true });
+const FORGER = ACCOMPLICE;
 
 let harness: AttackHarness;
-/** A round that every node would join. */
-let fair: VerifiedRound;
 
 beforeAll(async () => {
-  harness = await AttackHarness.create({
-    suite: 'pad',
-    cluster: {
-      privacy_units: ['request'],
-      verified_inputs: { max_requests_per_router: 100, max_scored_per_router: 10 },
-    },
-  });
-  fair = await harness.openRound({ fields });
-  harness.giveUpRounds();
+  harness = await AttackHarness.create();
 });
 afterAll(() => harness.stop());
+
+/** Returns the routers that make up the minimum together with the victim, apart from the forger. */
+const listOthers = (): Identity[] => harness.others(harness.minimum).slice(1);
 
 let requests = 0;
 /** Opens a round in which the victim has a unique vector, and returns the round and that vector. */
@@ -61,16 +54,13 @@ function forge(round: VerifiedRound, forgery: Forgery): Bytes {
 /** Returns true if the members open a sum that includes a contribution with a false verifier share. */
 async function includeFalseShare(): Promise<boolean> {
   const { round, expected } = await victimsRound();
-  const others = ['router-5', 'router-6'];
+  const others = listOthers();
   const answers = await openAll(harness, round, [
     harness.getContribution(round),
-    ...empties(
-      round,
-      others.map((id) => harness.identity(id)),
-    ),
+    ...empties(round, others),
     contributionMessage.decode(forge(round, 'false-share')),
   ]);
-  if (same(harness.opened(round, answers, 0, [VICTIM, ...others]), expected)) return false;
+  if (same(harness.opened(round, answers, 0, [VICTIM, ...others.map(({ id }) => id)]), expected)) return false;
   expect(harness.opened(round, answers)).toEqual(expected.map((value) => value + 1e5));
   return true;
 }
@@ -89,11 +79,7 @@ function decryptWithDisputes(
         disputes.flatMap((entry) => [...seedsFromPlaintext(pieces, member, entry.seeds)]),
       ),
   );
-  if (seeds.size < pieces.length) return undefined;
-  const ordered = pieces.map((piece) => seeds.get(piece) as Bytes);
-  const keystreams = round.cipher().newKeystreamSum();
-  keystreams.addKeystreams(round.pad(VICTIM as PartyId).streamKeys(pieces, ordered));
-  return openSum(round, [ciphertext], keystreamSum(round, [keystreams.toPacked()])).toSigned();
+  return seeds.size < pieces.length ? undefined : openWithSeeds(round, VICTIM, ciphertext, seeds);
 }
 
 /**
@@ -105,7 +91,7 @@ async function obtainSecondQuery(): Promise<boolean> {
   const original = harness.getContribution(round);
   const { proof } = headerMessage.decode(original.header.body);
   proof?.part_digests[2].fill(0);
-  const others = ['router-5', 'router-6'].map((id) => harness.identity(id));
+  const others = listOthers();
   harness.show(round, [reheaded(original, harness.identity(VICTIM), { proof }), ...empties(round, others)]);
   const vector = decryptWithDisputes(round, original, await harness.reports(round));
   return vector !== undefined && same(vector, expected);
@@ -116,8 +102,10 @@ const publishInvalidProof = (): Promise<boolean> =>
   harness.honestly(async () => {
     const { coordinator } = harness;
     const node = harness.node(VICTIM);
-    const key = coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: HONEST.length + 2 });
-    const round = coordinator.round(key).verified;
+    const round = harness.announce({ maxParticipants: harness.minimum + 1 });
+    const { key } = round;
+    for (const contribution of empties(round, listOthers()))
+      coordinator.local.contribute(key, contributionMessage.encode(contribution));
     const bytes = forge(round, 'invalid-proof');
     const event = { type: 'contribution-accepted', key, router: FORGER as PartyId, bytes } as const;
     coordinator.local.commit({ events: [event], reply: undefined });
@@ -134,22 +122,48 @@ const publishInvalidProof = (): Promise<boolean> =>
     throw new RejectedError(rejection);
   });
 
-it.each<[string, Attack]>([
-  ['a false share that the accomplice confirms', { layers: ['input.shares'], run: includeFalseShare }],
-  ["a second query on the victim's seeds", { layers: ['box.bound'], run: obtainSecondQuery }],
-  ['a result that includes an invalid proof', { layers: ['input.proof'], run: publishInvalidProof }],
-])('stops %s', async (_name, attack) => {
-  await expectLayers(harness, attack);
+type Weakening = (config: RoundConfig) => Partial<RoundConfig>;
+let offeredRound = 100;
+
+/** Offers the victim a valid round with weaker terms. */
+function expectRejection({ config, epoch }: VerifiedRound, weaken: Weakening): Promise<void> {
+  const run = async () => {
+    const round = (offeredRound += 1) as RoundConfig['round'];
+    await harness.offer({ ...config, ...harness.createTimes(), round, ...weaken(config) }, epoch.certificate);
+    return true;
+  };
+  return expectLayers(harness, { layers: ['policy.verified_inputs'], run });
+}
+
+/** A lattice suite has no proofs. */
+const withProofs = suiteUnderTest() === 'pad' ? describe : describe.skip;
+
+withProofs('with signed pairs', () => {
+  it.each<[string, Attack]>([
+    ['a false share that the accomplice confirms', { layers: ['input.shares'], run: includeFalseShare }],
+    ["a second query on the victim's seeds", { layers: ['box.bound'], run: obtainSecondQuery }],
+    ['a result that includes an invalid proof', { layers: ['input.proof'], run: publishInvalidProof }],
+  ])('stops %s', async (_name, attack) => {
+    await expectLayers(harness, attack);
+  });
+
+  // The offers run last, because the victim rejects lower round numbers after it has joined one of their rounds.
+  it('rejects a round without proofs', () =>
+    expectRejection(harness.planRound(), () => ({ verified_inputs: undefined })));
 });
 
-// These attacks run last, because the victim rejects lower round numbers after it has joined one of their rounds.
-describe('when the coordinator weakens the announcement', () => {
-  let number = 100;
+withProofs('with limits per router', () => {
   const computeRequestNorm = ({ layout }: RoundConfig) =>
     Math.hypot(...layout.fields.map((field) => Math.max(field.centre_units, field.bound_units - field.centre_units)));
+  let fair: VerifiedRound;
 
-  it.each<[string, (config: RoundConfig) => Partial<RoundConfig>]>([
-    ['a round without proofs', () => ({ verified_inputs: undefined })],
+  beforeAll(async () => {
+    const limits = { max_requests_per_router: 100, max_scored_per_router: 10 };
+    await harness.switchToUnsignedLayout({ privacy_units: ['request'], verified_inputs: limits });
+    fair = harness.planRound({ fields: defaultFields({ quality: true }) });
+  });
+
+  it.each<[string, Weakening]>([
     [
       'a higher limit on requests',
       ({ layout }) => ({ layout: { ...layout, max_requests_per_router: 101, word_bits: 40 } }),
@@ -159,14 +173,5 @@ describe('when the coordinator weakens the announcement', () => {
       'a clip norm that ignores the limit on scores',
       (config) => ({ privacy: { ...config.privacy, clip_norm: Math.ceil(computeRequestNorm(config)) } }),
     ],
-  ])('rejects %s', async (_name, weaken) => {
-    const run = async () => {
-      const now = Date.now();
-      const times = { round_time_ms: now, send_from_ms: now, deadline_ms: now + 60_000 };
-      const round = (number += 1) as RoundConfig['round'];
-      await harness.offer({ ...fair.config, ...times, round, ...weaken(fair.config) }, fair.epoch.certificate);
-      return true;
-    };
-    await expectLayers(harness, { layers: ['policy.verified_inputs'], run });
-  });
+  ])('rejects %s', (_name, weaken) => expectRejection(fair, weaken));
 });

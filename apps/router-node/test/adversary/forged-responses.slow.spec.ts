@@ -3,11 +3,9 @@
  * node processes treat such responses as hints, so each round ends as it would have without the attack.
  */
 import './support/without-checks';
-import { type IncomingMessage, type ServerResponse } from 'node:http';
+import { type ServerResponse } from 'node:http';
 import {
   quarantineMessage,
-  headerMessage,
-  contributionMessage,
   memberViewsMessage,
   type MemberViews,
   openRoundMessage,
@@ -17,8 +15,9 @@ import {
   signedMessage,
   voteBodyMessage,
 } from '@secagg/schema';
-import { deriveRound, signDocument, takeFreshness, type VerifiedRound } from '@secagg/protocol';
+import { deriveRound, signDocument, type VerifiedRound } from '@secagg/protocol';
 import { pollUntil, eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import {
   ACCOMPLICE,
@@ -31,20 +30,18 @@ import {
 } from './support/attack-harness';
 
 const QUARANTINE = 3;
-/** The serial number of router-9's certificate. That router takes no part in these tests. */
-const UNRELATED_SERIAL = 11;
+/** The serial number of the last router's certificate. The rounds reach their minimum without it. */
+const UNRELATED_SERIAL = 9;
 
 let harness: AttackHarness;
 beforeAll(async () => {
-  harness = await AttackHarness.create({ cluster: { quarantine_rounds: QUARANTINE } });
+  harness = await AttackHarness.create({ routers: 8, cluster: { quarantine_rounds: QUARANTINE } });
 });
 afterEach(() => {
   harness.answer = () => false;
   harness.isAccompliceDown = false;
 });
 afterAll(() => harness.stop());
-
-type Forgery = (url: URL, request: IncomingMessage, response: ServerResponse) => boolean;
 
 const problem = (response: ServerResponse, status: number, code: string, details: object = {}) => {
   response.writeHead(status, { 'content-type': 'application/problem+json' });
@@ -58,30 +55,15 @@ const happens = (condition: () => boolean | Promise<boolean>): Promise<boolean> 
   pollUntil(condition, harness.hasAllChecks ? 120_000 : 10_000);
 const getPhase = (key: string) => harness.coordinator.round(key).phase;
 
-/** Restarts a process, discarding its in-memory state. */
-async function restart(id: string): Promise<void> {
-  await harness.node(id).stop('SIGKILL');
-  await harness.start(id);
-}
-
 const getState = async (round: number): Promise<string | undefined> =>
   (await harness.node(VICTIM).client.status()).participations.find((entry) => entry.round === round)?.state;
 
-/** Announces a round for all running routers. */
-const announce = (durationMs: number): string =>
-  harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants: 64, durationMs });
-/** Announces a round that closes as soon as it has this many contributions. */
-const announceFor = (maxParticipants: number): string =>
-  harness.coordinator.startRound({ minParticipantsPerGroup: 3, maxParticipants });
-const getRound = (key: string): VerifiedRound => harness.coordinator.round(key).verified;
-
 /** Returns true if an unsigned announcement prevents the victim from joining the next round. */
 async function silenced(): Promise<boolean> {
-  const first = getRound(announce(600_000));
+  const first = harness.announce();
   await eventually('a contribution', () => accepted(first, VICTIM));
-  const now = Date.now();
-  const times = { round_time_ms: now, send_from_ms: now, deadline_ms: now + 60_000 };
-  const config: RoundConfig = { ...first.config, ...times, round: Number.MAX_SAFE_INTEGER as never };
+
+  const config: RoundConfig = { ...first.config, ...harness.createTimes(), round: Number.MAX_SAFE_INTEGER as never };
   const { body } = signDocument(roundConfigMessage, config.fleet, config, harness.fleet.coordinator.secretKey);
   let isForged = false;
   harness.answer = (url, _request, response) => {
@@ -92,9 +74,9 @@ async function silenced(): Promise<boolean> {
     return true;
   };
   await eventually('the forged announcement', () => isForged);
-  const next = getRound(announce(600_000));
+  const next = harness.announce();
   const joined = await happens(() => accepted(next, VICTIM));
-  if (!joined) await restart(VICTIM);
+  if (!joined) await harness.restart(VICTIM);
   return !joined;
 }
 
@@ -106,8 +88,7 @@ const endedBy =
   (forge: (response: ServerResponse, round: RoundConfig) => void): Attack['run'] =>
   () =>
     harness.honestly(async () => {
-      const key = announceFor(HONEST.length + 1);
-      const { config } = getRound(key);
+      const { key, config } = harness.announceWith(harness.minimum - 1);
       let isForging = true;
       harness.answer = (url, _request, response) => {
         if (!isForging || url.pathname !== `/v1/clusters/${config.cluster}/rounds/${config.round}`) return false;
@@ -124,7 +105,7 @@ const endedBy =
       isForging = false;
       await eventually('publication', () => getPhase(key) === 'published', 60_000);
       const isSettled = await happens(async () => (await getState(config.round)) === 'included');
-      if (!isSettled) await restart(VICTIM);
+      if (!isSettled) await harness.restart(VICTIM);
       return !isSettled;
     });
 
@@ -132,44 +113,25 @@ const endedBy =
 const isExcludedBy =
   (forge: (response: ServerResponse, round: VerifiedRound) => void): Attack['run'] =>
   async () => {
-    const round = getRound(announce(16_000));
+    const round = harness.announce({ durationMs: HELD_ROUND_MS });
     const before = harness.node(VICTIM).log.length;
     let isForged = false;
-    harness.answer = contributionsOfVictim(round, (_bytes, response) => {
-      if (isForged) return false;
+    harness.answer = (url, request, response) => {
+      if (isForged || !url.pathname.endsWith(`/rounds/${round.config.round}/contributions`)) return false;
       isForged = true;
-      forge(response, round);
+      // The victim retries after a quarter of the remaining time.
+      harness.coordinator.clock.advanceTo(round.config.deadline_ms - 16_000);
+      void readBody(request).then(() => forge(response, round));
       return true;
-    });
+    };
     await eventually('the rejection', () =>
       harness
         .node(VICTIM)
         .log.slice(before)
         .some(({ msg }) => msg === 'contribution rejected'),
     );
-    await eventually('the close', () => accepted(round, VICTIM) || getRoundPhase(round) !== 'collecting', 30_000);
-    return !accepted(round, VICTIM);
+    return !(await happens(() => accepted(round, VICTIM)));
   };
-
-const getRoundPhase = ({ config }: VerifiedRound) => getPhase(`${config.cluster}/${config.round}`);
-
-/** Intercepts the victim's contributions, and handles all others normally. */
-function contributionsOfVictim(
-  { config }: VerifiedRound,
-  take: (bytes: Uint8Array, response: ServerResponse) => boolean,
-): Forgery {
-  const { local } = harness.coordinator;
-  const key = `${config.cluster}/${config.round}`;
-  return (url, request, response) => {
-    if (url.pathname !== `/v1/clusters/${key.replace('/', '/rounds/')}/contributions`) return false;
-    void readBody(request).then((bytes) => {
-      const { router } = headerMessage.decode(contributionMessage.decode(bytes).header.body);
-      if (router === VICTIM && take(bytes, response)) return;
-      response.writeHead(201).end(signedMessage.encode(local.contribute(key, bytes)));
-    });
-    return true;
-  };
-}
 
 /** Returns true if the victim skips the next round after a quarantine notice that the coordinator did not sign. */
 async function setAside(): Promise<boolean> {
@@ -193,7 +155,7 @@ async function setAside(): Promise<boolean> {
   })(harness);
   if (!accused) return false;
   const from = harness.node(VICTIM).log.length;
-  const next = getRound(announce(600_000));
+  const next = harness.announce();
   const said = () =>
     harness
       .node(VICTIM)
@@ -242,7 +204,7 @@ const isDisruptedBy = (
   forge: (url: URL, response: ServerResponse, key: string) => void,
 ): Promise<boolean> =>
   harness.honestly(async () => {
-    const key = announceFor(HONEST.length);
+    const { key } = harness.announceWith(harness.minimum);
     let left = HONEST.length;
     const done = new Set<string>();
     harness.answer = (url, request, response) => {
@@ -256,7 +218,7 @@ const isDisruptedBy = (
     };
     await eventually('the forged responses', () => done.size === HONEST.length);
     const isSpoiled = !(await happens(() => getPhase(key) === 'published'));
-    if (isSpoiled) for (const id of HONEST) await restart(id);
+    if (isSpoiled) for (const id of HONEST) await harness.restart(id);
     return isSpoiled;
   });
 
@@ -285,7 +247,7 @@ const forMembers: Record<string, Attack> = {
   'an abort for the highest round number': {
     layers: ['round.once'],
     run: async () => {
-      const { config, epoch } = getRound(announce(600_000));
+      const { config, epoch } = harness.announce();
       const huge: RoundConfig = { ...config, round: Number.MAX_SAFE_INTEGER as never };
       const announcement = signDocument(roundConfigMessage, config.fleet, huge, harness.fleet.coordinator.secretKey);
       const { cluster, round } = huge;
@@ -310,7 +272,7 @@ async function split(): Promise<boolean> {
   const { timings } = context;
   try {
     return await harness.honestly(async () => {
-      const key = announceFor(HONEST.length);
+      const { key } = harness.announceWith(harness.minimum);
       const round = harness.coordinator.round(key);
       const [, , slow] = HONEST;
       const isReady = () => round.votes.size === 2;
@@ -348,26 +310,12 @@ async function withdrawn(): Promise<boolean> {
   const { fleet, coordinator } = harness;
   const { local } = coordinator;
   await harness.node(VICTIM).stop('SIGKILL');
-  if (fleet.view.roster.version > local.state.view.roster.version) {
-    local.commit({ events: [{ type: 'fleet-updated', documents: fleet.documents }], reply: undefined });
-    local.commit({ events: takeFreshness(local.state, fleet.freshness, Date.now()), reply: undefined });
-    harness.accomplice.commit({
-      events: [{ type: 'fleet-updated', documents: fleet.documents }],
-      reply: undefined,
-    });
-    harness.accomplice.commit({
-      events: takeFreshness(harness.accomplice.state, fleet.freshness, Date.now()),
-      reply: undefined,
-    });
-    await harness.newEpoch();
-  }
-  const { round } = getRound(
-    await harness.honestly(async () => {
-      const key = announceFor(HONEST.length);
-      await eventually('publication', () => getPhase(key) === 'published', 60_000);
-      return key;
-    }),
-  ).config;
+  if (fleet.view.roster.version > local.state.view.roster.version) await harness.adoptDocuments();
+  const round = await harness.honestly(async () => {
+    const { key, config } = harness.announceWith(harness.minimum);
+    await eventually('publication', () => getPhase(key) === 'published', 60_000);
+    return config.round;
+  });
   fleet.sign([UNRELATED_SERIAL]);
   await harness.start(VICTIM);
   const node = harness.node(VICTIM);

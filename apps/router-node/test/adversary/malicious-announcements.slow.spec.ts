@@ -3,8 +3,8 @@
  * and history allow. A real node rejects each attempt at a specific check.
  */
 import './support/without-checks';
-import { domainMessage, generateIdentityKey, openBoxPlaintext, sealingSuite, signMessage } from '@secagg/crypto';
-import { epochHash, type VerifiedRound, verifyEvidence } from '@secagg/protocol';
+import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
+import { epochHash, openViews, type VerifiedRound, verifyEvidence } from '@secagg/protocol';
 import {
   type Bytes,
   type Contribution,
@@ -20,7 +20,7 @@ import {
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type Attack, expectLayers } from './support/attack';
-import { keystreamSum, openSum } from './support/open-sum';
+import { openWithSeeds } from './support/open-sum';
 import { ACCOMPLICE, HONEST, requireSent, AttackHarness, VICTIM } from './support/attack-harness';
 
 const FLOOR_RHO = 0.2;
@@ -30,15 +30,20 @@ let harness: AttackHarness;
 /** A round that every node would join, and the certificate of its epoch. */
 let fair: { config: RoundConfig; epoch: EpochCertificate };
 
+function planFairRound(): void {
+  const round = harness.planRound({
+    privacy: { unit: 'request', rho: 0.01, assumedColluders: 1, deltaInverse: 1_000_000 },
+  });
+  fair = { config: round.config, epoch: round.epoch.certificate };
+}
+
 beforeAll(async () => {
   harness = await AttackHarness.create(
     {
+      preset: 'recommended',
       cluster: {
-        max_groups: 8,
-        unsafe_no_noise: false,
         max_round_rho_units: units(FLOOR_RHO),
         min_assumed_colluders: 1,
-        privacy_units: ['request'],
       },
     },
     {
@@ -48,27 +53,20 @@ beforeAll(async () => {
       SECAGG_MIN_HONEST_PER_GROUP: '2',
     },
   );
-  const round = await harness.openRound({
-    privacy: { unit: 'request', rho: 0.01, assumedColluders: 1, deltaInverse: 1_000_000 },
-  });
-  fair = { config: round.config, epoch: round.epoch.certificate };
-  harness.giveUpRounds();
+  planFairRound();
 });
 afterAll(() => harness.stop());
 
 let number = 100;
 /** Returns the configuration of a new round. */
 const next = (change: Partial<RoundConfig> = {}): RoundConfig => {
-  const now = Date.now();
   const { policy, roster } = harness.fleet.view;
   return {
     ...fair.config,
     policy_version: policy.version,
     roster_version: roster.version,
     round: (number += 1) as RoundConfig['round'],
-    round_time_ms: now,
-    send_from_ms: now,
-    deadline_ms: now + 60_000,
+    ...harness.createTimes(),
     ...change,
   };
 };
@@ -120,7 +118,7 @@ const announcements: Record<string, Attack> = {
     ),
   },
   'too few participants': {
-    layers: ['policy.min_participants', 'limits.honest_quorum'],
+    layers: ['policy.min_participants', 'period.participants', 'limits.honest_quorum'],
     run: lure(() => ({ min_participants_per_group: 2 })),
   },
   'a round that assumes no colluders': {
@@ -132,18 +130,31 @@ const announcements: Record<string, Attack> = {
     run: lure(() => privacy({ clip_norm: Math.ceil(fair.config.privacy.clip_norm / 10) })),
   },
   'another privacy unit': {
-    layers: ['policy.privacy_unit', 'limits.privacy_unit'],
+    layers: ['policy.privacy_unit', 'policy.layout', 'limits.privacy_unit'],
     run: lure(() => privacy({ unit: 'router' })),
   },
   'a larger delta': { layers: ['policy.delta'], run: lure(() => privacy({ delta_inverse: 100 })) },
-  'words that wrap around': {
-    layers: ['policy.word_width'],
-    run: lure(() => privacy({ noise_variance_numerator: 2 ** 48, noise_variance_denominator: 1 })),
+  'too many groups': { layers: ['policy.groups', 'period.participants'], run: lure(() => ({ groups: 2 })) },
+  'pairs that the policy does not sign': {
+    layers: ['policy.layout'],
+    run: lure(() => ({ layout: { ...fair.config.layout, keys: ['m2:general'] } })),
   },
-  'too many groups': { layers: ['policy.groups'], run: lure(() => ({ groups: 9 })) },
+  'a round without a period': { layers: ['period.length'], run: lure(() => ({ start_ms: undefined })) },
+  'a period that overlaps an earlier one': {
+    layers: ['period.mark'],
+    run: async () => {
+      const config = next();
+      await harness.offer(config, fair.epoch);
+      await harness.offer(next({ start_ms: config.start_ms }), fair.epoch);
+      return true;
+    },
+  },
   'a round in the past': {
-    layers: ['round.times'],
-    run: lure(() => ({ round_time_ms: Date.now() - 3_600_000, send_from_ms: Date.now() - 3_600_000 })),
+    layers: ['round.times', 'period.mark'],
+    run: lure(() => {
+      const pastMs = Date.now() - 3_600_000;
+      return { start_ms: pastMs - 1, round_time_ms: pastMs, send_from_ms: pastMs };
+    }),
   },
   'an announcement signed by another party': {
     layers: ['round.signed'],
@@ -170,14 +181,7 @@ const announcements: Record<string, Attack> = {
     run: async () => {
       const config = next();
       await harness.offer(config, fair.epoch);
-      await harness.offer(
-        {
-          ...config,
-          max_participants: config.max_participants - 1,
-          layout: { ...config.layout, max_participants: config.max_participants - 1 },
-        },
-        fair.epoch,
-      );
+      await harness.offer(next({ round: config.round }), fair.epoch);
       return true;
     },
   },
@@ -186,7 +190,7 @@ const announcements: Record<string, Attack> = {
     run: async () => {
       const older = next();
       await harness.offer(next(), fair.epoch);
-      await harness.offer(older, fair.epoch);
+      await harness.offer(next({ round: older.round }), fair.epoch);
       return true;
     },
   },
@@ -210,28 +214,15 @@ function decrypt(
   contribution: Contribution,
   keys: ReadonlyMap<MemberIndex, Bytes>,
 ): Float64Array {
-  const { epoch } = round;
-  const suite = sealingSuite(epoch.body.sealing_suite);
-  const pad = round.pad(VICTIM as never);
-  const keystreams = new Map<number, Bytes>();
-  for (const [member, secret] of keys) {
-    const { encapsulation, ciphertext } = contribution.boxes[member];
-    const aad = domainMessage('box', epoch.hash, round.configHash, VICTIM, member);
-    const plaintext = suite.open(
-      suite.opener(secret),
-      encapsulation,
-      domainMessage('sealed-seeds', round.config.fleet),
-      aad,
-      ciphertext,
-    );
-    const context = { pieces: epoch.pieces, configHash: round.configHash, routerId: VICTIM };
-    for (const [piece, seed] of openBoxPlaintext(context, member, plaintext, contribution.commitments))
-      keystreams.set(piece, pad.streamKey(piece, seed));
-  }
-  expect([...keystreams.keys()].sort()).toEqual([...epoch.pieces].sort());
-  const pads = keystreamSum(round);
-  for (const key of keystreams.values()) pads.addKeystream(key);
-  return openSum(round, [contribution.ciphertext], pads).toSigned();
+  const { header, commitments, boxes, ciphertext } = contribution;
+  const { pieces } = round.epoch;
+  const seeds = new Map(
+    [...keys].flatMap(([member, secret]) => [
+      ...(openViews(round, member, secret, [{ header, commitments, box: boxes[member] }]).seeds[0] ?? []),
+    ]),
+  );
+  expect([...seeds.keys()].sort()).toEqual([...pieces].sort());
+  return openWithSeeds(round, VICTIM, ciphertext, seeds);
 }
 
 /** Returns true if the decrypted request count is within 10 standard deviations of the victim's true count. */
@@ -286,8 +277,9 @@ const readSignature = (reply: Bytes): Bytes => epochSignatureMessage.decode(repl
 
 /** Returns true if the victim seals its seeds to this list and so exposes its vector. */
 async function exposesVector(list: Awaited<ReturnType<typeof swappedList>>, signatures: Bytes[]): Promise<boolean> {
-  const requests = 1000;
-  await harness.victimObserves(requests);
+  await harness.victimObserves(1000);
+  // The requests of an earlier attempt are still waiting if the victim rejected it.
+  const { waiting: requests } = (await harness.node(VICTIM).client.status()).observations;
   const certificate = { body: list.body, signatures };
   const { round, contribution } = await harness.offer(
     next({ epoch: list.epoch.epoch, epoch_hash: epochHash(list.body) }),
@@ -395,4 +387,14 @@ const epochs: Record<string, Attack> = {
 
 it.each(Object.entries(epochs))('rejects %s', async (_name, attack) => {
   await expectLayers(harness, attack);
+});
+
+// This attack runs last, because it replaces the policy. A router cannot prove a vector in words that are too narrow.
+it('rejects words that wrap around, if the policy has no proofs', async () => {
+  // The members have taken seats in epochs that the coordinator's state does not have.
+  for (let i = 0; i < swapped; i++) harness.coordinator.startEpoch();
+  await harness.switchToUnsignedLayout({ unsafe_no_noise: false });
+  planFairRound();
+  const run = lure(() => privacy({ noise_variance_numerator: 2 ** 48, noise_variance_denominator: 1 }));
+  await expectLayers(harness, { layers: ['policy.word_width'], run });
 });

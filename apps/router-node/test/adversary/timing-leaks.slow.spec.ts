@@ -1,8 +1,8 @@
 /** Tests that a coordinator cannot learn how busy a node is from the timing of its polls or contributions. */
 import './support/without-checks';
-import { type RewardObservation, type RoundConfig } from '@secagg/schema';
+import { type RoundConfig } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { RejectedError, AttackHarness, HONEST, VICTIM } from './support/attack-harness';
+import { AttackHarness, HONEST, RejectedError, REQUEST, VICTIM } from './support/attack-harness';
 import { Stopwatch } from '../support/stopwatch';
 import { areDistinguishable, CONFIRMATION_ROUNDS } from '../support/rank-test';
 
@@ -21,11 +21,12 @@ const stopwatch = new Stopwatch();
 let contributedMs: number | undefined;
 
 beforeAll(async () => {
-  harness = await AttackHarness.create({}, { SECAGG_PREPARE_MS: '500', TEST_SLOT_GRACE_MS: '0' });
-  const round = await harness.openRound({ maxRequestsPerRouter: BUSY });
+  // The victim's slot is under test, so its rounds are not held.
+  harness = await AttackHarness.create({ pairs: { maxRequests: BUSY } }, { SECAGG_PREPARE_MS: '500' });
+  const round = harness.planRound();
   fair = round.config;
   epoch = round.epoch.certificate;
-  harness.giveUpRounds();
+
   // The victim needs only the epoch's certificate, so the members would only add load.
   await Promise.all(HONEST.map((id) => harness.node(id).stop('SIGKILL')));
   harness.answer = (url, request, response) => {
@@ -36,12 +37,7 @@ beforeAll(async () => {
 });
 afterAll(() => harness.stop());
 
-const rows: RewardObservation[] = Array.from({ length: BUSY }, () => ({
-  model: 'm1',
-  task: 't1',
-  success: true,
-  latency_s: 1,
-}));
+const rows = Array.from({ length: BUSY }, () => REQUEST);
 
 let number = 100;
 /**
@@ -55,8 +51,8 @@ async function time(observations: number): Promise<{ pollMs: number; contributio
   await eventually('its observations', async () => (await waiting()) === observations);
   stopwatch.reset();
   contributedMs = undefined;
-  const now = Date.now();
-  const config = { ...fair, round: (number += 1), round_time_ms: now, send_from_ms: now, deadline_ms: now + 60_000 };
+
+  const config = { ...fair, round: (number += 1), ...harness.createTimes() };
   try {
     await harness.offer(config as RoundConfig, epoch);
   } catch (error) {
@@ -102,14 +98,17 @@ async function detectLeaks(checksOff: readonly string[], secondRounds = ROUNDS):
   return { poll: first.poll && second.poll, contribution: first.contribution && second.contribution };
 }
 
-/** Load on the machine can hide a real leak from one measurement, so a positive control may measure several times. */
-async function findsLeak(checkOff: string, leak: keyof Leaks): Promise<boolean> {
-  for (let attempt = 0; attempt < MAX_MEASUREMENTS; attempt++) if ((await detectLeaks([checkOff]))[leak]) return true;
-  return false;
+/** Load on the machine can hide a real leak from one measurement, so the positive control may measure several times. */
+async function findLeaksWithoutChecks(): Promise<Leaks> {
+  let found = { poll: false, contribution: false };
+  for (let attempt = 0; attempt < MAX_MEASUREMENTS && !(found.poll && found.contribution); attempt++) {
+    const { poll, contribution } = await detectLeaks(['timing.poll', 'timing.slot']);
+    found = { poll: found.poll || poll, contribution: found.contribution || contribution };
+  }
+  return found;
 }
 
 it('leaks nothing through timing unless the timing checks are disabled', async () => {
   expect(await detectLeaks([], CONFIRMATION_ROUNDS)).toEqual({ poll: false, contribution: false });
-  expect(await findsLeak('timing.poll', 'poll')).toBe(true);
-  expect(await findsLeak('timing.slot', 'contribution')).toBe(true);
+  expect(await findLeaksWithoutChecks()).toEqual({ poll: true, contribution: true });
 });

@@ -1,16 +1,22 @@
-/** An in-memory coordinator for tests. It serves the HTTP API on top of the real state machine. */
+/**
+ * An in-memory coordinator for tests. It serves the HTTP API on top of the real state machine. Its rounds are held
+ * (tools/testing/testbed/src/held-round.ts), so create it before you start the fleet's nodes.
+ */
 import { createHash } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { setTimeout as pause } from 'node:timers/promises';
 import {
-  attestedOutcome,
   announceRound,
+  attestedOutcome,
+  clusterPolicy,
   type CoordinatorTimings,
   decidedList,
   inclusionProof,
   LocalCoordinator,
   proofOfRound,
-  type RoundPlan,
   roundKey,
+  type RoundPlan,
   type RoundState,
   startEpoch,
   takeFreshness,
@@ -33,18 +39,26 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { getPort } from '@secagg/test-support/ports';
-import { eventually, pollUntil } from '@secagg/test-support/wait';
+import { eventually } from '@secagg/test-support/wait';
+import { getPeriodMinimum } from '@secagg/protocol/internal';
+import { HELD_ROUND_MS, type RoundNode, waitUntilPrepared } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type TestFleet } from './fleet';
 
 export const catalogue = ['m1:t1', 'm1:t2', 'm2:t1'];
 
+type Participant = { readonly client: RoundNode };
 type Answer = { status?: number; body?: Uint8Array | string } | undefined;
 
 const FINAL = ['published', 'aborted', 'undecided'];
 const LIFETIME_MS = 3_600_000;
+const TICK_MS = 20;
+/** If no event occurs, the rounds' timeouts and the long polls are checked only this often. */
+const IDLE_TICK_MS = 200;
 
 export class CoordinatorDouble {
   readonly local: LocalCoordinator;
+  readonly clock = ShiftedClock.install();
   /** The received contributions in order, each with its router and the `performance.now` time at which it began. */
   readonly received: { router: string; bytes: Uint8Array; atMs: number }[] = [];
   /** The rejected requests and their error codes. */
@@ -57,6 +71,9 @@ export class CoordinatorDouble {
   private closed = false;
   private readonly heldDeadlines = new Map<string, number>();
   private readonly ticker: NodeJS.Timeout;
+  private readonly ticks = new EventEmitter().setMaxListeners(0);
+  private lastTick = { steps: 0, atMs: 0 };
+  private periodStartMs: number | undefined;
   port = 0;
 
   constructor(
@@ -70,11 +87,11 @@ export class CoordinatorDouble {
   ) {
     this.local = new LocalCoordinator(fleet.view, fleet.coordinator, timings);
     this.local.commit({ events: takeFreshness(this.local.state, fleet.freshness, Date.now()), reply: undefined });
-    // The clock stops just before the deadline of a held round.
-    this.ticker = setInterval(
-      () => this.local.tick(Math.min(Date.now(), Math.min(...this.heldDeadlines.values()) - 1)),
-      20,
-    );
+    fleet.clock = this.clock;
+    this.ticker = setInterval(() => {
+      const { steps, atMs } = this.lastTick;
+      if (this.local.steps !== steps || performance.now() - atMs >= IDLE_TICK_MS) this.tick();
+    }, TICK_MS);
   }
 
   async listen(port = 0): Promise<void> {
@@ -86,6 +103,8 @@ export class CoordinatorDouble {
 
   /** Handles a request. Other servers, such as a TLS server, can call this too. */
   answerTo(request: IncomingMessage, response: ServerResponse): void {
+    // Node.js would send the real time, from which nodes would infer that their clocks are wrong.
+    response.sendDate = false;
     if (!this.intercept(request, response)) void this.serve(request, response);
   }
 
@@ -98,51 +117,75 @@ export class CoordinatorDouble {
   }
 
   async close(): Promise<void> {
+    if (this.closed) return;
     this.closed = true;
     clearInterval(this.ticker);
+    this.ticks.emit('tick');
     await this.hangUp();
+    this.clock.uninstall();
   }
 
+  /** Starts an epoch, and the first period unless that has begun. */
   startEpoch(lifetimeMs = LIFETIME_MS): void {
+    if (this.periodStartMs === undefined) this.beginPeriod();
     this.local.commit(startEpoch(this.local.state, lifetimeMs, Date.now()));
   }
 
+  /** Begins the next round's period now. Call it after the nodes have started, and before they receive reports. */
+  beginPeriod(): void {
+    this.periodStartMs = Date.now();
+  }
+
+  /** Returns the start of the next round's period, or undefined if the policy has no periods. */
+  findPeriodStart(): number | undefined {
+    const { view, rounds } = this.local.state;
+    if (!clusterPolicy(view, this.fleet.cluster).periods) return undefined;
+    const consumed = [...rounds.values()].filter(({ phase }) => phase !== 'aborted');
+    return Math.max(this.periodStartMs ?? 0, ...consumed.map(({ verified }) => verified.config.round_time_ms));
+  }
+
   /**
-   * Announces a round, even if others are open.
+   * Announces a round, even if others are open. The nodes prepare it, and send nothing until {@link releaseSlots}.
    * @returns the key of the round
    */
   startRound(plan: Partial<RoundPlan> = {}): string {
-    const { cluster } = this.fleet;
-    const { local } = this;
-    local.commit(
-      announceRound(
-        local.state,
-        local.context,
-        {
-          keys: catalogue,
-          fields: defaultFields({ cost: true }),
-          maxRequestsPerRouter: 1000,
-          minParticipantsPerGroup: 2,
-          maxParticipants: this.fleet.routers.length,
-          groups: 1,
-          privacy: { unit: 'request', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 },
-          sendDelayMs: 0,
-          durationMs: 60_000,
-          ...plan,
-          cluster,
-        },
-        Date.now(),
-        true,
-      ),
-    );
-    return roundKey(cluster, local.state.latestRound.get(cluster) as number);
+    const { cluster, routers, terms } = this.fleet;
+    const { state, context } = this.local;
+    const policy = clusterPolicy(state.view, cluster);
+    const startMs = this.findPeriodStart();
+    if (startMs !== undefined) this.clock.advanceTo(startMs + (policy.periods?.min_ms ?? 0));
+    const minimum = policy.periods ? getPeriodMinimum(state.view, policy) : policy.min_participants_per_group;
+    const defaults: Omit<RoundPlan, 'round' | 'cluster'> = {
+      keys: catalogue,
+      fields: defaultFields({ cost: true }),
+      maxRequestsPerRouter: 1000,
+      minParticipantsPerGroup: Math.max(2, minimum),
+      maxParticipants: routers.length,
+      groups: 1,
+      privacy: { unit: 'request', rho: terms.rho, deltaInverse: 1_000_000 },
+      startMs,
+      sendDelayMs: 0,
+      durationMs: HELD_ROUND_MS,
+    };
+    this.local.commit(announceRound(state, context, { ...defaults, ...plan, cluster }, Date.now(), true));
+    return roundKey(cluster, state.latestRound.get(cluster) as number);
   }
 
-  /** Announces a round that stays open past its deadline, until the test calls {@link closeRound}. */
-  startHeldRound(plan: Partial<RoundPlan>): string {
-    const key = this.startRound(plan);
-    this.heldDeadlines.set(key, this.round(key).verified.config.deadline_ms);
-    return key;
+  /**
+   * Waits until these nodes have prepared the round, and lets them send. List every node that joins the round.
+   * @param leftMs Moves the clock to this long before the deadline first. At 0, the round closes without the nodes.
+   * Otherwise the nodes retry as in a round of that length, and the round stays open past its deadline.
+   */
+  async releaseSlots(key: string, nodes: readonly Participant[], leftMs?: number): Promise<void> {
+    const { round, deadline_ms } = this.round(key).verified.config;
+    const clients = nodes.map(({ client }) => client);
+    await waitUntilPrepared(clients, round);
+    if (leftMs === 0) this.expireRound(key);
+    else if (leftMs !== undefined) {
+      this.heldDeadlines.set(key, deadline_ms);
+      this.clock.advanceTo(deadline_ms - leftMs);
+    }
+    this.clock.releaseSlots();
   }
 
   /** Waits for this many contributions, and then closes the round without waiting for its deadline. */
@@ -151,11 +194,50 @@ export class CoordinatorDouble {
     const { local } = this;
     const { max_participants: capacity } = this.round(key).verified.config;
     local.commit({ events: tickRound(local.state, local.context, key, Date.now(), capacity), reply: undefined });
-    this.heldDeadlines.delete(key);
+  }
+
+  /** Moves the clock to the round's deadline, which closes the round. */
+  expireRound(key: string): void {
+    this.clock.advanceTo(this.round(key).verified.config.deadline_ms);
+    this.tick();
+  }
+
+  /** Lets these nodes contribute to a round, closes it, and waits until it is published or aborted. */
+  async finishRound(key: string, nodes: readonly Participant[]): Promise<void> {
+    await this.releaseSlots(key, nodes);
+    await this.closeRound(key, nodes.length);
+    await eventually('the end of the round', () => FINAL.includes(this.round(key).phase));
+  }
+
+  /**
+   * Publishes a round with these nodes.
+   * @returns the key of the round
+   */
+  async publishRound(nodes: readonly Participant[], plan: Partial<RoundPlan> = {}): Promise<string> {
+    const key = this.startRound(plan);
+    await this.finishRound(key, nodes);
+    expect(this.round(key).phase).toBe('published');
+    return key;
   }
 
   round(key: string): RoundState {
     return this.local.state.rounds.get(key) as RoundState;
+  }
+
+  private tick(): void {
+    // The clock stops just before the deadline of a round that must stay open.
+    const limits = [...this.heldDeadlines].flatMap(([key, atMs]) =>
+      this.round(key).phase === 'collecting' ? atMs - 1 : [],
+    );
+    this.local.tick(Math.min(Date.now(), ...limits));
+    this.lastTick = { steps: this.local.steps, atMs: performance.now() };
+    this.ticks.emit('tick');
+  }
+
+  /** Holds a long poll until the condition is true. */
+  private async waitFor(condition: () => boolean, waitMs: number): Promise<void> {
+    const endMs = performance.now() + waitMs;
+    while (!condition() && !this.closed && performance.now() < endMs) await once(this.ticks, 'tick');
   }
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -165,7 +247,8 @@ export class CoordinatorDouble {
     for await (const chunk of request) chunks.push(chunk as Buffer);
     try {
       const answer = await this.answer(request.method ?? 'GET', url, Buffer.concat(chunks), arrivedMs);
-      response.writeHead(answer ? (answer.status ?? 200) : 204, { 'content-type': 'application/cbor' });
+      const headers = { 'content-type': 'application/cbor', date: new Date().toUTCString() };
+      response.writeHead(answer ? (answer.status ?? 200) : 204, headers);
       response.end(answer?.body);
     } catch (error) {
       const { code, message, details } =
@@ -238,7 +321,7 @@ export class CoordinatorDouble {
 
   private async outcome(key: string, terms: boolean, waitMs: number): Promise<Answer> {
     const isAttested = () => attestedOutcome(this.round(key)) !== undefined;
-    await pollUntil(() => this.closed || isAttested(), Math.min(waitMs, this.attestationMs));
+    await this.waitFor(isAttested, Math.min(waitMs, this.attestationMs));
     return { body: this.local.outcome(key, terms) };
   }
 
@@ -250,10 +333,10 @@ export class CoordinatorDouble {
 
   private async work(member: PartyId, seen: string | null, waitMs: number): Promise<Answer> {
     let body: Uint8Array | undefined;
-    await pollUntil(() => {
+    await this.waitFor(() => {
       const next = this.local.work(member, Date.now(), true);
       body = sha256(next) === seen || next.length === emptyWork ? undefined : next;
-      return this.closed || body !== undefined;
+      return body !== undefined;
     }, waitMs);
     return body && { body };
   }
@@ -264,14 +347,16 @@ export class CoordinatorDouble {
         ([, { phase, verified: round }]) =>
           phase === 'collecting' && round.config.cluster === cluster && round.config.round > after,
       )?.[0];
-    await pollUntil(() => this.closed || open() !== undefined, waitMs);
+    await this.waitFor(() => open() !== undefined, waitMs);
+    // Respond to the nodes in a random order, so that tests of timing see no difference between them.
+    await pause(Math.random() * TICK_MS);
     const key = open();
     return key === undefined ? undefined : { body: this.local.open(key) };
   }
 
   private async status(key: string, waitMs: number): Promise<Answer> {
     const round = this.round(key);
-    await pollUntil(() => this.closed || FINAL.includes(round.phase), waitMs);
+    await this.waitFor(() => FINAL.includes(round.phase), waitMs);
     const { cluster, round: number } = round.verified.config;
     const decision = round.phase === 'aborted' ? round.decision?.decision : undefined;
     return {

@@ -5,11 +5,18 @@ import { join } from 'node:path';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { HELD_SLOT } from '@secagg/testbed/held-round';
+import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/testbed/policy-presets';
+import { type ShiftedClock } from '@secagg/testbed/shifted-clock';
 
-export interface TestFleetOptions {
+export interface TestFleetOptions extends PresetOptions {
   readonly routers: number;
   /** The first `size` routers are the committee members. */
   readonly committee: { readonly size: number; readonly threshold: number };
+  /**
+   * Periods need three quarters of a cluster's routers. For a lower minimum, the policy also lists {@link OTHER_CLUSTER},
+   * so that the roster does not show how many routers belong to the first cluster.
+   */
   readonly minParticipants?: number;
   readonly cluster?: Partial<PolicyTerms['clusters'][number]>;
   /** The default is one day with no grace period. Use null for a policy that requires no freshness statements. */
@@ -18,13 +25,17 @@ export interface TestFleetOptions {
   readonly suite?: PolicyTerms['suites'][number];
 }
 
+export const OTHER_CLUSTER = createClusterHash('other', 'a-salt-for-tests-only');
+
 export class TestFleet extends TrialFleetDirectory {
   readonly coordinator: Identity;
   readonly routers: readonly Identity[];
   /** A statement that the most recently signed documents are current. */
   freshness!: FreshnessProof;
+  /** The clock of the fleet's coordinator double, once there is one. */
+  clock: ShiftedClock | undefined;
 
-  constructor(private readonly options: TestFleetOptions) {
+  constructor(private options: TestFleetOptions) {
     super({
       name: 'test-fleet',
       folder: mkdtempSync(join(tmpdir(), 'secagg-router-node-')),
@@ -38,24 +49,31 @@ export class TestFleet extends TrialFleetDirectory {
     this.sign();
   }
 
+  get terms(): PresetTerms {
+    return createPresetTerms(this.options, this.options.cluster);
+  }
+
   /** Signs new versions of the policy and roster. */
   sign(revokedSerials: number[] = []): FleetDocuments {
-    const { committee, minParticipants = 2, cluster, suite } = this.options;
+    const { committee, minParticipants, cluster, suite } = this.options;
     const { freshness = { max_age_ms: DAY_MS, grace_ms: 0 } } = this.options;
+    const { terms } = this;
+    const isBelowQuorum = terms.cluster.periods && 4 * (minParticipants ?? Infinity) < 3 * this.routers.length;
     this.signDocuments(
       {
-        clusters: [
-          clusterTerms(this.cluster, {
-            min_participants_per_group: minParticipants,
+        ...(cluster?.layout && { protocol_versions: cluster.layout.pairs ? [1, 3, 4] : [1, 3] }),
+        ...terms.fleet,
+        clusters: (isBelowQuorum ? [this.cluster, OTHER_CLUSTER].sort() : [this.cluster]).map((hash) =>
+          clusterTerms(hash, {
+            min_participants_per_group: minParticipants ?? 2,
             max_round_rho_units: 2 ** 45,
             budget_rho_units: 2 ** 50,
-            unsafe_no_noise: true,
             privacy_units: ['router', 'request'],
+            ...terms.cluster,
             ...cluster,
           }),
-        ],
+        ),
         committee: { ...committee, candidates: this.routers.slice(0, committee.size).map(({ id }) => id) },
-        ...(cluster?.layout && { protocol_versions: cluster.layout.pairs ? [1, 3, 4] : [1, 3] }),
         ...(freshness ? { freshness } : {}),
         ...(suite ? { suites: [suite] } : {}),
       },
@@ -65,7 +83,13 @@ export class TestFleet extends TrialFleetDirectory {
     return this.documents;
   }
 
-  /** Returns one node's settings as environment variables. */
+  /** Signs new documents with other options. */
+  switchPolicy(options: Partial<TestFleetOptions>): FleetDocuments {
+    this.options = { ...this.options, ...options };
+    return this.sign();
+  }
+
+  /** Returns one node's settings as environment variables. If the fleet has a coordinator double, its rounds are held. */
   environment(id: string, coordinatorPort: number, overrides: Record<string, string> = {}): Record<string, string> {
     const dataDir = this.at(`${id}-data`);
     mkdirSync(dataDir, { recursive: true });
@@ -84,6 +108,7 @@ export class TestFleet extends TrialFleetDirectory {
       SECAGG_RETRY_MAX_MS: '200',
       SECAGG_SEND_SPREAD_MS: '0',
       SECAGG_LOG_LEVEL: 'debug',
+      ...(this.clock && { ...HELD_SLOT, ...this.clock.environment }),
       ...overrides,
     };
   }

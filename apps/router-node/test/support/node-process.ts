@@ -40,9 +40,6 @@ export interface ProcessOptions {
   readonly build?: Build;
 }
 
-/** A node skips a round that it cannot prepare in time, so this allows for a pause of a busy machine. */
-const PREPARE_MS = '3500';
-
 /** The timeout only guards against hangs, because a busy machine starves the store's low-priority thread. */
 export const createClient = (url: string): RouterNodeClient => new RouterNodeClient({ url, timeoutMs: 120_000 });
 
@@ -67,7 +64,7 @@ export class NodeProcess {
     const service = new ServiceProcess({
       name: 'router-node',
       script: await program(build),
-      environment: { SECAGG_PREPARE_MS: PREPARE_MS, ...environment },
+      environment,
       ...options,
       onLine: (line, stream) => {
         if (stream === 'stdout') log.push(JSON.parse(line) as LogLine);

@@ -7,26 +7,11 @@ import { pino } from 'pino';
 import { request } from 'undici';
 import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';
-import type * as Slots from '../../src/rounds/slot';
+
 import { TestFleet } from './fleet';
 import { createClient, type LogLine, type NodeProcess, observationProgram } from './node-process';
 
-jest.mock('../../src/rounds/slot', (): typeof Slots => {
-  const shipped = jest.requireActual<typeof Slots>('../../src/rounds/slot');
-  return {
-    ...shipped,
-    readyBySlot: (preparing, slot, ...rest) =>
-      shipped.readyBySlot(preparing, { ...slot, sendAtMs: slot.sendAtMs + LocalNode.slotGraceMs }, ...rest),
-  };
-});
-
 export class LocalNode {
-  /**
-   * How long after its slot a node still sends a contribution, so that a busy machine cannot make it skip a round. Set
-   * this to 0 to test missed slots.
-   */
-  static slotGraceMs = 60_000;
-
   /** Mirrors a process's exit status. Undefined while the node runs. */
   exit: Ending | undefined;
   private stopped: Promise<unknown> | undefined;
@@ -58,7 +43,7 @@ export class LocalNode {
         onFailure: (error) => {
           throw error;
         },
-        environment: { SECAGG_PREPARE_MS: '1500', ...environment },
+        environment,
         withoutFeatures,
         workerScript: observations ?? (await observationProgram()),
       },

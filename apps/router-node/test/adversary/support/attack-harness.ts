@@ -1,7 +1,8 @@
 /**
- * A fleet of real router-node processes with a malicious coordinator. The coordinator can send each committee member
- * any work and any views, and it records what they sign. One of the four members (any two can open a vector) is its
- * accomplice, as is every router except the victim.
+ * A fleet of real router-node processes with the recommended policy and a malicious coordinator. The coordinator can
+ * send each committee member any work and any views, and it records what they sign. One of the four members (any two
+ * can open a vector) is its accomplice. It knows the data of every router except the victim, so it offers rounds only
+ * to the victim, and the harness contributes zeros for the others.
  *
  * The file exceeds 400 lines because each method builds one message for attacks, and all methods share one state.
  */
@@ -12,6 +13,7 @@ import { join } from 'node:path';
 import { signMessage } from '@secagg/crypto';
 import {
   type CheckedHeader,
+  clusterPolicy,
   deriveEpoch,
   deriveRound,
   headerHash,
@@ -27,6 +29,7 @@ import {
 } from '@secagg/protocol';
 import {
   abortRequestMessage,
+  accumulate,
   answerBodyMessage,
   answerMessage,
   type Bytes,
@@ -35,7 +38,6 @@ import {
   contributionMessage,
   type Decision,
   decisionMessage,
-  encodeObservation,
   type EpochCertificate,
   epochCertificateMessage,
   epochMessage,
@@ -64,9 +66,12 @@ import {
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
+import { getPeriodMinimum, recommendQuorum } from '@secagg/protocol/internal';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from '../../support/fleet';
 import { type LogLine, NodeProcess } from '../../support/node-process';
+import { emptyContribution } from './forge';
 import { keystreamSum, openSum } from './open-sum';
 
 /** The checks that are disabled in this process. Specs substitute this module for the library's. */
@@ -76,7 +81,9 @@ export const HONEST = ['router-0', 'router-1', 'router-2'] as const;
 export const ACCOMPLICE = 'router-3';
 export const VICTIM = 'router-4';
 
-const WORK_POLL_MS = 1000;
+const WORK_POLL_MS = 2000;
+/** The victim's requests belong to the only signed pair. */
+export const REQUEST = { model: 'm1', task: 'general', success: true, latency_s: 1 };
 
 type RoundItem = Exclude<WorkItem, { kind: 'seat' | 'sign-epoch' }>;
 type Part = 'reports' | 'votes' | 'answers' | 'transfers';
@@ -106,12 +113,24 @@ export class AttackHarness {
   /** Overrides the coordinator's response. Returns true if it handled the request. */
   answer: (url: URL, request: IncomingMessage, response: ServerResponse) => boolean = () => false;
   private ticker: NodeJS.Timeout | undefined;
+  /** The latest round, until the victim sends its contribution. `from` is an index into the victim's log. */
+  private held: { readonly round: number; readonly from: number } | undefined;
+  /** The time of the latest offered round that the victim has joined. */
+  private offeredAtMs = 0;
 
   private constructor(
     options: Partial<TestFleetOptions>,
     private readonly victimSettings: Record<string, string>,
   ) {
-    this.fleet = new TestFleet({ routers: 10, committee: { size: 4, threshold: 2 }, minParticipants: 3, ...options });
+    const { routers = 5 } = options;
+    this.fleet = new TestFleet({
+      preset: 'recommended-exact',
+      routers,
+      committee: { size: 4, threshold: 2 },
+      minParticipants: recommendQuorum({ nodes: routers }).minParticipants,
+      ...options,
+      pairs: { tasks: [], ...options.pairs },
+    });
     this.coordinator = new CoordinatorDouble(this.fleet);
     // Limit the wait, because members never attest a forged result.
     this.coordinator.attestationMs = 5000;
@@ -132,6 +151,7 @@ export class AttackHarness {
     await Promise.all([...HONEST, VICTIM].map((id) => harness.start(id)));
     harness.ticker = setInterval(() => {
       if (!harness.isScripted && !harness.isAccompliceDown) accomplice.work(coordinator.local, Date.now());
+      harness.releaseVictim();
     }, 50);
     await harness.newEpoch();
     harness.isScripted = true;
@@ -139,13 +159,13 @@ export class AttackHarness {
   }
 
   async start(id: string, overrides: Record<string, string> = {}): Promise<void> {
+    if (id === VICTIM) this.held = undefined;
     this.nodes.set(
       id,
       await NodeProcess.start(
         this.fleet.environment(id, this.coordinator.port, {
           TEST_CHECKS_OFF: this.switches,
-          TEST_SLOT_GRACE_MS: '60000',
-          SECAGG_PREPARE_MS: '1500',
+
           ...(id === VICTIM ? this.victimSettings : {}),
           ...overrides,
         }),
@@ -154,12 +174,36 @@ export class AttackHarness {
     );
   }
 
+  /** Kills a node and starts it again, which discards its in-memory state. */
+  async restart(id: string): Promise<void> {
+    await this.node(id).stop('SIGKILL');
+    await this.start(id);
+  }
+
   async newEpoch(): Promise<void> {
     const before = this.coordinator.local.state.epoch?.body.epoch ?? 0;
     this.isScripted = false;
     this.coordinator.startEpoch();
     await eventually('an epoch', () => (this.coordinator.local.state.epoch?.body.epoch ?? 0) > before);
     this.isScripted = true;
+  }
+
+  /** Gives the fleet's latest documents to the coordinator and its accomplice, and starts an epoch under them. */
+  async adoptDocuments(): Promise<void> {
+    const { documents, freshness } = this.fleet;
+    const { local } = this.coordinator;
+    local.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
+    local.commit({ events: takeFreshness(local.state, freshness, Date.now()), reply: undefined });
+    this.accomplice.commit({ events: [{ type: 'fleet-updated', documents }], reply: undefined });
+    this.accomplice.commit({ events: takeFreshness(this.accomplice.state, freshness, Date.now()), reply: undefined });
+    await this.newEpoch();
+  }
+
+  /** Replaces the recommended policy, for attacks on a mode that it excludes. */
+  async switchToUnsignedLayout(cluster: TestFleetOptions['cluster']): Promise<void> {
+    this.switchOff([]);
+    this.fleet.switchPolicy({ preset: 'unsigned-layout', cluster });
+    await this.adoptDocuments();
   }
 
   async stop(): Promise<void> {
@@ -204,33 +248,80 @@ export class AttackHarness {
     return (this.coordinator.local.state.epoch?.body.members ?? []).map((member) => member.id);
   }
 
-  /**
-   * Reports this many successful requests for the first key to the victim. Returns a function that computes the
-   * expected vector.
-   */
-  async victimObserves(requests: number, round?: VerifiedRound): Promise<(round: VerifiedRound) => Float64Array> {
-    const observation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
-    await this.node(VICTIM).client.postObservations(Array.from({ length: requests }, () => observation));
-    return (of: VerifiedRound) => buildVector(round ?? of, requests);
+  /** The lowest number of contributions with which a round may be opened. */
+  get minimum(): number {
+    const { view } = this.coordinator.local.state;
+    return getPeriodMinimum(view, clusterPolicy(view, this.fleet.cluster));
+  }
+
+  /** Returns this many routers other than the victim. The accomplice is the first. */
+  others(count: number): Identity[] {
+    const rest = this.fleet.routers.filter(({ id }) => id !== VICTIM && id !== ACCOMPLICE);
+    return [this.identity(ACCOMPLICE), ...rest].slice(0, count);
+  }
+
+  /** Reports this many successful requests to the victim. Returns a function that computes the expected vector. */
+  async victimObserves(requests: number): Promise<(round: VerifiedRound) => Float64Array> {
+    const rows = Array.from({ length: requests }, () => REQUEST);
+    await this.node(VICTIM).client.postObservations(rows);
+    return ({ config }) => accumulate(config.layout, rows).vector;
+  }
+
+  /** Announces a round. The victim sends its contribution as soon as it has prepared it. */
+  announce(plan: Partial<RoundPlan> = {}): VerifiedRound {
+    const defaults = { keys: [`${REQUEST.model}:${REQUEST.task}`], maxParticipants: 64, durationMs: 600_000 };
+    const round = this.coordinator.round(this.coordinator.startRound({ ...defaults, ...plan })).verified;
+    this.hold(round.config.round);
+    return round;
+  }
+
+  /** Announces a round with this many other contributions. It closes once it has the minimum. */
+  announceWith(others: number): VerifiedRound {
+    const round = this.announce({ maxParticipants: this.minimum });
+    this.contributeZeros(round, others);
+    return round;
+  }
+
+  contributeZeros(round: VerifiedRound, routers: number): void {
+    for (const identity of this.others(routers))
+      this.coordinator.local.contribute(round.key, contributionMessage.encode(emptyContribution(round, identity)));
+  }
+
+  /** Returns a valid round that the victim never sees, as a template for offers. */
+  planRound(plan: Partial<RoundPlan> = {}): VerifiedRound {
+    const round = this.announce(plan);
+    this.giveUpRounds();
+    return round;
   }
 
   /** Announces a round, and waits for the victim's contribution to it. */
   async openRound(plan: Partial<RoundPlan> = {}): Promise<VerifiedRound> {
-    const node = this.node(VICTIM);
-    for (;;) {
-      const key = this.coordinator.startRound({
-        minParticipantsPerGroup: 3,
-        maxParticipants: 64,
-        durationMs: 600_000,
-        ...plan,
-      });
-      const { verified: round, accepted } = this.coordinator.round(key);
-      const isMissed = () => node.log.some((line) => line.code === 'slot_missed' && line.round === round.config.round);
-      await eventually("the victim's contribution", () => accepted.has(VICTIM as never) || isMissed());
-      if (accepted.has(VICTIM as never)) return round;
-      // The victim missed its slot because the machine is busy, so try another round.
-      this.giveUpRounds();
-    }
+    const round = this.announce(plan);
+    await eventually("the victim's contribution", () =>
+      this.coordinator.round(round.key).accepted.has(VICTIM as never),
+    );
+    return round;
+  }
+
+  /** Returns valid times for a round that is offered now. */
+  createTimes(): Pick<RoundConfig, 'start_ms' | 'round_time_ms' | 'send_from_ms' | 'deadline_ms'> {
+    const periodStartMs = this.coordinator.findPeriodStart();
+    const startMs = periodStartMs && Math.max(periodStartMs, this.offeredAtMs);
+    const nowMs = Math.max(Date.now(), (startMs ?? 0) + 1);
+    return { start_ms: startMs, round_time_ms: nowMs, send_from_ms: nowMs, deadline_ms: nowMs + HELD_ROUND_MS };
+  }
+
+  private hold(round: number): void {
+    this.held = { round, from: this.node(VICTIM).log.length };
+  }
+
+  /** The node logs its preparation just before it sets the slot's timer, so the ticker repeats the release. */
+  private releaseVictim(): void {
+    if (!this.held) return;
+    const { round, from } = this.held;
+    const lines = this.node(VICTIM).log.slice(from);
+    if (lines.some((line) => line.msg === 'contribution prepared' && line.round === round))
+      this.coordinator.clock.releaseSlots();
   }
 
   /** Abandons all open rounds, so that no node waits for them. */
@@ -242,7 +333,7 @@ export class AttackHarness {
 
   getContribution(round: VerifiedRound, router = VICTIM): Contribution {
     return contributionMessage.decode(
-      this.coordinator.local.contributions(getRoundKey(round)).get(router as never) as Uint8Array,
+      this.coordinator.local.contributions(round.key).get(router as never) as Uint8Array,
     );
   }
 
@@ -250,18 +341,18 @@ export class AttackHarness {
   show(round: VerifiedRound, contributions: readonly Contribution[]): void {
     const getRouter = ({ header }: Contribution) => headerRouter(header);
     this.shown.set(
-      getRoundKey(round),
+      round.key,
       [...contributions].sort((a, b) => (getRouter(a) < getRouter(b) ? -1 : 1)),
     );
   }
 
   /** Returns one member's views of the contributions. */
   shownTo(round: VerifiedRound, member: MemberIndex): MemberView[] {
-    return viewsFor(member, this.shown.get(getRoundKey(round)) ?? []);
+    return viewsFor(member, this.shown.get(round.key) ?? []);
   }
 
   headers(round: VerifiedRound): CheckedHeader[] {
-    return (this.shown.get(getRoundKey(round)) ?? []).map(({ header }) => ({
+    return (this.shown.get(round.key) ?? []).map(({ header }) => ({
       signed: header,
       header: headerMessage.decode(header.body),
       hash: headerHash(header),
@@ -428,7 +519,7 @@ export class AttackHarness {
       if (!words) throw new Error(`no member answered piece ${piece}`);
       return words;
     });
-    const ciphertexts = (this.shown.get(getRoundKey(round)) ?? []).flatMap(({ header, ciphertext }) => {
+    const ciphertexts = (this.shown.get(round.key) ?? []).flatMap(({ header, ciphertext }) => {
       const { group: its, router } = headerMessage.decode(header.body);
       return its === group && (routers === undefined || routers.includes(router)) ? [ciphertext] : [];
     });
@@ -445,6 +536,7 @@ export class AttackHarness {
     const round = deriveRound(this.fleet.view, deriveEpoch(certificate), announcement);
     const node = this.node(VICTIM);
     const from = node.log.length;
+    this.hold(config.round);
     this.offers.push(openRoundMessage.encode({ announcement, epoch_certificate: certificate }));
     const hash = toHex(round.configHash);
     const findRejection = () =>
@@ -456,6 +548,7 @@ export class AttackHarness {
     );
     const gained = gain();
     if (!gained) throw new RejectedError(findRejection() as LogLine);
+    this.offeredAtMs = Math.max(this.offeredAtMs, config.round_time_ms);
     return { round, contribution: gained.contribution };
   }
 
@@ -491,7 +584,12 @@ export class AttackHarness {
   private intercept(request: IncomingMessage, response: ServerResponse): boolean {
     const url = new URL(request.url ?? '/', 'http://localhost');
     const [, , , cluster, , number, part] = url.pathname.split('/');
+    if (part === 'contributions' && Number(number) === this.held?.round) this.held = undefined;
     if (this.answer(url, request, response)) return true;
+    if (number === 'open' && url.searchParams.get('router') !== VICTIM) {
+      url.searchParams.set('after', String(Number.MAX_SAFE_INTEGER));
+      request.url = url.pathname + url.search;
+    }
     if (number === 'open' && url.searchParams.get('router') === VICTIM && this.offers.length > 0) {
       response.writeHead(200).end(this.offers.shift());
       return true;
@@ -605,7 +703,6 @@ const viewsFor = (member: MemberIndex, contributions: readonly Contribution[]): 
 
 const headerRouter = (header: Signed): string => headerMessage.decode(header.body).router;
 
-const getRoundKey = ({ config }: VerifiedRound): string => roundKey(config.cluster, config.round);
 export const about = ({ config, announcement }: VerifiedRound) => ({
   cluster: config.cluster,
   round: config.round,
@@ -622,18 +719,4 @@ export class RejectedError extends Error {
 export function requireSent(reply: MemberReply): Bytes {
   if (reply.refused) throw new RejectedError(reply.refused);
   return reply.sent;
-}
-
-/** Returns the vector for this many successful requests of the first key. */
-export function buildVector(round: VerifiedRound, requests: number): Float64Array {
-  const { layout } = round.config;
-  const vector = new Float64Array(round.dimension);
-  const row = new Float64Array(layout.fields.length);
-  for (let i = 0; i < requests; i++) {
-    const k = encodeObservation(layout, { model: 'm1', task: 't1', success: true, latency_s: 1 }, row);
-    row.forEach((value, f) => {
-      vector[k * layout.fields.length + f] += value;
-    });
-  }
-  return vector;
 }

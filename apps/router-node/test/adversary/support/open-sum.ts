@@ -1,7 +1,7 @@
 /** Decrypts sums in the round's suite, as any party with the keystreams could. */
-import { WordSum } from '@secagg/crypto';
+import { type Seeds, WordSum } from '@secagg/crypto';
 import { type AnnouncedRound } from '@secagg/protocol';
-import { type Bytes } from '@secagg/schema';
+import { type Bytes, type PartyId } from '@secagg/schema';
 
 /** Returns the sum of the given packed keystreams, which is zero by default. */
 export function keystreamSum(round: AnnouncedRound, packed: readonly Bytes[] = []): WordSum {
@@ -18,4 +18,13 @@ export function openSum(round: AnnouncedRound, ciphertexts: readonly Bytes[], ke
   const sum = new WordSum(round.dimension, round.config.layout.word_bits);
   sum.addPacked(cipher.open(ciphertextSum, keystreams, ciphertexts.length));
   return sum;
+}
+
+/** Decrypts one router's vector with the seeds of all pieces. */
+export function openWithSeeds(round: AnnouncedRound, router: string, ciphertext: Bytes, seeds: Seeds): Float64Array {
+  const { pieces } = round.epoch;
+  const ordered = pieces.map((piece) => seeds.get(piece) as Bytes);
+  const keystreams = round.cipher().newKeystreamSum();
+  keystreams.addKeystreams(round.pad(router as PartyId).streamKeys(pieces, ordered));
+  return openSum(round, [ciphertext], keystreamSum(round, [keystreams.toPacked()])).toSigned();
 }
