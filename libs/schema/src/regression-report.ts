@@ -84,9 +84,7 @@ export const regressionReportSchema = z.object({
       measure: measure.optional().describe('Present if only this measure was not used.'),
     }),
   ),
-  missing_rounds: z
-    .int()
-    .describe('The number of gaps in the round numbers: rounds that failed, were implausible or were not received.'),
+  missing_rounds: z.int().describe('The number of rounds that failed, were implausible or were not received.'),
 });
 
 export type RegressionReport = z.infer<typeof regressionReportSchema>;

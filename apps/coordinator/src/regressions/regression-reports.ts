@@ -86,10 +86,9 @@ export class RegressionReports implements Part {
     return new Map(this.listClusters().map((cluster) => [cluster, this.cached.get(cluster)?.report.regressions ?? []]));
   }
 
-  /** Returns the mean time between the cached rounds, or 0 if there are fewer than two. */
+  /** Returns the usual time between the cached rounds, or 0 if there are too few. */
   getIntervalMs(cluster: string): number {
-    const times = listUsable(this.cached.get(cluster)?.summaries ?? new Map()).map(({ timeMs }) => timeMs);
-    return times.length < 2 ? 0 : (Math.max(...times) - Math.min(...times)) / (times.length - 1);
+    return findUsualInterval(listUsable(this.cached.get(cluster)?.summaries ?? new Map()).map(({ timeMs }) => timeMs));
   }
 
   private listClusters(): string[] {
@@ -133,6 +132,13 @@ export class RegressionReports implements Part {
     }
     return text === NO_SUMMARY ? 'unusable' : (JSON.parse(text) as StoredSummary);
   }
+}
+
+/** Returns the median of at least three intervals, so that a pause does not count as the schedule. */
+export function findUsualInterval(timesMs: readonly number[]): number {
+  const sorted = [...timesMs].sort((a, b) => a - b);
+  const intervals = sorted.slice(1).map((timeMs, i) => timeMs - sorted[i]);
+  return intervals.length < 3 ? 0 : intervals.sort((a, b) => a - b)[(intervals.length - 1) >> 1];
 }
 
 const listUsable = (summaries: CachedReport['summaries']): RoundSummary[] =>

@@ -12,6 +12,8 @@ import { addTotals, clamp, INTERVAL_ERRORS, type Totals } from './totals';
 import { type RegressionState, trackRegressions } from './track';
 
 const MAX_LISTED_MODELS = 50;
+/** A restore skips at least this many round numbers (docs/design/protocol.md, "Numbers and backups"). */
+const MIN_SKIPPED_NUMBERS = 4096;
 
 /** A table with each model's totals per round. */
 type PooledTable = Table & { readonly pooled: ReadonlyMap<string, readonly Totals[]> };
@@ -117,6 +119,13 @@ function listUnused(summary: RoundSummary, tables: readonly Table[]): Regression
   return without.length === tables.length ? [entry] : without.map(({ measure }) => ({ ...entry, measure }));
 }
 
+/** Ignores the numbers that a restored coordinator skipped, which were never rounds. */
+const countMissingRounds = (rounds: readonly RoundSummary[]): number =>
+  rounds
+    .slice(1)
+    .map(({ round }, i) => round - rounds[i].round - 1)
+    .reduce((sum, gap) => (gap < MIN_SKIPPED_NUMBERS ? sum + gap : sum), 0);
+
 /** Reports the regressions in `state`, and each model's estimates from the latest 44 rounds. */
 export function buildRegressionReport(
   summaries: readonly RoundSummary[],
@@ -152,6 +161,6 @@ export function buildRegressionReport(
     ...listed,
     all_models: combineModels(tables),
     unused_rounds: rounds.flatMap((summary) => listUnused(summary, tables)),
-    missing_rounds: rounds.length && rounds[rounds.length - 1].round - rounds[0].round + 1 - rounds.length,
+    missing_rounds: countMissingRounds(rounds),
   };
 }

@@ -57,6 +57,12 @@ it('bases the detectable loss on the rounds that fit into a week', () => {
   expect(rare).toBeUndefined();
 });
 
+it('does not count the numbers that a restore skipped', () => {
+  const { rounds } = new History().add(5, createRequests('a:x'));
+  const restored = [rounds[2], rounds[4]].map((summary) => ({ ...summary, round: summary.round + 37_168 }));
+  expect(buildRegressionReport([rounds[0], rounds[1], ...restored]).missing_rounds).toBe(1);
+});
+
 it('reports gaps and an empty history', () => {
   const { rounds } = new History().add(5, createRequests('a:x'));
   expect(buildRegressionReport([rounds[0], rounds[3], rounds[4]])).toMatchObject({
