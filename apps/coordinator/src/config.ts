@@ -59,6 +59,12 @@ export const configSchema = z
     loginsFile: path(
       'File of dashboard logins, as written by `secagg login add`. Reloaded when it changes.',
     ).optional(),
+    localFleet: z
+      .boolean()
+      .describe(
+        'Set to true to omit advice that a trial on one machine cannot follow, as `secagg fleet up --local` does.',
+      )
+      .optional(),
     epochLifetimeMs: count(1000, YEAR_MS)
       .default(DAY_MS)
       .describe('Lifetime of an epoch. The policy may impose a shorter one.'),

@@ -78,12 +78,19 @@ describe.each([
     }
   });
 
+  it('redirects a stranger from the root to the dashboard', async () => {
+    const { statusCode, headers, body } = await request(`${running[0].origin}/`);
+    await body.dump();
+    expect([statusCode, headers.location]).toEqual([302, 'dashboard/']);
+  });
+
   it('declares only probes, the page and the documents for non-members', () => {
     const listReads = (...audiences: string[]): string[] =>
       operations
         .flatMap(({ method, path, audience }) => (method === 'GET' && audiences.includes(audience) ? path : []))
         .sort();
     expect(listReads('anyone', 'signers')).toEqual([
+      '/',
       '/dashboard',
       '/dashboard/',
       '/dashboard/{file}',

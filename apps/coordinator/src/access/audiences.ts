@@ -7,6 +7,7 @@ const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly strin
     'get-health',
     'get-readiness',
     'get-store-readiness',
+    'get-root',
     'get-page',
     'get-page-file',
     'get-page-folder',

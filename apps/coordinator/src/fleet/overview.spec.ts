@@ -112,6 +112,29 @@ const round = (changes: Partial<ListedRound>): ListedRound => ({
   ...changes,
 });
 
+describe('after a round without a result', () => {
+  const list = (facts: Partial<ClusterFacts>) =>
+    listClusterActions({ cluster: 'c', rounds: [round({})], budget: undefined, suspects: [], ...facts });
+  const absent = { round: 1, count: 3, ids: ['lima', 'osaka'] };
+
+  it.each([[[]], [['limits.round_cost']]])('names the absent routers if nodes report the limits %j', (limits) =>
+    expect(list({ absent, declined: new Set(limits) })).toMatchObject([
+      { detail: expect.stringContaining('no contribution from lima, osaka and 1 more') },
+    ]),
+  );
+
+  it('does not name the routers of another round', () =>
+    expect(list({ absent: { ...absent, round: 2 } })[0].detail).not.toContain('lima'));
+
+  it.each([
+    [true, 'note'],
+    [false, 'due'],
+  ])('rates an empty round by whether it was manual (%s)', (isManual, severity) => {
+    const rounds = [round({ phase: 'published', advice: { reason: 'all_withheld', detail: '', action: '' } })];
+    expect(list({ rounds, isManual })).toMatchObject([{ severity }]);
+  });
+});
+
 it('bases its advice on the last finished round', () => {
   const running = round({ round: 3, phase: 'collecting', finished_at: null, advice: null });
   const published = round({ round: 2, phase: 'published', advice: null });

@@ -1,6 +1,6 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
 import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
-import { type CoordinatorState, documentsReport } from '@secagg/protocol';
+import { type CoordinatorState, documentsReport, pastRounds } from '@secagg/protocol';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
@@ -93,7 +93,8 @@ async function describeCluster(
   const { cluster } = policy;
   const planned = sources.clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
-  const note = describeMissingPeriods(policy);
+  const note = sources.config.localFleet ? undefined : describeMissingPeriods(policy);
+  const { ended, aborted } = pastRounds(state, cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
   const regressions = await describeRegressions(state, sources, cluster);
   const served = await sources.served.get(cluster);
@@ -114,6 +115,8 @@ async function describeCluster(
     declined,
     isTooNoisy,
     isWatching: plan?.watch !== undefined,
+    isManual: planned?.trigger.kind === 'manual',
+    absent: withParties && aborted?.absent ? { round: ended, ...aborted.absent } : undefined,
   };
   return {
     shown: {
@@ -149,6 +152,10 @@ export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   /** True if the rounds have too much noise to improve routing. */
   readonly isTooNoisy?: boolean;
   readonly isWatching?: boolean;
+  /** True if only an operator starts rounds. */
+  readonly isManual?: boolean;
+  /** The routers that did not contribute to a round that had too few. `ids` may omit some of them. */
+  readonly absent?: { readonly round: number; readonly count: number; readonly ids: readonly string[] } | undefined;
 }
 
 /** Maps the name of each limit check to an explanation that names the node's setting. */
@@ -161,6 +168,22 @@ const LIMITS: Readonly<Record<string, string>> = {
   'limits.privacy_unit': 'its privacy unit differs from `privacyUnit`',
 };
 
+function formatAbsent({ absent }: ClusterFacts, round: number | undefined): string {
+  if (!absent || absent.round !== round) return '';
+  const { count, ids } = absent;
+  return ` (no contribution from ${ids.join(', ')}${count > ids.length ? ` and ${count - ids.length} more` : ''})`;
+}
+
+/** Returns advice for an empty round that is no fault of the fleet. */
+function excuseEmptyRound({ isWatching, isManual }: ClusterFacts): Partial<Found> {
+  if (isManual) return { action: 'report more traffic to the nodes before you start the next round', severity: 'note' };
+  if (!isWatching) return {};
+  return {
+    action: 'keep the schedule, because the detection of regressions also uses withheld values',
+    severity: 'note',
+  };
+}
+
 export function listClusterActions(facts: ClusterFacts): Due[] {
   const { cluster, rounds, budget, suspects, invalidSenders = [] } = facts;
   const found: Found[] = [];
@@ -169,19 +192,15 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
   if (limits.length > 0)
     found.push({
       reason: 'routers_decline',
-      detail: `nodes declined the last round because of their local limits: ${limits.join('; ')}`,
+      detail: `nodes declined the last round because of their local limits: ${limits.join('; ')}${formatAbsent(facts, last?.round)}`,
       action: "change the plan to fit these limits, or ask the nodes' owners to relax them",
     });
   // Omit the advice about missing participants if the nodes have already reported why they declined.
   if (last?.advice && !(limits.length > 0 && last.advice.reason === 'insufficient_participants'))
     found.push({
       ...last.advice,
-      detail: `round ${last.round}: ${last.advice.detail}`,
-      ...(facts.isWatching &&
-        last.advice.reason === 'all_withheld' && {
-          action: 'keep the schedule, because the detection of regressions also uses withheld values',
-          severity: 'note',
-        }),
+      detail: `round ${last.round}: ${last.advice.detail}${formatAbsent(facts, last.round)}`,
+      ...(last.advice.reason === 'all_withheld' && excuseEmptyRound(facts)),
     });
   if (invalidSenders.length > 0)
     found.push({

@@ -167,13 +167,16 @@ function deferAfterEmptyRounds(
   { everyMs, maxSkippedIntervals }: Interval,
   { lastMs, waiting, nowMs }: Situation,
 ): Deferral | undefined {
-  const { fruitless: times, why } = pastRounds(state, plan.cluster);
+  const { fruitless: times, why, aborted } = pastRounds(state, plan.cluster);
   // The detection of regressions needs regular rounds, and also uses withheld sums.
   if (why === undefined || maxSkippedIntervals === 0 || plan.watch) return undefined;
   const needed = plan.groups * plan.minParticipantsPerGroup;
   if (why === 'too_few_routers' && haveRoutersReturned(plan, waiting)) return undefined;
   const most = Math.min(2 ** Math.min(times, 30), maxSkippedIntervals + 1) * everyMs;
   const waitMs = Math.min(most, waitForFirstResult(state, plan, everyMs, nowMs));
+  // Enough routers may be waiting, but decline every round.
+  const attendance =
+    aborted && waiting.now >= needed ? `${aborted.contributions} contributed` : `${waiting.now} waiting`;
   const rounds = times === 1 ? 'the last round' : `each of the last ${times} rounds`;
   return {
     reason: why,
@@ -181,7 +184,7 @@ function deferAfterEmptyRounds(
     intervals: Math.ceil(waitMs / everyMs) - 1,
     detail:
       `${rounds} ${times === 1 ? AFTER_ONE[why] : AFTER_SEVERAL[why]}` +
-      `${why === 'too_few_routers' ? ` (${needed} needed, ${waiting.now} waiting)` : ''}`,
+      `${why === 'too_few_routers' ? ` (${needed} needed, ${attendance})` : ''}`,
   };
 }
 

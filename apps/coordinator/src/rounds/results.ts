@@ -105,7 +105,9 @@ type Advice = NonNullable<ListedRound['advice']>;
 const aborts: Readonly<Record<string, Pick<Advice, 'detail' | 'action'>>> = {
   insufficient_participants: {
     detail: 'fewer routers contributed than the round required',
-    action: 'find the missing nodes and check /readyz on each; a longer `durationMs` or fewer groups may also help',
+    action:
+      'ask the owners of the missing nodes to run `secagg status` where they ran `secagg join`, which shows the cause; ' +
+      'a longer `durationMs` or fewer groups may also help',
   },
   policy: {
     detail: 'committee members rejected the round because of their policy or limits',

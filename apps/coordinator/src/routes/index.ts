@@ -1,5 +1,6 @@
 /** Assembles all HTTP operations. The first match wins, so literal path segments must come before parameters. */
 import {
+  defineOperation,
   getHealth,
   getMetrics,
   getOpenApi,
@@ -19,6 +20,17 @@ import { type RouteParts } from './route';
 const LOGIN_HELP =
   "To log in, run `secagg login link` on the machine that has the operator's key, and open the link that it prints.";
 
+/** The location is relative, because a proxy may serve the coordinator under a path. */
+const redirectRoot = defineOperation({
+  id: 'get-root',
+  path: '/',
+  summary: 'Redirect to the dashboard',
+  withoutLogin: true,
+  mayBeStale: true,
+  replies: { 302: 'A redirect to the dashboard' },
+  handle: async () => ({ status: 302, headers: { location: 'dashboard/' } }),
+});
+
 export function createOperations(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { metrics, readiness, logins } = parts;
   const routes = [roundRoutes, reportRoutes, committeeRoutes, fleetRoutes, operatorRoutes];
@@ -30,6 +42,7 @@ export function createOperations(runtime: RuntimeState, parts: RouteParts): Oper
       logins,
       advice: parts.config.loginsFile === undefined ? LOGIN_HELP : undefined,
     }),
+    redirectRoot,
     ...pageOperations('/dashboard', parts.page),
     getHealth('ok'),
     getStoreReadiness(

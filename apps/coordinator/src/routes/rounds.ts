@@ -51,6 +51,7 @@ import { requireCluster } from '../fleet/routers';
 import { claimedRouter, largestContribution } from '../rounds/contributions';
 import { isFinal, knownRound, liveRound, openRoundAfter, recordedStatus, getRoundStatus } from '../rounds/live-rounds';
 import { type Deferral } from '../rounds/next-round';
+import { hasPeriods } from '../rounds/periods';
 import { type RouteParts } from './route';
 
 /** Ensures that a due time can be formatted as a date. */
@@ -58,7 +59,7 @@ const LATEST_MARK_MS = Date.UTC(9000, 0);
 
 export const roundRoutes = (
   { journal, changes, intake, context, store, now }: RuntimeState,
-  { access, metrics, routerActivity, waiting, triggers, proofs, finisher, regressions }: RouteParts,
+  { access, clusters, metrics, routerActivity, waiting, triggers, proofs, finisher, regressions }: RouteParts,
 ): Operation[] => [
   // This is the hot path. The body is read once, verified and stored unchanged, and the receipt is sent once it is
   // durable.
@@ -185,6 +186,9 @@ export const roundRoutes = (
         ? await getRoundStatus(intake, live)
         : await recordedStatus(store, cluster, number as RoundNumber);
       const next = triggers.next(cluster);
+      const planned = clusters.get(cluster);
+      // Without this hint, nodes would expect a result in every period.
+      const isManual = planned?.trigger.kind === 'manual' && hasPeriods(journal.state.view, planned.plan);
       return jsonReply({
         cluster,
         round,
@@ -193,6 +197,7 @@ export const roundRoutes = (
         ...(live ? { deadline_ms: live.verified.config.deadline_ms } : {}),
         ...(live?.abortReason === undefined ? {} : { reason: live.abortReason }),
         ...(next?.atMs === undefined ? {} : { next: describeNext(next.atMs, next.deferral) }),
+        ...(isManual && { manual: true }),
       });
     },
   }),

@@ -319,6 +319,8 @@ export const latestRoundSchema = z.looseObject({
       put_off: z.looseObject({ reason: z.string(), detail: z.string(), intervals: z.int() }).optional(),
     })
     .optional(),
+  /** True if the cluster has periods, but only an operator starts its rounds. */
+  manual: z.boolean().optional(),
 });
 export type LatestRound = z.infer<typeof latestRoundSchema>;
 

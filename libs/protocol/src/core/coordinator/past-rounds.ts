@@ -6,12 +6,14 @@
 import { WordSum } from '@secagg/crypto';
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { implausibility } from '../../accountability/robust/plausibility';
+import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';
 import { addSampledRound } from '../round/sampling';
 import { type CoordinatorState, type Fruitless, type PastRounds, type RoundState } from './state';
 
 /** Limits the list of pending vector rounds, because an undecided round may never leave it. */
 const MAX_PENDING = 64;
+const MAX_ABSENT_IDS = 20;
 
 export const pastRounds = ({ pastRounds: all }: CoordinatorState, cluster: string): PastRounds =>
   all.get(cluster) ?? { announced: 0, announcedAtMs: 0, ended: 0, fruitless: 0 };
@@ -89,7 +91,18 @@ function describeAbort(round: RoundState, before: PastRounds): Pick<PastRounds, 
   const limit = round.abortReason === 'insufficient_participants' ? minimum * groups - 1 : Infinity;
   const contributions = Math.min(round.headers.length, limit);
   const followsFailure = before.why === 'no_decision';
-  return { aborted: { atMs: round.decidedAtMs ?? deadlineMs, contributions, followsFailure } };
+  return { aborted: { atMs: round.decidedAtMs ?? deadlineMs, contributions, followsFailure, ...listAbsent(round) } };
+}
+
+function listAbsent({
+  abortReason,
+  headers,
+  verified,
+}: RoundState): Pick<NonNullable<PastRounds['aborted']>, 'absent'> {
+  if (abortReason !== 'insufficient_participants') return {};
+  const present = new Set<string>(headers.map(({ header }) => header.router));
+  const ids = listRouters(verified.view, verified.policy).filter((id) => !present.has(id));
+  return ids.length > 0 ? { absent: { count: ids.length, ids: ids.sort().slice(0, MAX_ABSENT_IDS) } } : {};
 }
 
 function notePeriod(state: CoordinatorState, round: RoundState): void {

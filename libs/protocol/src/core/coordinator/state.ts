@@ -183,6 +183,8 @@ export interface PastRounds {
     readonly contributions: number;
     /** Whether the previous round also ended without a decision to open it, although it had enough routers. */
     readonly followsFailure: boolean;
+    /** The routers that sent no contribution to a round with too few of them. `ids` lists at most 20. */
+    readonly absent?: { readonly count: number; readonly ids: readonly string[] };
   };
   /** Present if a vector round has been announced. Rounds that an earlier release recorded may be missing. */
   readonly vectors?: {

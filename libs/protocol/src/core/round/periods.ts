@@ -12,7 +12,9 @@ import { allowIn } from './privacy';
 export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * routers) / 4);
 
 /** Returns the number of routers that the roster assigns to a cluster. */
-export function countRouters(view: FleetView, policy: ClusterPolicy): number {
+export const countRouters = (view: FleetView, policy: ClusterPolicy): number => listRouters(view, policy).length;
+
+export function listRouters(view: FleetView, policy: ClusterPolicy): string[] {
   const members = new Set(policy.members);
   // If several clusters admit every router, the roster does not show which routers belong to this one.
   const hasAllRouters = members.size === 0 && view.policy.clusters.length === 1;
@@ -20,7 +22,7 @@ export function countRouters(view: FleetView, policy: ClusterPolicy): number {
     ({ id, roles, serial }) =>
       roles.includes('router') && !view.revoked.has(serial) && (hasAllRouters || members.has(id)),
   );
-  return routers.length;
+  return routers.map(({ id }) => id);
 }
 
 /** Returns the lowest minimum of participants that a round with a period may announce. */

@@ -96,6 +96,7 @@ const operations: Readonly<Record<string, Need>> = {
   'post-session': 'probe',
   'post-login': 'probe',
   'delete-session': 'probe',
+  'get-root': 'probe',
   'get-page-folder': 'probe',
   'get-page': 'probe',
   'get-page-file': 'probe',
