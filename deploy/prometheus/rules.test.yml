@@ -384,6 +384,32 @@ tests:
             exp_annotations: { summary: large became worse in cluster x (success). }
       - { alertname: SecaggModelRegressed, eval_time: 36m, exp_alerts: [] }
 
+  - name: raises a ticket while a member's result is overdue
+    interval: 1m
+    input_series:
+      - { series: 'router_result_overdue{instance="r", cluster="x"}', values: '0x10 1x30 0x10' }
+    alert_rule_test:
+      - { alertname: SecaggResultOverdue, eval_time: 20m, exp_alerts: [] }
+      - alertname: SecaggResultOverdue
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: r, cluster: x }
+            exp_annotations: { summary: "The fleet's next result is overdue on r. Run `secagg status`." }
+      - { alertname: SecaggResultOverdue, eval_time: 45m, exp_alerts: [] }
+
+  - name: raises a ticket for mismatched names, but not for a member's own model
+    interval: 1m
+    input_series:
+      - { series: 'router_observations_dropped_total{instance="own", reason="unlisted"}', values: '0+1x30' }
+      - { series: 'router_names_mismatched{instance="own"}', values: '0x30' }
+      - { series: 'router_names_mismatched{instance="r"}', values: '1x30' }
+    alert_rule_test:
+      - alertname: SecaggObservationsLost
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: r }
+            exp_annotations: { summary: r is dropping observations that no round has used. }
+
   - name: raises a ticket after the third round without a running node
     interval: 1m
     input_series:

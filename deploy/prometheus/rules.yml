@@ -157,6 +157,14 @@ groups:
         annotations:
           summary: The clocks of {{ $labels.instance }} and its coordinator are {{ $value | humanizeDuration }} apart.
 
+      - alert: SecaggResultOverdue
+        # The node applies the same rule as for `secagg status`.
+        expr: router_result_overdue == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The fleet's next result is overdue on {{ $labels.instance }}. Run `secagg status`."
+
       - alert: SecaggSignalOld
         expr: time() - secure_agg_signal_timestamp_seconds{job="secagg-router-node"} > 3 * 86400
         for: 15m
@@ -171,7 +179,10 @@ groups:
           summary: '{{ $labels.instance }} is skipping rounds because its contributions are not ready in time.'
 
       - alert: SecaggObservationsLost
-        expr: secure_agg_unlisted_quota_full == 1 or increase(router_observations_dropped_total{reason="expired"}[1d]) > 0
+        expr: |
+          secure_agg_unlisted_quota_full == 1
+            or router_names_mismatched == 1
+            or increase(router_observations_dropped_total{reason="expired"}[1d]) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:

@@ -26,6 +26,12 @@ const settings = z.strictObject({
     .boolean()
     .describe('Set to true to run without a fleet and learn only from your own gateway, as `secagg start` does.')
     .optional(),
+  localFleet: z
+    .boolean()
+    .describe(
+      'Set to true to omit advice that a trial on one machine cannot follow, as `secagg fleet up --local` does.',
+    )
+    .optional(),
   cluster: clusterHash.describe(`Hash of the cluster whose rounds the node joins. ${UNLESS_STANDALONE}`).optional(),
   clusterName: z
     .string()

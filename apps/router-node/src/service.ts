@@ -28,6 +28,7 @@ import { startFeatures } from './features/main';
 import { Enrolment } from './fleet/enrolment';
 import { FreshnessWatch } from './fleet/freshness-watch';
 import { Standing } from './fleet/standing';
+import { ResultSchedule } from './rounds/result-schedule';
 import { Gauges } from './monitoring/gauges';
 import { type RouterNode } from './handle';
 import { readStartFiles, type StartFiles } from './secrets/key-files';
@@ -139,6 +140,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
     trial,
     exposure: new Exposure(node),
     periods: new PeriodService(node, store.journal, observations),
+    schedule: new ResultSchedule(),
     roundFeed: new RoundFeed(node, store.history, observations, () => {
       trial.refresh();
       for (const feature of features) feature.onRound?.();

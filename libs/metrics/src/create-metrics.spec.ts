@@ -51,6 +51,8 @@ const ROUTER_ONLY = {
   router_signals_total: 'counter',
   router_signal_warnings: 'gauge',
   router_rounds_excluded: 'gauge',
+  router_result_overdue: 'gauge',
+  router_names_mismatched: 'gauge',
   router_observations_dropped_total: 'counter',
   secure_agg_coordinator_reachable: 'gauge',
   secure_agg_clock_offset_seconds: 'gauge',

@@ -39,7 +39,7 @@ export function ingestMetrics(instruments: Instruments) {
   const taken = instruments.gauge('router_observations_taken', 'Observations in rounds whose outcome is not known yet');
   const lost = instruments.counter(
     'router_observations_dropped_total',
-    'Observations dropped because the quota for unlisted model-task pairs is full (unlisted), or because no round ' +
+    'Observations dropped because the catalogue lacks their model-task pairs (unlisted), or because no round ' +
       'used them in time (expired)',
     ['reason'],
   );
@@ -67,7 +67,18 @@ export function ingestMetrics(instruments: Instruments) {
     'router_rounds_excluded',
     'Rounds among the last 28 published that left this node out while it was running',
   );
+  const overdue = instruments.gauge(
+    'router_result_overdue',
+    "1 while the fleet's next result is overdue, and 0 otherwise",
+    ['cluster'],
+  );
+  const mismatched = instruments.gauge(
+    'router_names_mismatched',
+    '1 while no request matches the catalogue or a name nearly matches, and 0 otherwise',
+  );
   return {
+    resultOverdue: (cluster: string, isOverdue: boolean) => overdue.set({ cluster }, Number(isOverdue)),
+    namesMismatched: (isMismatched: boolean) => mismatched.set(Number(isMismatched)),
     roundsExcluded: (count: number) => excluded.set(count),
     signalReceived: (outcome: 'accepted' | 'retry' | 'rejected', reason: string = '') =>
       signals.inc({ outcome, reason }),

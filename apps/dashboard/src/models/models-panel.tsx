@@ -10,7 +10,12 @@ import { listNotes, summarise } from './wording';
 /** A round can change the report without replacing the published signal, so the pages also poll for it. */
 export const REPORT_POLL_MS = 15_000;
 
-export function ModelsPanel({ report, ...source }: Omit<ModelsProps, 'report'> & { report: Polled<RegressionReport> }) {
+interface Props extends ModelsProps {
+  /** Whether the fleet's next result is overdue. */
+  readonly isOutdated?: boolean;
+}
+
+export function ModelsPanel({ report, ...source }: Omit<Props, 'report'> & { report: Polled<RegressionReport> }) {
   const latest = report.data?.latest;
   return (
     <Panel
@@ -23,7 +28,7 @@ export function ModelsPanel({ report, ...source }: Omit<ModelsProps, 'report'> &
   );
 }
 
-function Models({ report, ...source }: ModelsProps) {
+function Models({ report, isOutdated, ...source }: Props) {
   const notes = listNotes(report).map((note) => (
     <p key={note} class="note">
       {note}
@@ -37,7 +42,7 @@ function Models({ report, ...source }: ModelsProps) {
         {notes}
       </>
     );
-  const { tone, text } = summarise(report);
+  const { tone, text } = summarise(report, isOutdated);
   return (
     <>
       <p class={`verdict ${tone}`}>
@@ -49,7 +54,7 @@ function Models({ report, ...source }: ModelsProps) {
           {sentence}
         </p>
       ))}
-      <p class="since">{describeDetection(report)}</p>
+      {isOutdated ? null : <p class="since">{describeDetection(report)}</p>}
       <ModelsTable report={report} {...source} />
       {notes}
     </>

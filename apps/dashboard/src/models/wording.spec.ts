@@ -31,3 +31,8 @@ it('does not describe a lack of data as a recovery', () => {
   const ended = [{ ...regression, end: regression.detected, reason: 'no_data' as const }];
   expect(listNotes({ ...report, ended })[0]).toMatch(/atlas-pro .* could no longer be measured/);
 });
+
+it('reports no good news from an outdated report', () => {
+  expect(summarise({ ...report, regressions: [] }, true).text).toContain('new regressions are unknown');
+  expect(summarise(report, true).text).toBe('atlas-pro has become worse');
+});

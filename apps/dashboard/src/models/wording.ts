@@ -19,7 +19,7 @@ const UNUSED_REASONS: Readonly<Record<RegressionReport['unused_rounds'][number][
 };
 
 /** Reports good news only if the fleet could have detected a loss. */
-export function summarise(report: RegressionReport): { tone: Tone; text: string } {
+export function summarise(report: RegressionReport, isOutdated = false): { tone: Tone; text: string } {
   const { regressions, baseline, detectable_loss, collapsed_traffic: collapsed = [] } = report;
   const models = [...new Set(regressions.map(({ model }) => model))];
   if (models.length > 1) return { tone: 'bad', text: `${models.length} models have become worse` };
@@ -32,6 +32,7 @@ export function summarise(report: RegressionReport): { tone: Tone; text: string 
     const subject = collapsed.length === 1 ? collapsed[0].model : `${collapsed.length} models`;
     return { tone: 'quiet', text: `The traffic of ${subject} has collapsed` };
   }
+  if (isOutdated) return { tone: 'quiet', text: 'No recent result, so new regressions are unknown' };
   if (!baseline.complete) return { tone: 'busy', text: 'Collecting a baseline' };
   return detectable_loss
     ? { tone: 'good', text: 'No regression detected' }

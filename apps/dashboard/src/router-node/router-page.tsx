@@ -54,7 +54,6 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const report = usePolled<RegressionReport>(isMember ? '/v1/regressions' : undefined, REPORT_POLL_MS, latest);
   // A node that only compares models or contributes to a fleet has nothing to report about routing.
   const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
-  const [lastParticipation] = status?.participations ?? [];
   return (
     <>
       <PageHeader service={session.id} session={session} onLogOut={onLogOut} />
@@ -64,23 +63,19 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
             {comparisons ? <RecommendationPanel report={comparisons} /> : null}
             {showsRouting ? <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} /> : null}
             <Verdict
-              words={
-                status.standalone
-                  ? standaloneSummaries
-                  : lastParticipation
-                    ? summaries
-                    : { ...summaries, good: 'This router is ready for its first round' }
-              }
+              words={chooseSummaries(status)}
               due={listDueItems(status, !session.needs_login)}
               isAway={problem !== undefined}
             >
-              {describeRequests(status)} {describeMembership(status, now)}
+              {status.results && renderInlineCode(status.results.summary)} {describeRequests(status)}{' '}
+              {describeMembership(status, now)}
             </Verdict>
             {isMember ? (
               <ModelsPanel
                 report={report}
                 signalPath={latest === undefined ? undefined : '/v1/signal'}
                 round={latest}
+                isOutdated={status.results?.is_overdue === true}
               />
             ) : null}
             <div class="grid">
@@ -105,6 +100,16 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
       </main>
     </>
   );
+}
+
+function chooseSummaries({ standalone, participations, due = [] }: RouterNodeStatus): typeof summaries {
+  if (standalone) return standaloneSummaries;
+  const isAtFault = due.some(({ reason, severity }) => severity === 'broken' && reason !== 'result_overdue');
+  return {
+    ...summaries,
+    ...(participations.length === 0 && { good: 'This router is ready for its first round' }),
+    ...(!isAtFault && { bad: "The fleet's result is overdue" }),
+  };
 }
 
 const describeRequests = ({ requests }: RouterNodeStatus): ComponentChildren =>

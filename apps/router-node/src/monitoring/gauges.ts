@@ -4,6 +4,8 @@ import { secondsLeft } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
 import { readDisplayedValue } from '@secagg/schema/internal';
 import { type Router } from '../rounds/router';
+import { checkNames } from './name-problems';
+import { describeResults } from '../rounds/result-schedule';
 
 /** Updates the metrics that no event drives, whenever they are scraped. */
 export class Gauges {
@@ -17,6 +19,8 @@ export class Gauges {
     const { known } = fleet;
     if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
     if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
+    const results = describeResults(this.router);
+    if (results) metrics.resultOverdue(config.cluster, results.is_overdue);
     this.showSignal();
     await Promise.all([this.showObservations(), this.router.signals.refresh()]);
   }
@@ -47,13 +51,16 @@ export class Gauges {
   }
 
   private async showObservations(): Promise<void> {
-    const { observations, metrics } = this.router;
-    const { names, taken, unlistedSkipped, expired } = await observations.status();
+    const { observations, metrics, store } = this.router;
+    const held = await observations.status();
+    const { names, taken, unlistedSkipped, unlistedExpired, expired } = held;
+    const participations = store.journal.hasBegun ? store.journal.state.participations.values() : [];
+    metrics.namesMismatched(checkNames(held, participations).some(({ severity }) => severity !== 'note'));
     const { catalogue, listed, unlisted } = names;
     metrics.observationsHeld({
       waiting: catalogue === null ? { unknown: listed + unlisted } : { listed, unlisted },
       taken,
-      dropped: { unlisted: unlistedSkipped, expired },
+      dropped: { unlisted: unlistedSkipped + unlistedExpired, expired: expired - unlistedExpired },
     });
   }
 }

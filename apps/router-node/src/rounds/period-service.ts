@@ -101,6 +101,14 @@ export class PeriodService {
     };
   }
 
+  /** Earlier releases recorded no creation time, but their store existed at the oldest round that the journal retains. */
+  findCreationTime(): number {
+    if (!this.age) return this.node.now();
+    const [oldest] = this.journal.state.participations.values();
+    if (!this.age.isOlder || !oldest) return this.age.createdAtMs;
+    return Math.min(this.age.createdAtMs, roundConfigMessage.decode(oldest.announcement.body).round_time_ms);
+  }
+
   get terms(): PeriodTerms | undefined {
     const { periods, layout } = this.policy ?? {};
     return periods && layout && { minMs: periods.min_ms, layout, tasks: periods.tasks ?? layout.pairs?.tasks };
@@ -132,13 +140,5 @@ export class PeriodService {
     this.tasksChangedAtMs &&= Math.min(this.tasksChangedAtMs, this.node.now());
     this.latestTerms = terms;
     return this.tasksChangedAtMs;
-  }
-
-  /** Earlier releases recorded no creation time, but their store existed at the oldest round that the journal retains. */
-  private findCreationTime(): number {
-    if (!this.age) return this.node.now();
-    const [oldest] = this.journal.state.participations.values();
-    if (!this.age.isOlder || !oldest) return this.age.createdAtMs;
-    return Math.min(this.age.createdAtMs, roundConfigMessage.decode(oldest.announcement.body).round_time_ms);
   }
 }

@@ -134,6 +134,7 @@ export class ResultFollower {
         client.latestRound(config.cluster, { signal, attempts: 1 }),
       );
       this.latest = latest?.round ?? 0;
+      this.router.schedule.recordHint(latest, this.router.now());
       await this.reminder.remind(latest?.round ?? 0, isDue, signal);
       if (!latest || this.isKnown(latest.round) || this.watched.has(latest.round)) return false;
       const reported = await pollRoundStatus(this.router, config.cluster, latest.round, signal);

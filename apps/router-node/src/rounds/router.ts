@@ -9,6 +9,7 @@ import { type ObservationStore } from '../worker/observations/observation-servic
 import { type SignalService } from '../ingest/signal-service';
 import { type DataReleases } from '../store/router/data-releases';
 import { type RouterStore } from '../store/router/router-store';
+import { type ResultSchedule } from './result-schedule';
 import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { type RoundFeed } from './round-feed';
@@ -25,6 +26,7 @@ export interface Router extends Node, IngestParts {
   readonly roundFeed: RoundFeed;
   readonly exposure: Exposure;
   readonly periods: PeriodService;
+  readonly schedule: ResultSchedule;
   readonly trial: TrialService;
   readonly signals: SignalService;
   readonly vectors: VectorService;

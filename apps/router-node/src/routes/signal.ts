@@ -4,6 +4,7 @@ import { defineOperation, integerText, json, jsonReply, noContent, type Operatio
 import { roundKey } from '@secagg/protocol';
 import { MAX_LAYOUT_KEYS, SecaggError } from '@secagg/schema';
 import { createRequestSignalSchema, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { NO_RESULT_ADVICE } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type Router } from '../rounds/router';
 import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
@@ -36,7 +37,7 @@ export const signalRoutes = (router: Router): Operation[] => [
           newer
             ? `no usable result yet: round ${newer.round} was verified, but its result is impossible for an ` +
                 'honest fleet'
-            : 'no round has been verified yet',
+            : `no round has been verified yet${router.config.standalone ? '' : `; ${NO_RESULT_ADVICE}`}`,
         );
       const recent = rounds === undefined ? undefined : history.getLatest(cluster, rounds);
       const aggregate = serveSignal(

@@ -9,10 +9,13 @@ import { type Member, memberState } from '../committee/member';
 import { type StoreStatus } from '../worker/observations/messages';
 import { type Readiness } from '../monitoring/readiness';
 import { summariseRequests } from '../monitoring/request-summary';
+import { checkResults, describeResults } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
 import { checkMonitorExposure } from '../warnings/monitor-exposure';
+import { checkBudgetMode } from '../warnings/budget-mode';
+import { checkNames } from '../monitoring/name-problems';
 import { listProblems } from '../warnings/problems';
 
 const PARTICIPATIONS_SHOWN = 20;
@@ -64,6 +67,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
     quarantine: known ? quarantine(router) : null,
     certificate: known ? describeCertificate(router) : null,
     signal_round: store.aggregates.latestRound(config.cluster) ?? null,
+    results: describeResults(router),
     totals: null,
     privacy: known ? routerPrivacy(router) : null,
     committee: member ? memberSeats(member) : null,
@@ -90,14 +94,18 @@ async function buildStatus({ router, participant, readiness, member, features }:
   };
   for (const feature of features) Object.assign(status, await feature.getStatus?.());
   const state = known ? getRouterState(router) : undefined;
-  const note = describeMissingPeriods(state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster));
-  const exposure = [
+  const policy = state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster);
+  const note = config.localFleet ? undefined : describeMissingPeriods(policy);
+  const others = [
+    ...checkResults(status),
+    ...checkBudgetMode(policy, status.privacy),
+    ...checkNames(held, state?.participations.values() ?? []),
     ...router.exposure.listProblems(),
     ...(note ? [note] : []),
     ...checkMonitorExposure(config, state?.view),
   ];
   const requests = await describeRequests(router, status);
-  return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, exposure) };
+  return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, others) };
 }
 
 /** A standalone node has no rounds, and vector rounds count no requests. */

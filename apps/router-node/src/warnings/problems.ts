@@ -27,7 +27,6 @@ export function listProblems(
     ...checkBudget(status, restoredAtMs),
     ...checkLastRejection(status),
     ...checkMembership(status),
-    ...checkNames(status),
     ...checkMarks(status),
     ...checkPeriods(status),
     ...checkAttempts(status),
@@ -96,23 +95,6 @@ function checkMembership({ quarantine, certificate, receipts_not_honoured: recei
       action: "ask the fleet's authority to approve the renewal that the node has requested",
     });
   return problems;
-}
-
-function checkNames({ names, missing_keys: missing, observations }: Status): Problem[] {
-  // Unlisted pairs in signals have their own warning.
-  if (observations.waiting === 0) return [];
-  if (!names || names.catalogue === null || names.unlisted === 0) return [];
-  const [mostCommon] = Object.entries(missing).sort(([, a], [, b]) => b - a);
-  return [
-    {
-      reason: 'names_unlisted',
-      detail:
-        `rounds cannot use ${names.unlisted} pending requests, because their models or tasks are not in the catalogue` +
-        (mostCommon ? ` (most often ${mostCommon[0]})` : ''),
-      action: "map them to the fleet's names in `aliasesFile`",
-      command: 'secagg names --help',
-    },
-  ];
 }
 
 function checkAttempts({ reports }: Status): Problem[] {

@@ -16,6 +16,8 @@ const status = () => ({
   unlisted: 0,
   isFullOfUnlisted: false,
   unlistedSkipped: 0,
+  expired: 0,
+  unlistedExpired: 0,
   missingKeys: released,
   expiry: { counts: {}, lastAtMs: null },
   claims: [],

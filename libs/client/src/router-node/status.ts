@@ -157,6 +157,17 @@ export const routerNodeStatusSchema = z.looseObject({
     .optional(),
   /** The round whose result `GET /v1/signal` returns, or null if there is no result yet. */
   signal_round: z.int().min(1).nullable().optional(),
+  /** When the fleet last published, and when it will again. Absent for standalone nodes and earlier releases. */
+  results: z
+    .looseObject({
+      /** The round whose result `GET /v1/signal` returns, with the time of its announcement. */
+      last: z.looseObject({ round: z.int().min(1), time: z.iso.datetime() }).nullable(),
+      /** When the next round is or was due, or null if no schedule is known. */
+      next_at: z.iso.datetime().nullable(),
+      is_overdue: z.boolean(),
+      summary: z.string(),
+    })
+    .optional(),
   /** The number of totals from other cohorts used in priors, and the time of the latest. Null if there is no parent. */
   totals: z
     .looseObject({ kept: z.int().min(0), newest: z.iso.datetime().nullable() })

@@ -76,6 +76,8 @@ export class PeriodTable {
   terms: PeriodTerms | undefined;
   /** The requests that have expired since startup, except for routine reasons. */
   expiredSinceStart = 0;
+  /** The part of `expiredSinceStart` that had unlisted pairs. */
+  unlistedSinceStart = 0;
 
   constructor(
     private readonly database: Database,
@@ -171,6 +173,7 @@ export class PeriodTable {
     this.countExpired(expired);
     for (const [reason, requests] of Object.entries(expired))
       if (!isRoutineExpiry(reason)) this.expiredSinceStart += requests;
+    this.unlistedSinceStart += period.expired.unlisted ?? 0;
     return isLatest ? period.drawTerms : undefined;
   }
 

@@ -61,6 +61,13 @@ export class RoundHistory {
       .map(([round]) => round as number);
   }
 
+  /** Returns the latest round with its signed time, without reading its sums. */
+  findLatestTime(cluster: string): { round: number; timeMs: number } | undefined {
+    const sql = 'SELECT round, round_time_ms FROM round_history WHERE cluster = ? ORDER BY round_time_ms DESC LIMIT 1';
+    const row = this.database.get(sql, cluster);
+    return row && { round: row[0] as number, timeMs: row[1] as number };
+  }
+
   /** Returns up to `count` rounds, latest first. */
   getLatest(cluster: string, count: number): KnownRound[] {
     return this.list(cluster)
@@ -175,6 +182,12 @@ export class AggregateTable {
 
   latestRound(cluster: string): number | undefined {
     return this.database.get('SELECT round FROM aggregate WHERE cluster = ?', cluster)?.[0] as number | undefined;
+  }
+
+  /** Returns the served round with its signed time, without reading its result. */
+  findLatestTime(cluster: string): { round: number; timeMs: number } | undefined {
+    const row = this.database.get('SELECT round, round_time_ms FROM aggregate WHERE cluster = ?', cluster);
+    return row && { round: row[0] as number, timeMs: row[1] as number };
   }
 
   latest(cluster: string): { round: number; json: string } | undefined {

@@ -53,10 +53,14 @@ export interface StoreStatus {
   readonly unknownFinishReasons: Record<string, number>;
   /** The number of observations that expired before a round used them, counted from startup. */
   readonly expired: number;
+  /** The part of `expired` whose model–task pairs were not in the catalogue. */
+  readonly unlistedExpired: number;
   /** The requests that have expired while the cluster had periods. */
   readonly expiry: Expiry;
   /** The unlisted model–task pairs with the most waiting observations. Empty until a catalogue is known. */
   readonly missingKeys: Readonly<Record<string, number>>;
+  /** The busiest of `missingKeys` that resembles a listed pair. */
+  readonly nearMatch?: { readonly key: string; readonly nearest: string } | undefined;
   readonly claims: readonly Claim[];
   readonly names: NameCounts;
   /** Reports if this node's latest published contribution differs grossly from those of the other routers. */

@@ -58,6 +58,7 @@ export class ObservationService {
   private readonly signalReport = new LastResult<WaitingReport>();
   private isFlushing = false;
   private expired = 0;
+  private unlistedExpired = 0;
   private readonly verified = new VerifiedRounds();
   private readonly limits: SampleLimits;
 
@@ -269,8 +270,10 @@ export class ObservationService {
   async dropOld(nowMs = this.now()): Promise<void> {
     for (let isDone = false; !isDone;)
       isDone = await this.once('other', () => {
+        const unlistedBefore = this.waitingNames.countUnlisted();
         const step = dropSomeExpired(this.tables, this.options.config, nowMs);
         this.expired += step.observations;
+        if (step.observations > 0) this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlisted();
         if (step.observations > 0) this.intake.rows.recount();
         if (step.isDone) this.tables.checkpoint();
         return step.isDone;
@@ -292,6 +295,7 @@ export class ObservationService {
         laterAttempts: this.intake.rows.laterAttempts,
         unknownFinishReasons: this.intake.rows.unknownReasons.counts,
         expired: this.expired + this.tables.periods.expiredSinceStart,
+        unlistedExpired: this.unlistedExpired + this.tables.periods.unlistedSinceStart,
         expiry: this.tables.periods.describeExpiry(),
         claims: claims.all(),
         ...this.waitingNames.describe(),

@@ -5,7 +5,7 @@ import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { decodeText, parseJson, type Step } from '@secagg/host';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
-import { isWatchKey, listSignedKeys } from '@secagg/schema/internal';
+import { GENERAL_TASK, isWatchKey, listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { renameServedKey, type ServedCount } from '../../store/observations/served-keys';
 import { LastResult } from './last-result';
@@ -21,6 +21,7 @@ const NONE = createAliases(NO_ALIASES);
 export class WaitingNames {
   planned: ReadonlySet<string> | undefined;
   private readonly signalCounts = new LastResult<SignalCounts>();
+  private readonly knownNames = new LastResult<KnownNames>();
 
   constructor(
     private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue' | 'buckets'>,
@@ -32,15 +33,16 @@ export class WaitingNames {
     return catalogue.isKnown ? catalogue.lists(key) : this.planned?.has(key) === true;
   }
 
-  describe(): NameStatus {
+  describe(): NameStatus & Pick<StoreStatus, 'nearMatch'> {
+    const status = this.tables.buckets.signed ? this.describeSigned() : this.describeCatalogue();
+    return { ...status, nearMatch: this.findNearMatch(status.missingKeys) };
+  }
+
+  /** Counts the waiting observations that the signed pairs or the announced catalogue lack. */
+  countUnlisted(): number {
     const { observations, catalogue, buckets } = this.tables;
-    if (buckets.signed) return this.describeSigned();
-    if (!catalogue.isKnown) return { unlisted: 0, missingKeys: {}, names: this.counts() };
-    return {
-      unlisted: observations.counts().waiting - observations.countListed(),
-      missingKeys: this.listMissing(observations.listUnlisted(MISSING_KEYS_SHOWN)),
-      names: this.counts(),
-    };
+    if (buckets.signed) return this.describeSigned().unlisted;
+    return catalogue.isKnown ? observations.counts().waiting - observations.countListed() : 0;
   }
 
   counts(): NameCounts {
@@ -67,6 +69,24 @@ export class WaitingNames {
       if (counts.length > 0) return undefined;
       return { done: new Uint8Array(Buffer.from(JSON.stringify({ catalogue: kind, ...explainer.report() }))) };
     };
+  }
+
+  private findNearMatch(missingKeys: NameStatus['missingKeys']): StoreStatus['nearMatch'] {
+    const missing = Object.entries(missingKeys).sort(([, a], [, b]) => b - a);
+    if (missing.length === 0) return undefined;
+    const listed = this.listKnownKeys() ?? [];
+    const known = this.knownNames.get(listed, () => new KnownNames(listed.filter((key) => !isWatchKey(key))));
+    for (const [key] of missing) {
+      const { nearest } = judge(key, known, NONE, this.tables.buckets.matcher);
+      if (nearest !== undefined) return { key, nearest };
+    }
+    return undefined;
+  }
+
+  private describeCatalogue(): NameStatus {
+    const { observations, catalogue } = this.tables;
+    const missingKeys = catalogue.isKnown ? this.listMissing(observations.listUnlisted(MISSING_KEYS_SHOWN)) : {};
+    return { unlisted: this.countUnlisted(), missingKeys, names: this.counts() };
   }
 
   private describeSigned(): NameStatus {
@@ -203,7 +223,8 @@ function judge(key: string, known: KnownNames | undefined, aliases: Aliases, mat
   if (!known) return { counts_as: name, verdict: 'no_catalogue' };
   const matched = matcher?.matchKey(name) ?? name;
   if (known.keys.has(matched)) return { counts_as: matched, verdict: 'listed' };
-  const nearest = known.nearest(ownModel, ownTask);
+  // With signed pairs, an unlisted task counts as the general one.
+  const nearest = known.nearest(ownModel, ownTask) ?? (matcher && known.nearest(ownModel, GENERAL_TASK));
   return { counts_as: name, verdict: known.verdict(ownModel, ownTask), ...(nearest === undefined ? {} : { nearest }) };
 }
 

@@ -1,0 +1,48 @@
+import { createSignedLayout } from '@secagg/schema/internal';
+import { createPayload } from '../../test/support/named-calls';
+import { SharingStore } from '../../test/support/sharing-store';
+import { useTestFolder } from '../../test/support/test-directory';
+import { checkNames } from './name-problems';
+
+const PERIOD_MS = 60_000;
+const layout = createSignedLayout({ pairs: { models: ['gpt-4o', 'qwen-2.5'], maxRequests: 5 } });
+const directory = useTestFolder();
+let store: SharingStore;
+
+beforeEach(async () => {
+  store = new SharingStore(directory(), { layout, privacy_units: ['request'], periods: { min_ms: PERIOD_MS } });
+  await store.open({ cluster: 'ab'.repeat(8) as never });
+  await store.service.setSignedPairs(layout.pairs);
+  await store.service.setPeriodTerms({ minMs: PERIOD_MS, layout });
+});
+afterEach(() => store.service.close());
+
+const report = (...models: string[]): Promise<unknown> =>
+  store.report(models.map((model) => createPayload(model, model, store.nowMs)));
+
+it.each([
+  ["the member's own model", ['gpt-4o', 'acme-finetune'], 0, 'note', 'expected for your own models'],
+  ['its own model just after a round', ['acme-finetune'], 900, 'note', 'expected for your own models'],
+  ['no matching request', ['acme-finetune'], 0, 'due', 'no request matches'],
+  ['a near match', ['gpt-4o', 'acme', 'acme', 'qwen25'], 900, 'due', "is the fleet's qwen-2.5:general"],
+])('rates %s', async (_, models, observations, expected, advice) => {
+  await report(...models);
+  const [{ severity = 'due', action }] = checkNames(await store.service.status(), [
+    { outcome: 'included', observations },
+  ]);
+  expect([severity, action]).toEqual([expected, expect.stringContaining(advice)]);
+});
+
+it('separates the unlisted requests that a round discards', async () => {
+  const startMs = store.nowMs;
+  await report('gpt-4o', 'acme', 'acme');
+  store.nowMs += PERIOD_MS;
+  await store.runRound({ startMs, keys: ['gpt-4o:general'], minParticipantsPerGroup: 3 });
+  expect(await store.service.status()).toMatchObject({ expired: 2, unlistedExpired: 2 });
+});
+
+it('separates the unlisted requests that retention deletes', async () => {
+  await report('gpt-4o', 'acme', 'acme');
+  await store.service.dropOld(store.nowMs + 8 * 86_400_000);
+  expect(await store.service.status()).toMatchObject({ expired: 3, unlistedExpired: 2 });
+});

@@ -1,0 +1,108 @@
+import { checkResults, ResultSchedule, type ScheduleFacts } from './result-schedule';
+
+const HOUR_MS = 3_600_000;
+const START_MS = Date.UTC(2026, 0, 1);
+const at = (hours: number): number => START_MS + hours * HOUR_MS;
+let schedule: ResultSchedule;
+
+const describeAt = (hours: number, changes: Partial<ScheduleFacts> = {}) =>
+  schedule.describe({
+    periodMs: 6 * HOUR_MS,
+    joinedAtMs: at(-100),
+    served: { round: 3, timeMs: at(0) },
+    verifiedAtMs: at(0),
+    nowMs: at(hours),
+    ...changes,
+  });
+
+/** Returns the first full hour at which the result is overdue, within 100 days. */
+const findOverdueHour = (changes: Partial<ScheduleFacts> = {}): number | undefined =>
+  Array.from({ length: 2400 }, (_, hour) => hour).find((hour) => describeAt(hour, changes).is_overdue);
+
+const defer = (reason: string, untilHours: number, seenHours = 1): void =>
+  schedule.recordHint(
+    { next: { at_ms: at(untilHours), put_off: { reason, detail: '', intervals: 1 } } },
+    at(seenHours),
+  );
+
+beforeEach(() => {
+  schedule = new ResultSchedule();
+});
+
+it('states the last result and the next round', () =>
+  expect(describeAt(3).summary).toBe(
+    'The last result is from round 3, at 2026-01-01 00:00 UTC (3 hours ago). The next round is due at 2026-01-01 06:00 UTC.',
+  ));
+
+it('reports a problem after five periods', () => {
+  expect(checkResults({ results: describeAt(30) })).toEqual([]);
+  expect(checkResults({ results: describeAt(30.1) })).toMatchObject([{ reason: 'result_overdue', severity: 'broken' }]);
+});
+
+it('counts from the latest round, even if it was empty', () => {
+  expect(findOverdueHour({ verifiedAtMs: at(24) })).toBe(55);
+  expect(describeAt(25, { verifiedAtMs: at(24) }).summary).toContain('Later rounds had too few requests.');
+});
+
+it('lets a round outlast a short period', () => {
+  expect(describeAt(0.5, { periodMs: 10_000 }).is_overdue).toBe(false);
+  expect(describeAt(0.6, { periodMs: 10_000 }).is_overdue).toBe(true);
+});
+
+describe('before the first result', () => {
+  const none = { served: undefined, verifiedAtMs: undefined };
+
+  it('counts from the time that the node joined', () =>
+    expect(findOverdueHour({ ...none, joinedAtMs: at(10) })).toBe(41));
+
+  it('expects nothing until the node is admitted', () =>
+    expect(findOverdueHour({ ...none, joinedAtMs: undefined })).toBeUndefined());
+
+  it('names the command that shows earlier results', () =>
+    expect(describeAt(1, none).summary).toContain('`secagg round result`'));
+});
+
+describe('in a manual fleet', () => {
+  it('is never overdue without periods', () => expect(findOverdueHour({ periodMs: undefined })).toBeUndefined());
+
+  it('is never overdue with periods, until a schedule starts', () => {
+    schedule.recordHint({ manual: true }, at(1));
+    expect(findOverdueHour()).toBeUndefined();
+    schedule.recordHint({}, at(2));
+    expect(findOverdueHour()).toBe(31);
+  });
+});
+
+describe('if the coordinator reports a deferral', () => {
+  it.each([
+    ['budget', 107],
+    ['all_withheld', 107],
+    ['too_few_routers', 31],
+    ['no_decision', 31],
+    ['constructor', 31],
+  ])('for the reason %s, is overdue at hour %i', (reason, hour) => {
+    defer(reason, 100);
+    expect(findOverdueHour()).toBe(hour);
+  });
+
+  it('waits for the deferred round to finish', () => {
+    defer('budget', 100);
+    schedule.recordHint({ next: { at_ms: at(106) } }, at(100));
+    expect(findOverdueHour()).toBe(107);
+  });
+
+  it('forgets it after the next verified round', () => {
+    defer('budget', 100);
+    expect(findOverdueHour({ verifiedAtMs: at(2) })).toBe(33);
+  });
+
+  it('waits for at most 30 days', () => {
+    defer('budget', 2000);
+    expect(findOverdueHour()).toBe(727);
+  });
+
+  it.each([Number.MAX_SAFE_INTEGER, -Number.MAX_SAFE_INTEGER])('ignores the impossible time %i', (atMs) => {
+    schedule.recordHint({ next: { at_ms: atMs, put_off: { reason: 'budget', detail: '', intervals: 1 } } }, at(1));
+    expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: new Date(at(6)).toISOString() });
+  });
+});

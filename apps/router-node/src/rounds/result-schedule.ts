@@ -1,0 +1,146 @@
+/**
+ * Reports when the fleet last published, and whether the next result is overdue (docs/design/adr/0160).
+ * Only the status and the metrics read it, so the coordinator's unsigned hints never affect a round.
+ */
+import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
+import { type Problem } from '@secagg/node-feature/warning';
+import { allowsSampledRounds } from '@secagg/protocol/internal';
+import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { type Node } from '../node';
+import { type PeriodService } from './period-service';
+import { type RouterStore } from '../store/router/router-store';
+import { DAY_MS, HOUR_MS } from '../store/retention-limits';
+
+/** By default, a coordinator waits up to four periods after a failed round. The fifth allows the round to finish. */
+const MAX_WAIT_PERIODS = 4;
+/** A round can last longer than a short period. */
+const MIN_ROUND_ALLOWANCE_MS = 30 * 60_000;
+/** Limits how long a coordinator can postpone the alert by claiming a deferral. */
+const MAX_DEFERRAL_MS = 30 * DAY_MS;
+const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
+
+/** The reasons for a deferral that a working fleet has. */
+const DEFERRALS = new Map([
+  ['budget', 'to spread its privacy budget'],
+  ['all_withheld', 'to collect more requests'],
+]);
+
+export const NO_RESULT_ADVICE = '`secagg round result` shows any result that the fleet published earlier';
+
+type Results = NonNullable<RouterNodeStatus['results']>;
+
+interface DatedRound {
+  readonly round: number;
+  readonly timeMs: number;
+}
+
+/** The facts that the node has verified. */
+export interface ScheduleFacts {
+  /** The shortest time between rounds, or undefined if the policy signs none. */
+  readonly periodMs: number | undefined;
+  /** When the node could first expect results, or undefined if it is not on the roster. */
+  readonly joinedAtMs: number | undefined;
+  /** The round whose result the node serves. */
+  readonly served: DatedRound | undefined;
+  /** The time of the latest verified round, which may have withheld every pair. */
+  readonly verifiedAtMs: number | undefined;
+  readonly nowMs: number;
+}
+
+export class ResultSchedule {
+  private isManual = false;
+  private nextAtMs: number | undefined;
+  /** Outlives its hint, because the deferred round still has to finish. */
+  private deferral: { readonly purpose: string; readonly untilMs: number; readonly seenAtMs: number } | undefined;
+
+  recordHint(latest: Pick<LatestRound, 'next' | 'manual'> | undefined, nowMs: number): void {
+    const next = latest?.next && Math.abs(latest.next.at_ms - nowMs) <= MAX_HINT_DISTANCE_MS ? latest.next : undefined;
+    this.isManual = latest?.manual === true;
+    this.nextAtMs = next?.at_ms;
+    const purpose = DEFERRALS.get(next?.put_off?.reason ?? '');
+    if (next && purpose) this.deferral = { purpose, untilMs: next.at_ms, seenAtMs: nowMs };
+  }
+
+  describe(facts: ScheduleFacts): Results {
+    const { periodMs, served, nowMs } = facts;
+    const sinceMs = facts.verifiedAtMs ?? facts.joinedAtMs;
+    const isScheduled = periodMs !== undefined && sinceMs !== undefined && !this.isManual;
+    const isOverdue = isScheduled && nowMs > this.findDeadline(sinceMs, periodMs);
+    const hintedMs = this.nextAtMs !== undefined && this.nextAtMs > (sinceMs ?? 0) ? this.nextAtMs : undefined;
+    const regularMs = isScheduled ? sinceMs + periodMs : undefined;
+    const nextAtMs = isOverdue ? regularMs : (hintedMs ?? regularMs);
+    return {
+      last: served ? { round: served.round, time: new Date(served.timeMs).toISOString() } : null,
+      next_at: nextAtMs === undefined ? null : new Date(nextAtMs).toISOString(),
+      is_overdue: isOverdue,
+      summary: [describeLast(facts), ...this.describeNext(nextAtMs, nowMs)].join(' '),
+    };
+  }
+
+  private findDeadline(sinceMs: number, periodMs: number): number {
+    const { deferral } = this;
+    const deferredMs = deferral && deferral.seenAtMs >= sinceMs ? deferral.untilMs - sinceMs : 0;
+    const waitMs = Math.max(MAX_WAIT_PERIODS * periodMs, Math.min(deferredMs, MAX_DEFERRAL_MS));
+    return sinceMs + waitMs + Math.max(periodMs, MIN_ROUND_ALLOWANCE_MS);
+  }
+
+  private describeNext(nextAtMs: number | undefined, nowMs: number): string[] {
+    if (this.isManual) return ["The fleet's operator starts each round."];
+    if (nextAtMs === undefined) return [];
+    const cause = this.deferral?.untilMs === nextAtMs ? `, because the fleet waits ${this.deferral.purpose}` : '';
+    return [`The next round ${nextAtMs < nowMs - 60_000 ? 'was' : 'is'} due at ${formatMinute(nextAtMs)}${cause}.`];
+  }
+}
+
+function describeLast({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts): string {
+  if (!served) return `This node has no result yet; ${NO_RESULT_ADVICE}.`;
+  const later = verifiedAtMs > served.timeMs ? ' Later rounds had too few requests.' : '';
+  const age = formatAge(nowMs - served.timeMs);
+  return `The last result is from round ${served.round}, at ${formatMinute(served.timeMs)} (${age} ago).${later}`;
+}
+
+const formatMinute = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
+function formatAge(ms: number): string {
+  if (ms < 2 * HOUR_MS) return `${Math.max(0, Math.floor(ms / 60_000))} min`;
+  return ms < 3 * DAY_MS ? `${Math.floor(ms / HOUR_MS)} hours` : `${Math.floor(ms / DAY_MS)} days`;
+}
+
+interface Sources extends Pick<Node, 'config' | 'now'> {
+  readonly store: RouterStore;
+  readonly periods: PeriodService;
+  readonly schedule: ResultSchedule;
+}
+
+/** Returns undefined for a standalone node. */
+export function describeResults({ config, store, periods, schedule, now }: Sources): Results | undefined {
+  if (config.standalone) return undefined;
+  const view = store.journal.hasBegun ? store.journal.state.view : undefined;
+  const minMs = periods.terms?.minMs;
+  const certifiedAtMs = view?.certificates.get(config.id)?.not_before_ms;
+  const served = store.aggregates.findLatestTime(config.cluster);
+  const verified = store.history.findLatestTime(config.cluster);
+  return schedule.describe({
+    periodMs: minMs && view && allowsSampledRounds(view) ? Math.max(minMs, SAMPLED_ROUND_INTERVAL_MS) : minMs,
+    joinedAtMs: certifiedAtMs === undefined ? undefined : Math.max(certifiedAtMs, periods.findCreationTime()),
+    served,
+    // The history dates a round by its deadline instead of its announcement.
+    verifiedAtMs: (verified && verified.round !== served?.round ? verified : served)?.timeMs,
+    nowMs: now(),
+  });
+}
+
+export function checkResults({ results }: Pick<RouterNodeStatus, 'results'>): Problem[] {
+  if (!results?.is_overdue) return [];
+  return [
+    {
+      reason: 'result_overdue',
+      detail: results.last
+        ? "the fleet's next result is overdue, so its values are outdated and new regressions go unnoticed"
+        : "the fleet's result is overdue, and this node has not verified any since it joined",
+      action:
+        "fix this node's other problems, if it has any; otherwise, ask the fleet's operator to run `secagg status`",
+      severity: 'broken',
+    },
+  ];
+}
