@@ -115,13 +115,18 @@ describe('on a terminal', () => {
 
   it.each([
     ['status', /round start --cluster default\)/],
-    ['status', /-> unless this is a trial/],
     ['doctor', /^Next, /m],
     ['round result', /^Next, report more traffic/m],
     ['audit', /secagg evidence list$/],
   ])('ends %s with advice that matches %s', async (line, advice) =>
     expect((await onTerminal(...line.split(' '))).out).toMatch(advice),
   );
+
+  it.each([0, 1])('is well after empty rounds, without advice about periods (service %i)', async (offset) => {
+    const { out } = await onTerminal('status', `http://127.0.0.1:${port + offset}`);
+    expect(out).toMatch(/^\w+ \w+: well\n/);
+    expect(out).not.toContain('periods');
+  });
 
   it("follows a node's status with its budget", async () =>
     expect((await onTerminal('status', `http://127.0.0.1:${port + 1}`)).out).toContain('secagg budget show http'));

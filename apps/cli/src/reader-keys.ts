@@ -7,8 +7,8 @@ import { handOverMessage, invitationMessage, type InvitationToken, type PartyId,
 import { getConfigPath, readLocalSetUp } from './node/node-directory';
 import { describeFailure } from './failure';
 import { type FleetDirectory, readAuthorityKey, readCertificate } from './authority/directory/fleet-directory';
-import { findOperatorDirectory, getDefaultFleet } from './authority/directory/fleet-lookup';
-import { type SetUp } from './service-set-up';
+import { findMemberNode, findOperatorDirectory, getDefaultFleet } from './authority/directory/fleet-lookup';
+import { isConfigured, type SetUp } from './service-set-up';
 import { cliSettings } from './settings';
 
 /** Where to look for keys. By default, that is the fleet directory, and then the local service. */
@@ -80,8 +80,10 @@ function findLocalOperator(directory: FleetDirectory): string | undefined {
     .find((own) => existsSync(join(own, 'identity.key')));
 }
 
-const findLocalService = (): SetUp =>
-  readLocalSetUp(!process.env.SECAGG_CONFIG && existsSync(getConfigPath('.')) ? '.' : undefined);
+function findLocalService(): SetUp {
+  const setUp = readLocalSetUp(!process.env.SECAGG_CONFIG && existsSync(getConfigPath('.')) ? '.' : undefined);
+  return isConfigured(setUp) ? setUp : (findMemberNode() ?? setUp);
+}
 
 function readServiceKeys(setUp: SetUp): ReaderKeys | undefined {
   const { id: party = partyId.parse('coordinator'), identityKeyFile, authorityKeyFile } = setUp;

@@ -1,12 +1,16 @@
 /** Helpers that make requests to a service and then close the connection. */
 import { CoordinatorClient, type CoordinatorClientOptions, RouterNodeClient } from '@secagg/client';
 import { wipe } from '@secagg/crypto';
-import { readTokenFile, type TypedOption } from '@secagg/host';
+import { readCertificates, readTokenFile, settingName, type TypedOption } from '@secagg/host';
 import { signRead } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { isReadDenied } from '@secagg/schema/internal';
 import { Option } from 'commander';
-import { coordinatorUrl } from './authority/directory/fleet-lookup';
+import { coordinatorUrl, findMemberNode } from './authority/directory/fleet-lookup';
+import { findLocalNode, WHERE_TO_RUN } from './node/local-node';
+import { UsageError } from './output';
+import { serviceUrl } from './parse';
+import { getServiceUrl, readOwnToken } from './service-set-up';
 import { findReaderKeys, type KeySource } from './reader-keys';
 
 /**
@@ -59,15 +63,22 @@ const NO_KEY =
   "only this fleet's members and logins can read it; set SECAGG_FLEET_DIR to a fleet directory with a key, set " +
   "SECAGG_CONFIG to your node's configuration, or pass a login's token with --token-file";
 
+/** Returns the private certificate authority that the local node trusts for its coordinator. */
+function readNodeCa(): CoordinatorClientOptions['ca'] {
+  const file = findMemberNode()?.coordinatorCaFile;
+  return file === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), file);
+}
+
 /** @param url defaults to the fleet's coordinator */
 export const withCoordinator = <Reply>(
   url: string | undefined,
   credentials: Credentials,
   ask: (client: CoordinatorClient) => Promise<Reply>,
 ): Promise<Reply> =>
-  withCredentials(credentials, (authentication) =>
-    withClient(new CoordinatorClient({ url: coordinatorUrl(url), ...authentication }), ask),
-  );
+  withCredentials(credentials, (authentication) => {
+    const ca = url === undefined ? readNodeCa() : undefined;
+    return withClient(new CoordinatorClient({ url: coordinatorUrl(url), ca, ...authentication }), ask);
+  });
 
 /** Requests a proof that coordinators and nodes serve at the same path. */
 export const withProofServer = <Reply>(
@@ -79,10 +90,20 @@ export const withProofServer = <Reply>(
     withClient(new RouterNodeClient({ url, ...authentication }), ask),
   );
 
-/** @param file the file with the node's bearer token */
-export const withRouterNode = <Reply>(
-  url: string,
+export const nodeArgument = ['[url]', 'URL of the router-node (default: the local node)', serviceUrl] as const;
+
+/**
+ * @param url defaults to the local node, which is the only one that receives the token from its configuration
+ * @param file the file with the node's bearer token
+ */
+export function withRouterNode<Reply>(
+  url: string | undefined,
   file: string | undefined,
   ask: (node: RouterNodeClient) => Promise<Reply>,
-): Promise<Reply> =>
-  withClient(new RouterNodeClient({ url, ...(file === undefined ? {} : { token: readToken(file) }) }), ask);
+): Promise<Reply> {
+  const token = file === undefined ? undefined : readToken(file);
+  if (url !== undefined) return withClient(new RouterNodeClient({ url, token }), ask);
+  const node = findLocalNode();
+  if (!node) throw new UsageError(`no node was set up here; pass its URL, or ${WHERE_TO_RUN} or secagg start`);
+  return withClient(new RouterNodeClient({ url: getServiceUrl(node), token: token ?? readOwnToken(node) }), ask);
+}

@@ -13,6 +13,7 @@ beforeEach(() => {
   mkdirSync(at('from'));
   const database = new Libsql(at('from/router.db'));
   database.exec('CREATE TABLE ledger_entry (id INTEGER)');
+  database.exec('CREATE TABLE backup_mark (id INTEGER PRIMARY KEY, made_at_ms INTEGER, assumed_units INTEGER)');
   database.close();
   makeBackup(at('from'), at('backup'));
 });
@@ -37,6 +38,13 @@ it('detects a PostgreSQL backup and suggests --postgres', async () => {
     err: expect.stringContaining(`secagg restore --postgres ${at('dump')}`),
   });
   expect(existsSync(at('to'))).toBe(false);
+});
+
+it('warns that the node will skip rounds, unless its spending is bounded', async () => {
+  const { out } = await secagg('restore', at('backup'), at('to'));
+  expect(out).toMatch(/skip all rounds for its budget window.*--assume-spent-rho/);
+  const bounded = await secagg('restore', at('backup'), at('other'), '--assume-spent-rho', '0');
+  expect(JSON.parse(bounded.out)).toEqual({ service: 'router-node', file: at('other/router.db') });
 });
 
 const asRoot = process.getuid?.() === 0 ? it : it.skip;

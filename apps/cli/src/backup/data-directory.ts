@@ -79,6 +79,11 @@ export function makeBackup(dataDir: string, file: string) {
   return { service, file, bytes: statSync(file).size };
 }
 
+const SITS_OUT =
+  'the node assumes that it has spent its whole privacy budget, so it will skip all rounds for its budget window (30 ' +
+  'days by default), which can stop a small fleet; to avoid that, empty the data directory before the node starts, and ' +
+  'restore again with --assume-spent-rho RHO, an upper bound on its spending since the backup (docs/reference/storage.md)';
+
 /** Restores a backup into an empty data directory. The service compensates for the lost state when it starts. */
 export function restoreBackup(backup: string, dataDir: string, assumed: RestoreAssumptions) {
   if (detectBackupFormat(backup) === 'postgres')
@@ -98,7 +103,7 @@ export function restoreBackup(backup: string, dataDir: string, assumed: RestoreA
     updateDurably(draft, (database) => recordAssumptions(database, service, assumed));
     copyOwner(draft, dataDir);
   });
-  return { service, file };
+  return { service, file, ...(service === 'router-node' && assumed.units === undefined && { warnings: [SITS_OUT] }) };
 }
 
 function recordAssumptions(

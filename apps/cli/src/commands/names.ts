@@ -6,13 +6,12 @@ import { type Aliases } from '@secagg/client';
 import { command } from '../command';
 import { readJson } from '../files';
 import { CommandResult } from '../output';
-import { serviceUrl } from '../parse';
-import { withRouterNode, tokenFile } from '../services';
+import { nodeArgument, withRouterNode, tokenFile } from '../services';
 import { formatReport } from '../status/name-report';
 
 export const namesCommand = () =>
   command('names', "show which of a router-node's waiting requests match the catalogue, and why the others do not")
-    .argument('<url>', 'URL of the router-node', serviceUrl)
+    .argument(...nodeArgument)
     .option(
       '--aliases <file>',
       'preview the effect of this aliases file (SECAGG_ALIASES_FILE) without changing anything',

@@ -12,7 +12,8 @@ import { fault, type Finding, ok, toFindings } from './finding';
 import { type NodeAddress } from './litellm';
 import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
 import { describeFailure } from '../failure';
-import { getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { WHERE_TO_RUN } from '../node/local-node';
+import { findMemberNode, getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { serviceUrl } from '../parse';
 import { listNodeProblems } from '../problems';
 import {
@@ -33,7 +34,8 @@ export async function examine(
   coordinator: string | undefined,
   hasProxy: boolean,
 ): Promise<Finding[]> {
-  const { setUp, found: settings } = readSetUp();
+  const hasTarget = start.length > 0 || coordinator !== undefined || hasProxy;
+  const { setUp, found: settings } = readSetUp(hasTarget ? readLocalSetUp : () => findMemberNode() ?? readLocalSetUp());
   const { keys, found } = await checkKeys(setUp);
   const port = await checkPort(setUp);
   // If the service is a running coordinator, query it directly.
@@ -77,9 +79,9 @@ export function findNode(url: string | undefined, file: string | undefined): Nod
 /**
  * Reads the settings. If they are invalid, returns the errors and the defaults, so that the remaining checks can run.
  */
-function readSetUp(): { readonly setUp: SetUp; readonly found: Finding[] } {
+function readSetUp(read: () => SetUp = readLocalSetUp): { readonly setUp: SetUp; readonly found: Finding[] } {
   try {
-    return { setUp: readLocalSetUp(), found: [] };
+    return { setUp: read(), found: [] };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return { setUp: setUpSchema.parse({}), found: error.message.split('\n').map(settingErrorToFinding) };
@@ -91,7 +93,7 @@ const settingErrorToFinding = (line: string): Finding => fault('settings', line.
 const nothingSet = fault(
   'settings',
   'no service is configured in this environment',
-  "run the command with the service's settings, such as SECAGG_CONFIG=FILE, or pass --coordinator or --litellm",
+  `${WHERE_TO_RUN}, set SECAGG_CONFIG=FILE, or pass --coordinator or --litellm`,
 );
 
 /** Runs the service's start command with `--check-config`. */

@@ -197,7 +197,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     createMonitorToken(directory, settings);
     writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
-    if (policy) warnings.push(...listRequiredConsent(policy), ...warnAboutSignals(policy, settings));
+    if (policy) warnings.push(...listRequiredConsent(policy, settings), ...warnAboutSignals(policy, settings));
     if (optIn) warnings.push(...optIn.warnings);
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');
@@ -246,8 +246,13 @@ function chooseUnit(policy: ClusterPolicy | undefined, accepted: 'example' | und
 }
 
 /** Lists the settings that the policy requires but `join` does not write, because they weaken the router's privacy. */
-function listRequiredConsent(policy: ClusterPolicy): string[] {
+function listRequiredConsent(policy: ClusterPolicy, settings: NodeSettings): string[] {
   const warnings: string[] = [];
+  if (policy.budget_protects === 'event' && (process.env.SECAGG_BUDGET_PROTECTS || settings.budgetProtects) !== 'event')
+    warnings.push(
+      'the policy has the budget mode event, which protects each request only individually; unless you set ' +
+        'budgetProtects (SECAGG_BUDGET_PROTECTS) to event, the node can exhaust its budget and skip rounds for a whole window',
+    );
   if (policy.unsafe_no_noise)
     warnings.push(
       'the policy allows rounds without noise; the node declines them unless you set SECAGG_UNSAFE_NO_NOISE=true',

@@ -64,7 +64,7 @@ function spawnService(program: ProgramName, config: string, logFile: string): Ch
   const log = openSync(logFile, 'a', 0o600);
   try {
     return fork(process.argv[1], [SERVE_FOR_PARENT, program], {
-      env: { ...Object.fromEntries(inherited), SECAGG_CONFIG: config },
+      env: { ...Object.fromEntries(inherited), SECAGG_CONFIG: config, SECAGG_LOCAL_FLEET: 'true' },
       stdio: ['ignore', log, log, 'ipc'],
       // Ctrl-C must reach only the supervisor, which could otherwise mistake an exit for a crash.
       detached: process.platform !== 'win32',

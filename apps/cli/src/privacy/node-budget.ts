@@ -5,7 +5,7 @@ import { CommandError } from '../output';
 import { withRouterNode } from '../services';
 import { summariseSpending } from './budget-summary';
 
-export async function fetchBudget(url: string, token: string | undefined, atDelta: number) {
+export async function fetchBudget(url: string | undefined, token: string | undefined, atDelta: number) {
   const { id, cluster, cluster_name: name, privacy } = await withRouterNode(url, token, (node) => node.status());
   if (privacy === null)
     throw new CommandError(`${id} cannot report its budget until it has received the fleet's policy`);

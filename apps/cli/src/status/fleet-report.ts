@@ -1,6 +1,12 @@
 /** Reports the status of a fleet or a parent of cohorts. */
 import { type Overview, type ParentCohorts } from '@secagg/client';
-import { formatContacts, formatMinute, listInvited } from '../authority/membership/contacts';
+import {
+  describeExpiredInvitee,
+  formatContacts,
+  formatMinute,
+  listExpiredInvitees,
+  listInvited,
+} from '../authority/membership/contacts';
 import { getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, pluralise } from '../output';
 import { formatCluster, listFleetProblems, needsAttention } from '../problems';
@@ -8,9 +14,10 @@ import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
 export function reportFleet(overview: Overview): CommandResult {
-  const invited = listInvited(overview.contacts && getDefaultFleet().findRecord(), overview);
-  const json = { ...overview, ...(invited.length > 0 && { invited }) };
-  return buildReport(!needsAttention(overview.due), json, (state) => formatFleet(overview, invited, state));
+  const record = overview.contacts && getDefaultFleet().findRecord();
+  const [invited, expired] = [listInvited(record, overview), listExpiredInvitees(record, overview)];
+  const json = { ...overview, ...(invited.length > 0 && { invited }), ...(expired.length > 0 && { expired }) };
+  return buildReport(!needsAttention(overview.due), json, (state) => formatFleet(json, state));
 }
 
 export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
@@ -27,8 +34,8 @@ export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =
     ],
   );
 
-function formatFleet(overview: Overview, invited: readonly string[], state: string): string[] {
-  const { fleet, documents, routers, committee, epoch, clusters } = overview;
+function formatFleet(overview: Overview & { invited?: string[]; expired?: string[] }, state: string): string[] {
+  const { fleet, documents, routers, committee, epoch, clusters, invited = [], expired = [] } = overview;
   const { seats, to_decide: toDecide, to_open: toOpen } = committee;
   return [
     `fleet ${fleet}: ${state}`,
@@ -38,6 +45,7 @@ function formatFleet(overview: Overview, invited: readonly string[], state: stri
     `routers    ${routers} on the roster`,
     ...formatContacts(overview),
     ...(invited.length > 0 ? [`invited    ${invited.join(', ')} (not admitted yet)`] : []),
+    ...expired.map((id) => `expired    ${describeExpiredInvitee(id)}`),
     `committee  ${epoch?.members.length ?? 0} of ${seats} seats; ${toDecide} decide a round, ${toOpen} open a sum`,
     `epoch      ${epoch ? `${epoch.epoch}, until ${formatMinute(epoch.not_after)}` : 'none'}`,
     ...clusters.flatMap((cluster) => [

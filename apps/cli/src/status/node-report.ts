@@ -22,7 +22,7 @@ export async function fetchLocalNodeReport(setUp: SetUp, token?: string): Promis
 
 export async function fetchNodeReport(url: string, token?: string): Promise<CommandResult> {
   const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
-  const { id, standalone, scores } = status;
+  const { id, standalone, scores, results } = status;
   const problems = listNodeProblems(status);
   const { shown, socketPath } = parseServiceUrl(url);
   return buildReport(!needsAttention(problems), status, (state) => [
@@ -32,7 +32,10 @@ export async function fetchNodeReport(url: string, token?: string): Promise<Comm
     ...formatComparisons(status.comparisons),
     ...(status.shared_comparisons ? [status.shared_comparisons.summary, ''] : []),
     `fleet      ${standalone ? 'none' : (status.fleet ?? 'not contacted yet')}`,
-    ...formatRegressions(status.regressions),
+    ...(results ? [`results    ${results.summary}`] : []),
+    ...(results?.is_overdue && status.regressions?.active === 0
+      ? ['models     New regressions are unknown, because the result is overdue.']
+      : formatRegressions(status.regressions)),
     ...(standalone || scores?.routed_requests || scores?.received
       ? [
           `last day   ${pluralise(scores?.routed_requests ?? 0, 'request')} routed, ${pluralise(scores?.received ?? 0, 'score')} received`,

@@ -1,10 +1,9 @@
 /** Finds the service to check, and fetches the report for its kind. */
 import { ParentClient } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
-import { readLocalSetUp } from '../node/node-directory';
+import { findLocalNode } from '../node/local-node';
 import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, ExitWithStatus, type Output } from '../output';
-import { isNode } from '../service-set-up';
 import { readToken, withClient, withCoordinator } from '../services';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
@@ -34,9 +33,8 @@ export async function fetchStatus(
 ): Promise<CommandResult> {
   const token = file === undefined ? undefined : readToken(file);
   const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
-  const local = hasFleet ? undefined : readLocalSetUp();
-  const report =
-    local && isNode(local) ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), file, token);
+  const local = hasFleet ? undefined : findLocalNode();
+  const report = local ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), file, token);
   const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
   const result = await report.catch((error: unknown) => {
     // A failure must remain a single line, because scripts parse it.

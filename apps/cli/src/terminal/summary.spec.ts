@@ -77,6 +77,14 @@ it('names the options that a sealed key needs', async () => {
   expect((await onTerminal('identity', 'show', key)).err).toContain('is sealed; pass --store-key and --id');
 });
 
+it.each([
+  [[], /copy only \S+\sto\sa\sserver[^]*fleet\smaintain[^]*coordinator\.json.* coordinator$/],
+  [['--dev'], /secagg fleet up acme$/],
+])('suggests how to start a fleet that was created with %j', async (flags, step) => {
+  const init = 'fleet init acme --owners one --models m --nodes a,b,c --dir'.split(' ');
+  expect((await onTerminal(...init, join(directory, `fleet${flags.length}`), ...flags)).out).toMatch(step);
+});
+
 it('uses the singular for one colluder', async () => {
   const { colluders } = await json(...'fleet up trial --local --models m --dry-run'.split(' '));
   expect(colluders).toContain('(1 corrupt committee member and 1 other router)');

@@ -11,6 +11,8 @@ import { InvalidArgumentError, Option } from 'commander';
 import { FleetDirectory, readAuthorityKey } from './fleet-directory';
 import { CommandError, UsageError } from '../../output';
 import { serviceUrl, parseText } from '../../parse';
+import { findLocalNode, WHERE_TO_RUN } from '../../node/local-node';
+import { type SetUp } from '../../service-set-up';
 import { cliSettings } from '../../settings';
 
 const VARIABLE = 'SECAGG_FLEET_DIR';
@@ -54,11 +56,27 @@ export const clusterOption = [
   cluster,
 ] as const;
 
-/** Returns the fleet's only cluster, as the default for `--cluster`. */
-export function onlyCluster(directory = getDefaultFleet()): ClusterHash {
-  const clusters = Object.values(directory.findRecord()?.clusters ?? {});
-  if (clusters.length !== 1) throw new UsageError('no cluster specified; pass --cluster <name or hash>');
-  return clusters[0].hash as ClusterHash;
+/** Returns the local node of a fleet's member, whose configuration stands in for a missing fleet directory. */
+export function findMemberNode(): SetUp | undefined {
+  const node = getDefaultFleet().findRecord() ? undefined : findLocalNode();
+  return node?.standalone ? undefined : node;
+}
+
+const OR_RUN_ELSEWHERE = `, or ${WHERE_TO_RUN} or secagg fleet init`;
+
+/**
+ * Returns the fleet's only cluster, as the default for `--cluster`.
+ * @param directory defaults to the fleet directory, or else the local node
+ */
+export function onlyCluster(directory?: FleetDirectory): ClusterHash {
+  const record = (directory ?? getDefaultFleet()).findRecord();
+  const clusters = Object.values(record?.clusters ?? {});
+  if (clusters.length === 1) return clusters[0].hash as ClusterHash;
+  const joined = directory ? undefined : findMemberNode()?.cluster;
+  if (joined !== undefined) return clusterHash.parse(joined);
+  throw new UsageError(
+    `no cluster specified; pass --cluster <name or hash>${record || directory ? '' : OR_RUN_ELSEWHERE}`,
+  );
 }
 
 /** The argument for commands that contact a coordinator. */
@@ -69,8 +87,12 @@ export const coordinatorOption = [
   serviceUrl,
 ] as const;
 
-/** @param given the file from the command line; defaults to authority.pub in the fleet directory */
-export const authorityFile = (given: string | undefined): string => given ?? getDefaultFleet().at('authority.pub');
+/** @param given the file from the command line; defaults to authority.pub in the fleet directory, or else the node's */
+export function authorityFile(given: string | undefined): string {
+  if (given !== undefined) return given;
+  const file = getDefaultFleet().at('authority.pub');
+  return existsSync(file) ? file : (findMemberNode()?.authorityKeyFile ?? file);
+}
 
 export const authorityOption = [
   '--authority <file>',
@@ -94,11 +116,16 @@ export function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>,
   return [present, ...former].find((key) => isSignedBy(policyMessage, fleet, policy, key)) ?? present;
 }
 
-/** @param given the URL from the command line, if any */
-export function coordinatorUrl(given: string | undefined, directory = getDefaultFleet()): string {
-  const url = given ?? directory.findRecord()?.coordinator;
-  if (url === undefined) throw new UsageError(`no coordinator is configured in ${directory.path}; pass its URL`);
-  return serviceUrl(url);
+/**
+ * @param given the URL from the command line, if any
+ * @param directory defaults to the fleet directory, or else the local node
+ */
+export function coordinatorUrl(given: string | undefined, directory?: FleetDirectory): string {
+  const fleet = directory ?? getDefaultFleet();
+  const url = given ?? fleet.findRecord()?.coordinator ?? (directory ? undefined : findMemberNode()?.coordinatorUrl);
+  if (url !== undefined) return serviceUrl(url);
+  const alternative = directory || fleet.findRecord() ? '' : OR_RUN_ELSEWHERE;
+  throw new UsageError(`no coordinator is configured in ${fleet.path}; pass its URL${alternative}`);
 }
 
 export const operatorOption = [

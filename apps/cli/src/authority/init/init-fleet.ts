@@ -72,6 +72,7 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   const capacity = 'models' in content ? estimateFirstCapacity(next.terms, content, nodes) : undefined;
   const description = {
     ...describePolicy(next),
+    ...(options.local && { periods: 'none, so that you can start a round at any time' }),
     ...(capacity && { disk: describeDisk(capacity, chooseRetentionDays(capacity)) }),
     ...('models' in content && !options.owners && { recommendation: OWNERS_HINT }),
   };

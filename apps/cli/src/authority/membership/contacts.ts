@@ -25,6 +25,20 @@ export function formatContacts({ contacts = [] }: Overview): string[] {
   ];
 }
 
+/** Returns the nodes whose invitations all expired unused. With periods, the minimum of a round may still count them. */
+export function listExpiredInvitees(record: FleetRecord | undefined, overview: Overview): string[] {
+  if (record?.fleet !== overview.fleet || !overview.contacts) return [];
+  // Every invitation was still valid at time 0.
+  const unused = new Set(listOpenInvitations(record, 0).map(({ id }) => id));
+  for (const { id } of listOpenInvitations(record)) unused.delete(id);
+  for (const { party } of overview.contacts) unused.delete(party);
+  return [...unused].sort();
+}
+
+export const describeExpiredInvitee = (id: string): string =>
+  `${id} did not join before its invitation expired; run secagg routers invite ${id} --preapprove, or secagg routers ` +
+  `revoke ${id} so that no round's minimum counts it`;
+
 /** Returns the invited nodes that have not been admitted. Only the fleet directory knows them. */
 export function listInvited(record: FleetRecord | undefined, { fleet, contacts }: Overview): string[] {
   if (record?.fleet !== fleet || !contacts) return [];

@@ -1,5 +1,5 @@
 /** Lists the routers that are invited, waiting for approval or certified. */
-import { describeContact, listInvited } from './contacts';
+import { describeContact, describeExpiredInvitee, listExpiredInvitees, listInvited } from './contacts';
 import { classifyRequests } from './approve';
 import { describeRequest, fetchRequests, formatProblem, warnAboutForeign } from './approval-steps';
 import { coordinatorUrl } from '../directory/fleet-lookup';
@@ -13,8 +13,8 @@ export async function listRouters(directory: FleetDirectory, coordinator?: strin
   const found = classifyRequests(directory, await fetchRequests(directory, url));
   const overview = await withCoordinator(url, { directory }, (client) => client.overview());
   const contacts = new Map(overview.contacts?.map((contact) => [contact.party, contact]));
-  const invited = listInvited(directory.findRecord(), overview).filter(
-    (name) => !found.waiting.some(({ id }) => id === name),
+  const [invited, expired] = [listInvited, listExpiredInvitees].map((list) =>
+    list(directory.findRecord(), overview).filter((name) => !found.waiting.some(({ id }) => id === name)),
   );
   const { certificates } = fleetOverview(directory, directory.now());
   const routers = certificates.filter(({ roles }) => roles.includes('router') || roles.includes('committee'));
@@ -22,7 +22,7 @@ export async function listRouters(directory: FleetDirectory, coordinator?: strin
     ...describeRequest(each),
     kind: each.invitation ? 'join' : 'renew',
   }));
-  const warnings = warnAboutForeign(directory, found.waiting);
+  const warnings = [...warnAboutForeign(directory, found.waiting), ...expired.map(describeExpiredInvitee)];
   const lines = [
     ...waiting.map(({ id, kind, invited_by, roles, public_key }) => {
       const why = kind === 'renew' ? 'requests a renewal' : `invited by ${invited_by} as ${roles?.join(' and ')}`;
@@ -37,6 +37,13 @@ export async function listRouters(directory: FleetDirectory, coordinator?: strin
     }),
     ...(waiting.length > 0 ? ['to admit them, run secagg routers approve <names...>'] : []),
   ];
-  const json = { waiting, refused: found.refused, routers, invited, contacts: overview.contacts };
+  const json = {
+    waiting,
+    refused: found.refused,
+    routers,
+    invited,
+    ...(expired.length > 0 && { expired }),
+    contacts: overview.contacts,
+  };
   return new CommandResult(addWarnings(json, warnings), lines.join('\n'));
 }

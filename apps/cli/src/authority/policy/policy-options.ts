@@ -250,7 +250,8 @@ export function policyWarnings(policy: PolicyTerms, cluster: ClusterHash | undef
     ...warnAboutConflicts(policy, terms),
     terms.budget_protects === 'event' &&
       'each request is protected individually, so protection weakens with the number of requests that a ' +
-        'user sends; a node participates only if its own SECAGG_BUDGET_PROTECTS is event',
+        "user sends; each owner must set their node's budgetProtects (SECAGG_BUDGET_PROTECTS) to event, or the node " +
+        'can exhaust its budget and skip rounds for a whole window',
     terms.verified_inputs &&
       'parties whose release does not support verified inputs reject this policy; upgrade them before you publish it',
     scoreLimit >= LOOSE_SCORE_LIMIT &&

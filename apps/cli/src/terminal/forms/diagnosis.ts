@@ -2,7 +2,7 @@
 import { type Overview } from '@secagg/client';
 import { clusterName } from '../../authority/directory/fleet-lookup';
 import { type Fields, type Invocation, type Step, type TerminalForms } from '../form';
-import { suggestForService } from '../suggestions';
+import { suggest, suggestForService } from '../suggestions';
 
 function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): Step {
   const published = clusters.find(({ latest }) => latest?.phase === 'published');
@@ -19,8 +19,9 @@ function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): S
 function chooseStep(status: Fields, invocation: Invocation): Step {
   if (status.cohorts) return ["verify the parent's totals with `secagg total`"];
   if (status.clusters) return chooseFleetStep(status as unknown as Overview, invocation);
-  return status.standalone || invocation.args[0] === undefined
-    ? ['send traffic through your gateway, and check again']
+  if (status.standalone) return ['send traffic through your gateway, and check again'];
+  return invocation.args[0] === undefined && status.signal_round
+    ? ['see the latest result', suggest(invocation, 'round result')]
     : ["see the node's privacy budget", suggestForService(invocation, 'budget show')];
 }
 

@@ -1,4 +1,5 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
+import { dirname } from 'node:path';
 import { type FleetDirectory } from '../../authority/directory/fleet-directory';
 import { clusterName } from '../../authority/directory/fleet-lookup';
 import { describeContact } from '../../authority/membership/contacts';
@@ -70,7 +71,14 @@ const publishFile = (invocation: Invocation): Step => [
 ];
 
 function startFleet({ invitations, coordinator }: Fields, invocation: Invocation): Step {
-  if (invitations) return ['start the fleet', suggest(invocation, 'fleet up', invocation.args[0])];
+  if (invitations && invocation.options.dev)
+    return ['start the fleet', suggest(invocation, 'fleet up', invocation.args[0])];
+  if (invitations)
+    return [
+      `copy only ${dirname(String(coordinator))} to a server, keep \`secagg fleet maintain\` running on this ` +
+        'machine, and start the coordinator on the server',
+      suggestService('coordinator', coordinator),
+    ];
   if (coordinator) return ['start the coordinator', suggestService('coordinator', coordinator)];
   return ['issue a certificate to each party', suggest(invocation, 'fleet issue coordinator --roles coordinator')];
 }

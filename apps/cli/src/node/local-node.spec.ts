@@ -1,0 +1,96 @@
+import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { listen } from '@secagg/test-support/ports';
+import { secagg } from '../../test/support/secagg';
+import { authorityFile, coordinatorUrl, onlyCluster } from '../authority/directory/fleet-lookup';
+import { findLocalNode } from './local-node';
+
+const CLUSTER = 'ab'.repeat(32);
+const { env } = process;
+let root: string;
+let cwd: jest.SpiedFunction<typeof process.cwd>;
+
+function addNode(directory: string, settings: object = {}): string {
+  const file = join(root, directory, 'router-node.json');
+  const member = { id: directory, cluster: CLUSTER, coordinatorUrl: 'http://127.0.0.1:9', authorityKeyFile: 'a.pub' };
+  mkdirSync(join(root, directory));
+  writeFileSync(file, JSON.stringify({ ...member, ...settings }), { mode: 0o600 });
+  return file;
+}
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'secagg-member-'));
+  process.env = { ...env, SECAGG_FLEET_DIR: join(root, 'fleet') };
+  cwd = jest.spyOn(process, 'cwd').mockReturnValue(root);
+});
+afterEach(() => {
+  cwd.mockRestore();
+  process.env = env;
+  rmSync(root, { recursive: true });
+});
+
+describe('where one node has joined', () => {
+  beforeEach(() => void addNode('berlin'));
+
+  it.each(['.', 'berlin'])("uses the node's URL, cluster and key in %s", (directory) => {
+    cwd.mockReturnValue(join(root, directory));
+    expect([coordinatorUrl(undefined), onlyCluster(), authorityFile(undefined)]).toEqual([
+      'http://127.0.0.1:9',
+      CLUSTER,
+      join(root, 'berlin/a.pub'),
+    ]);
+  });
+
+  it('prefers the fleet directory', async () => {
+    await secagg('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--coordinator', 'http://127.0.0.1:7');
+    expect([coordinatorUrl(undefined), authorityFile(undefined)]).toEqual([
+      'http://127.0.0.1:7',
+      join(root, 'fleet/authority.pub'),
+    ]);
+    expect(onlyCluster()).not.toBe(CLUSTER);
+  });
+
+  it('prefers the configured service', () => {
+    process.env.SECAGG_CONFIG = addNode('lima');
+    expect(findLocalNode()?.id).toBe('lima');
+  });
+});
+
+it('lets SECAGG_ID select one of several nodes', () => {
+  for (const name of ['berlin', 'lima']) addNode(name);
+  expect(findLocalNode).toThrow('several nodes (berlin, lima)');
+  process.env.SECAGG_ID = 'lima';
+  expect(findLocalNode()?.authorityKeyFile).toBe(join(root, 'lima/a.pub'));
+});
+
+(process.getuid?.() === 0 ? it : it.skip)("ignores another user's node", () => {
+  chownSync(addNode('berlin'), 1234, 1234);
+  expect(findLocalNode()).toBeUndefined();
+});
+
+it("sends the node's token only to its configured address", async () => {
+  const tokens: unknown[] = [];
+  const server = createServer(({ headers }, response) => {
+    tokens.push(headers.authorization);
+    response.writeHead(404).end();
+  });
+  const url = await listen(server);
+  const token = 'f'.repeat(64);
+  addNode('berlin', { port: Number(new URL(url).port), tokenFile: 'token.key' });
+  writeFileSync(join(root, 'berlin/token.key'), token, { mode: 0o600 });
+  await secagg('names');
+  await secagg('names', url);
+  server.close();
+  expect(tokens).toEqual([`Bearer ${token}`, undefined]);
+});
+
+it.each(['status', 'doctor', 'names', 'budget show', 'round result'])(
+  'names the directory in which %s works',
+  async (line) => {
+    const { status, out, err } = await secagg(...line.split(' '));
+    expect(status).not.toBe(0);
+    expect(out + err).toContain('where you ran secagg join');
+  },
+);
