@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { createProgressPrinter } from '@secagg/sandbox/report';
-import { type FleetKind } from '@secagg/testbed/crashes/terms';
+import { DEFAULT_KIND, type FleetKind } from '@secagg/testbed/crashes/terms';
 import { matrixOrders, randomOrders } from './kills/order';
 import { type CrashTestCommand } from './options';
 import { type CrashPoint, crashPoints, type Need } from './points';
@@ -16,7 +16,7 @@ import { soak } from './soak';
 /** A fleet is replaced after this many random kills. Each fleet starts empty and ends with the full set of checks. */
 const KILLS_PER_FLEET = 60;
 /** The fleets that receive random kills, in rotation. */
-const KINDS: readonly FleetKind[] = ['recommended', 'noisy', 'recommended-noisy', 'exact'];
+const KINDS: readonly FleetKind[] = [DEFAULT_KIND, 'noisy', 'recommended', 'exact'];
 
 export interface ToolContext {
   readonly scripts: Scripts;
@@ -41,7 +41,7 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
   print(`seed ${command.seed}`);
   for (const { kind, points, births } of command.matrix ? planMatrix(command.only) : [])
     await run({ kind, orders: createOrders(points), births });
-  if (command.soak !== undefined) await run({ kind: 'exact', orders: createOrders([]), plan: soak(command.soak) });
+  if (command.soak !== undefined) await run({ kind: DEFAULT_KIND, orders: createOrders([]), plan: soak(command.soak) });
   const before = report.kills;
   for (let number = 0; report.kills - before < command.kills && report.problems.length === 0; number++) {
     const target = Math.min(command.kills, (number + 1) * KILLS_PER_FLEET) + before;
@@ -55,19 +55,21 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
   return { ...report, failures: report.problems.length, wall_s: (Date.now() - startedMs) / 1000, killed };
 }
 
-/** Plans one kill at every named crash point. Points that need an undecided round get their own fleet. */
+/** Plans one kill at every named crash point. Only the points that the recommended policy excludes use another. */
 function planMatrix(only = '') {
   const wanted = crashPoints.filter(({ role, name }) => `${role} ${name}`.includes(only));
-  const select = (wantedNeed: Need) => wanted.filter(({ need }) => need === wantedNeed);
-  // Split the points over several fleets, so that a failure is not buried in hundreds of rounds. Uploaded signals need
-  // an exact fleet, whereas ledger checks need a noisy one.
-  const rest = wanted.filter(({ need }) => !['birth', 'undecided', 'signal'].includes(need));
+  const select = (...needs: Need[]) => wanted.filter(({ need }) => needs.includes(need));
+  // Split the points over several fleets, so that a failure is not buried in hundreds of rounds.
+  const rest = wanted.filter(({ need }) => !['birth', 'undecided', 'signal', 'observe'].includes(need));
   const third = Math.ceil(rest.length / 3);
   const fleets: { kind: FleetKind; points: CrashPoint[]; births?: CrashPoint[] }[] = [
-    { kind: 'exact', points: [...select('signal'), ...rest.slice(0, third)], births: select('birth') },
-    { kind: 'noisy', points: rest.slice(third, 2 * third) },
-    { kind: 'noisy', points: rest.slice(2 * third) },
+    { kind: DEFAULT_KIND, points: rest.slice(0, third), births: select('birth') },
+    // This fleet checks exact sums, and the others check the ledgers.
+    { kind: 'recommended', points: rest.slice(third, 2 * third) },
+    { kind: DEFAULT_KIND, points: rest.slice(2 * third) },
     { kind: 'undecided', points: select('undecided') },
+    // The recommended fleet accepts no signals, and periods forbid the low minimum that makes a node decline a round.
+    { kind: 'exact', points: select('signal', 'observe') },
   ];
   return fleets.filter(({ points, births = [] }) => points.length + births.length > 0);
 }

@@ -5,7 +5,7 @@ import { canTrace } from './power/strace';
 const command = () =>
   toolCommand(
     'crash-test',
-    'Runs rounds with a coordinator and six nodes, four of which form a 2-of-4 committee. The processes are ' +
+    'Runs rounds with a coordinator and six or seven nodes, four of which form a 2-of-4 committee. The processes are ' +
       'killed with SIGKILL, at named crash points and at arbitrary times, and then restarted. ' +
       'Exits with status 0 if nothing was lost or duplicated.',
   )

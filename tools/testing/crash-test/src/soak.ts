@@ -44,7 +44,7 @@ export const soak = (minutes: number): RunPlan => ({
     // A revoked node finds out only in the next round, so keep running rounds until the last change has completed.
     while ((Date.now() < endMs || changing !== undefined) && problems.length === 0) {
       if (Date.now() < endMs) changing ??= change();
-      await runRound(fixture, draw.chance(0.9) ? 'ordinary' : draw.pick(['abort', 'transfer', 'signal']));
+      await runRound(fixture, draw.chance(0.9) ? 'ordinary' : draw.pick(['abort', 'transfer']));
       epochs.add(await fetchEpoch(fixture, EPOCH_LIMIT_MS));
       samples.push(...(await measure(fixture)));
       if (rounds.size % 25 === 0) logProgress(`${rounds.size} rounds, ${epochs.size} epochs, ${changes} changes`);

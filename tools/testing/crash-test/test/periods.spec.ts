@@ -1,4 +1,7 @@
-/** Enables periods in a fleet of real processes that an earlier release created, and kills them during a round. */
+/**
+ * Switches a fleet of real processes that an earlier release created to the recommended policy, and kills them during
+ * rounds. The rounds have no noise, because the tests account for every observation.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,14 +21,18 @@ let fleet: PeriodFleet;
 /** The point at which each process kills itself after its next start. */
 const crashPoints = new Map<string, string>();
 
-/** Repeats a round that a busy machine has aborted. */
+/** Repeats a round if a node has missed its slot. An abort returns every node's data, so the result is the same. */
 async function publishRound(): Promise<PublishedCounts> {
   return (await fleet.runRound(EVERY_ROUTER)) ?? publishRound();
 }
 
 beforeAll(async () => {
-  fleet = new PeriodFleet(directory, `http://127.0.0.1:${await freePort()}`, undefined);
-  for (const [name, file] of fleet.writeConfigs({ durationMs: 30_000 }, { prepareMs: 3000 })) {
+  fleet = new PeriodFleet(directory, `http://127.0.0.1:${await freePort()}`, {
+    policy: 'basic',
+    periodMs: 1000,
+    hasNoise: false,
+  });
+  for (const [name, file] of fleet.writeConfigs({ durationMs: 30_000 })) {
     const subject = {
       url: undefined as string | undefined,
       start: async (): Promise<void> => {
@@ -54,24 +61,11 @@ it('starts the first period at the last round before the upgrade', async () => {
   await fleet.report();
   await fleet.kill();
   findProgram = bundled;
-  fleet.signPolicy(1000);
+  fleet.signPolicy('recommended');
   await fleet.start();
   const { config, requests } = await publishRound();
   expect(config.start_ms).toBe(before.config.round_time_ms);
   expect(requests).toEqual(ROUTERS.map(() => BATCH));
-});
-
-it('accounts for every observation after kills during a round', async () => {
-  const killed = ['coordinator', ROUTERS[5]];
-  await fleet.report();
-  await fleet.report(ROUTERS, 'unlisted');
-  const { round } = await fleet.startRound();
-  await fleet.report();
-  await fleet.kill(killed);
-  await fleet.start(killed);
-  await fleet.readRound(round);
-  await publishRound();
-  expect(await fleet.checkAccounts()).toEqual([]);
 });
 
 it('accounts for every observation after kills around each durable write', async () => {
@@ -81,6 +75,8 @@ it('accounts for every observation after kills around each durable write', async
   );
   // A round needs five routers, so the second of those kills waits for the next round.
   points[5] += '#2';
+  // Let the nodes settle first. Otherwise, one could reach its crash point before it listens.
+  expect(await fleet.checkAccounts()).toEqual([]);
   await fleet.kill(ROUTERS);
   ROUTERS.forEach((id, i) => crashPoints.set(id, points[i]));
   await fleet.start(ROUTERS);
@@ -89,10 +85,14 @@ it('accounts for every observation after kills around each durable write', async
     signals.push((await launcher.get(id).ended).signal);
     await fleet.start([id]);
   });
-  while (signals.length < ROUTERS.length) {
+  for (let isFirstRound = true; signals.length < ROUTERS.length; isFirstRound = false) {
     await fleet.report();
     await fleet.report(ROUTERS, 'unlisted');
-    await fleet.runRound();
+    const { round } = await fleet.startRound();
+    await fleet.report();
+    if (isFirstRound) await fleet.kill(['coordinator']).then(() => fleet.start(['coordinator']));
+    // Any outcome will do, because a node that misses its slot must also account for its observations.
+    await fleet.readRound(round);
   }
   await Promise.all(restarts);
   expect(signals).toEqual(ROUTERS.map(() => 'SIGKILL'));

@@ -1,13 +1,16 @@
 /**
- * A committee candidate dies and never returns, in a fleet with the policy and the plan that `secagg fleet init`
- * generates. No operator intervenes, and the scheduled rounds must continue through several daily epochs.
+ * A committee candidate dies and never returns, in a fleet with the policy and the plan that
+ * `secagg fleet init --owners several` generates. No operator intervenes, and the scheduled rounds must continue
+ * through several daily epochs.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { type Identity } from '@secagg/protocol';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { epochMessage, type PartyId } from '@secagg/schema';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
+import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { type Stage } from './stage';
 
 const NODES = ['eu-0', 'eu-1', 'us-0', 'us-1', 'asia-0', 'asia-1'] as PartyId[];
@@ -21,10 +24,12 @@ const REQUESTS_PER_DAY = 300;
 /** Returns the number of days, each of which had a new epoch and a published round. */
 export async function runDeadNode(stage: Stage): Promise<number> {
   const { machines, chaos, fail } = stage;
-  const { candidates } = createFleet(stage).view.policy.committee;
+  const { fleet, reader } = createFleet(stage);
+  const { candidates } = fleet.view.policy.committee;
   const dead = new UnsafeDraw(`${stage.seed}/dead`).pick(candidates);
   const nodes = NODES.filter((id) => id !== dead).map((id) => new RouterNodeClient({ url: stage.urlOf(id) }));
-  const coordinator = new CoordinatorClient({ url: stage.urlOf('coordinator') });
+  const signRead = createReadSigner(fleet.authority.publicKey, reader);
+  const coordinator = new CoordinatorClient({ url: stage.urlOf('coordinator'), signRead });
   await Promise.all([...machines.values()].map((machine) => machine.start()));
   await pause(FAULTS_MS);
   chaos.calm();
@@ -33,7 +38,7 @@ export async function runDeadNode(stage: Stage): Promise<number> {
   await Promise.all([...machines.values()].map((machine) => machine.start()));
   await pause(200_000);
 
-  const observation = { model: 'a', task: 'chat', success: true, latency_s: 1 };
+  const observation = { model: 'a', task: 'general', success: true, latency_s: 1 };
   const observations = Array.from({ length: REQUESTS_PER_DAY }, () => observation);
   for (let day = 1; day <= DAYS; day++) {
     const { round: before = 0 } = (await coordinator.overview()).clusters[0].latest ?? {};
@@ -44,8 +49,8 @@ export async function runDeadNode(stage: Stage): Promise<number> {
       const result = await nodes[0].signal();
       return result && result.signal.aggregation_round > before ? result : undefined;
     });
-    const [count, expected] = [signal.reward_signals['a:chat']?.total_samples ?? 0, nodes.length * REQUESTS_PER_DAY];
-    if (Math.abs(count - expected) > 8 * (details['a:chat']?.standard_errors.total_samples ?? 0))
+    const [count, expected] = [signal.reward_signals['a:general']?.total_samples ?? 0, nodes.length * REQUESTS_PER_DAY];
+    if (Math.abs(count - expected) > 8 * (details['a:general']?.standard_errors.total_samples ?? 0))
       fail(`expected about ${expected} requests on day ${day}, got ${count}`);
     const { body } = await retryUntil('the epoch', ROUND_LIMIT_MS, () => coordinator.currentEpoch());
     if (epochMessage.decode(body).members.some(({ id }) => id === dead)) fail(`${dead} still has a seat on day ${day}`);
@@ -55,12 +60,13 @@ export async function runDeadNode(stage: Stage): Promise<number> {
 }
 
 /** Signs the generated policy again with keys from the seed, so that the run is reproducible. */
-function createFleet(stage: Stage): TrialFleetDirectory {
+function createFleet(stage: Stage): { fleet: TrialFleetDirectory; reader: Identity } {
   const { policy, plan } = stage.readNewFleet(NODES);
   const { v: _v, fleet: name, not_after_ms: _notAfterMs, ...terms } = policy;
   const fleet = new TrialFleetDirectory({ name, folder: stage.folder, lifetimeMs: 365 * DAY_MS });
   const { cluster } = fleet;
   fleet.enrol('coordinator', ['coordinator']);
+  const reader = fleet.enrol('operator', ['operator']);
   for (const id of NODES) {
     fleet.enrol(id, policy.committee.candidates.includes(id) ? ['router', 'committee'] : ['router']);
     fleet.writeStoreKey(id);
@@ -71,5 +77,5 @@ function createFleet(stage: Stage): TrialFleetDirectory {
   fleet.writeStatement(policy.freshness?.max_age_ms);
   const settings = { freshnessFile: fleet.at('freshness.cbor'), clusters: [{ ...plan, cluster }] };
   stage.add('coordinator', 'coordinator', fleet.configureCoordinator(settings));
-  return fleet;
+  return { fleet, reader };
 }

@@ -43,10 +43,10 @@ const command = () =>
       '--scene <name>',
       'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts and periods)',
     )
-    .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed)')
+    .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed without a scene)')
     .option(
       '--policy <name>',
-      'recommended or basic: the policy of seeds without a scene or --verified (default: recommended for odd seeds)',
+      'recommended or basic: the policy of seeds without --verified (default: recommended for scenes, --soak and odd seeds)',
       oneOf('recommended', 'basic'),
     )
     .option('--workers <n>', 'number of worker processes (default: one per core)', wholeNumber(1, 256))

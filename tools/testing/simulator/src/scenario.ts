@@ -11,7 +11,7 @@ import { finalChecks } from '@secagg/testbed/crashes/final-checks';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { fetchEpoch, fillCommittee, renewEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { drainBacklog, runRound, type RoundKind } from '@secagg/testbed/crashes/run-round';
-import { type FleetKind, fleetTerms, hasProofs, SLOTS } from '@secagg/testbed/crashes/terms';
+import { type FleetKind, fleetTerms, FIRST_SLOTS, hasProofs } from '@secagg/testbed/crashes/terms';
 import { createEmptyFixture, retryUntil, fetchStatus, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { runDeadNode } from './dead-node';
@@ -123,7 +123,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
 
 /** Nodes decline a period that began before they received a new task, which would abort a round that must publish. */
 async function deliverAddedTasks(fixture: Fixture): Promise<void> {
-  if (fixture.fleet.signedSlots === SLOTS) return;
+  if (fixture.fleet.signedSlots === FIRST_SLOTS) return;
   await renewFleet(fixture);
   await pause(MARK_DELAY_MS);
 }

@@ -1,10 +1,10 @@
 /** Derives from a seed which fleet it runs, and whether it ends with a scene. */
 import { UnsafeDraw } from '@secagg/test-support/random';
-import { type FleetKind } from '@secagg/testbed/crashes/terms';
+import { DEFAULT_KIND, type FleetKind } from '@secagg/testbed/crashes/terms';
 
 /** Every seventh seed runs a scene, in rotation, so that 100 seeds cover all scenes. */
 export const SCENE_EVERY = 7;
-/** Every fifth seed, starting with seed 2, verifies inputs with limits per router. */
+/** Every fifth ordinary seed, starting with seed 2, verifies inputs with limits per router. */
 const VERIFIED = { every: 5, first: 2 };
 
 export interface FleetChoice {
@@ -14,15 +14,16 @@ export interface FleetChoice {
   readonly scene?: string | undefined;
   /** Whether the fleet verifies inputs with limits per router, and is attacked. By default, the seed determines this. */
   readonly verified?: boolean | undefined;
-  /** The policy of an ordinary seed, to which none of the above applies. Odd seeds default to `recommended`. */
+  /** The policy of a fleet that is not `verified`. Scenes, soak tests and odd seeds default to `recommended`. */
   readonly policy?: 'recommended' | 'basic' | undefined;
 }
 
 export function selectKind(seed: number, { isLong, scene, verified, policy }: FleetChoice): FleetKind {
   const kind = new UnsafeDraw(`${seed}/kind`).pick(['exact', 'exact', 'noisy'] as const);
-  if (verified ?? seed % VERIFIED.every === VERIFIED.first) return kind === 'noisy' ? 'verified-noisy' : 'verified';
   const isOrdinary = !isLong && scene === undefined && seed % SCENE_EVERY !== 0;
-  const isRecommended = policy === undefined ? seed % 2 === 1 : policy === 'recommended';
-  if (isOrdinary && isRecommended) return kind === 'noisy' ? 'recommended-noisy' : 'recommended';
-  return kind;
+  if (verified ?? (isOrdinary && seed % VERIFIED.every === VERIFIED.first))
+    return kind === 'noisy' ? 'verified-noisy' : 'verified';
+  if (policy === 'basic' || (policy === undefined && isOrdinary && seed % 2 === 0)) return kind;
+  // Most ordinary seeds check exact sums.
+  return isOrdinary && kind === 'exact' ? 'recommended' : DEFAULT_KIND;
 }

@@ -28,8 +28,9 @@ const mix = {
 };
 
 /** @returns the exit status */
-export async function soak({ seed = 1, rounds = ROUNDS, verified, json, trace }: SimulatorCommand): Promise<number> {
-  const order = { seed, rounds, mix, verified, pauseMs: PAUSE_MS, isLong: true };
+export async function soak(command: SimulatorCommand): Promise<number> {
+  const { seed = 1, rounds = ROUNDS, verified, policy, json, trace } = command;
+  const order = { seed, rounds, mix, verified, policy, pauseMs: PAUSE_MS, isLong: true };
   const [outcome] = await runWorkers({ workers: 1, trace, measures: true, patches: shortRetention }, (run) =>
     run(order),
   );

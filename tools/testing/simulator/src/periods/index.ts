@@ -1,4 +1,7 @@
-/** The scenes that test periods. Each has its own fleet, and runs only if `--scene` names it. */
+/**
+ * The scenes that test periods. Each has its own fleet, and runs only if `--scene` names it. The scenes that account
+ * for every observation need exact sums, so they add no noise.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { DAY_MS } from '@secagg/sandbox/fleet';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
@@ -11,7 +14,7 @@ const ROUNDS_WITH_FAULTS = 4;
 
 /** Checks that crashes and lost messages make no observation count twice or vanish. */
 async function runWithFaults(stage: Stage): Promise<void> {
-  const fleet = await startFleet(stage, { hasFaults: true });
+  const fleet = await startFleet(stage, { hasFaults: true, hasNoise: false });
   for (let left = ROUNDS_WITH_FAULTS; left > 0; left--) {
     await fleet.report();
     await fleet.report(ROUTERS, 'unlisted');
@@ -29,7 +32,7 @@ async function runWithFaults(stage: Stage): Promise<void> {
 
 /** Checks that an honest coordinator's schedule loses only the periods of nodes that stay down. */
 async function runSchedule(stage: Stage): Promise<void> {
-  const fleet = await startFleet(stage, { plan: SCHEDULE });
+  const fleet = await startFleet(stage, { plan: SCHEDULE, hasNoise: false });
   const last = ROUTERS.slice(-1);
   let round = 0;
   const expectRound = async (situation: string, routers = ROUTERS.length): Promise<number> => {
@@ -86,8 +89,10 @@ async function runSchedule(stage: Stage): Promise<void> {
 }
 
 export const periodScenes: Readonly<Partial<Record<string, (stage: Stage) => Promise<void>>>> = {
-  isolation: (stage) => runIsolation(stage, true),
-  'isolation-without-periods': (stage) => runIsolation(stage, false),
+  isolation: (stage) => runIsolation(stage, 'recommended'),
+  'isolation-without-periods': (stage) => runIsolation(stage, 'without-periods'),
+  'isolation-without-pairs': (stage) => runIsolation(stage, 'without-pairs'),
+  'isolation-basic': (stage) => runIsolation(stage, 'basic'),
   'period-faults': runWithFaults,
   'period-schedule': runSchedule,
 };

@@ -1,9 +1,20 @@
-/** A coordinator tries to publish one router's own totals. Every attack must succeed without periods, and fail with them. */
+/**
+ * A coordinator tries to publish one router's own totals. Every attack must fail with periods, and succeed under a
+ * policy that lacks its defence.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundPlan } from '@secagg/protocol';
+import { count } from '@secagg/sandbox/report';
 import { defaultFields } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
-import { BATCH, type PeriodFleet, type PublishedCounts, ROUTERS } from '@secagg/testbed/periods/period-fleet';
+import { buildSignedFields, createSignedLayout, GENERAL_TASK } from '@secagg/schema/internal';
+import { MEASURES } from '@secagg/testbed/crashes/policy';
+import {
+  BATCH,
+  type PeriodFleet,
+  type PeriodPolicy,
+  type PublishedCounts,
+  ROUTERS,
+} from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 import { PERIOD_MS, startFleet } from './start-fleet';
 import { tampering } from './tampering';
@@ -36,7 +47,8 @@ async function dropUpload({ fleet, lose, announce }: Attacker): Promise<Publishe
   return result;
 }
 
-const attacks: Record<string, Attack> = {
+/** These attacks leave the other routers without data for a round. Only periods prevent them. */
+const timingAttacks: Record<string, Attack> = {
   async 'a dropped upload'(attacker) {
     await dropUpload(attacker);
     await pause(PERIOD_MS);
@@ -57,6 +69,10 @@ const attacks: Record<string, Attack> = {
     await announce(UNREACHABLE_MINIMUM);
     return announce().finally(reveal);
   },
+};
+
+/** These attacks announce a layout under which the other routers cannot contribute their data. */
+const layoutAttacks: Record<string, Attack> = {
   async 'a false catalogue'({ fleet, announce }) {
     await fleet.kill([VICTIM]);
     await announce({ keys: ['none:none'], ...UNREACHABLE_MINIMUM });
@@ -76,21 +92,30 @@ const attacks: Record<string, Attack> = {
         period_start: new Date(Date.now() - 1000).toISOString(),
         timestamp: new Date().toISOString(),
         request_bounds: { latency_s: id === VICTIM ? 30 : 60 },
-        reward_signals: { [`${id}:chat`]: { total_samples: BATCH, success_rate: 1, avg_latency: 1 } },
+        reward_signals: { [`${id}:${GENERAL_TASK}`]: { total_samples: BATCH, success_rate: 1, avg_latency: 1 } },
       };
       await fleet.callNode(id, 'accept a signal', (client) => client.putSignal(signal).then(() => true));
     }
     const bound = { latencyBoundSeconds: 30 };
-    const signed = buildSignedFields(createSignedLayout({ input: 'signals', ...bound }));
+    const signed = buildSignedFields(createSignedLayout({ input: 'signals', measures: MEASURES, ...bound }));
     return announce({ fields: hasPeriods ? signed : defaultFields({ latencySamples: true, ...bound }) });
   },
 };
 
-const isVictimAlone = (counts: readonly number[]): boolean =>
-  counts.every((count, i) => count > 0 === (ROUTERS[i] === VICTIM));
+const ATTACKS: Readonly<Record<PeriodPolicy, Record<string, Attack>>> = {
+  // The recommended fleet accepts no signals, so it has no bound to choose.
+  recommended: { ...timingAttacks, 'a false catalogue': layoutAttacks['a false catalogue'] },
+  'without-periods': timingAttacks,
+  'without-pairs': layoutAttacks,
+  basic: layoutAttacks,
+};
 
-export async function runIsolation(stage: Stage, hasPeriods: boolean): Promise<void> {
-  const fleet = await startFleet(stage, { hasPeriods, node: { maxUnlistedObservations: BATCH } });
+const isVictimAlone = (counts: readonly number[] | undefined): boolean =>
+  counts?.every((requests, i) => requests > 0 === (ROUTERS[i] === VICTIM)) ?? false;
+
+export async function runIsolation(stage: Stage, policy: PeriodPolicy): Promise<void> {
+  const fleet = await startFleet(stage, { policy, node: { maxUnlistedObservations: BATCH } });
+  const hasPeriods = fleet.view.policy.clusters[0].periods !== undefined;
   let publishedMs = (await fleet.runRound())?.config.round_time_ms;
   const announce: Attacker['announce'] = async (plan) => {
     tampering.plan = { startMs: hasPeriods ? publishedMs : undefined, ...plan };
@@ -99,17 +124,19 @@ export async function runIsolation(stage: Stage, hasPeriods: boolean): Promise<v
     await pause(SETTLE_MS);
     return result;
   };
-  for (const [name, attack] of Object.entries(attacks)) {
+  for (const [name, attack] of Object.entries(ATTACKS[policy])) {
     await pause(PERIOD_MS);
     const result = await attack({ fleet, lose: stage.lose, hasPeriods, announce });
     const isIsolated = result !== undefined && [result.requests, result.latencies].some(isVictimAlone);
-    const outcome = `${name} ${isIsolated ? 'isolated' : 'did not isolate'} the victim: ${result?.latencies.join() ?? 'no result'}`;
-    if (isIsolated === hasPeriods) stage.fail(outcome);
-    else stage.logProgress(outcome);
+    const outcome = `${name} ${isIsolated ? 'isolated' : 'did not isolate'} the victim`;
+    count(stage.coverage.attacks, outcome);
+    const detail = `${outcome}: ${(result?.latencies ?? result?.requests)?.join() ?? 'no result'}`;
+    if (isIsolated === hasPeriods) stage.fail(detail);
+    else stage.logProgress(detail);
     await pause(PERIOD_MS);
     await fleet.report();
     const honest = await announce();
-    if (!honest?.requests.every((count) => count >= BATCH))
+    if (!honest?.requests.every((requests) => requests >= BATCH))
       stage.fail(`after ${name}, an honest round lacks the requests of some routers`);
   }
 }

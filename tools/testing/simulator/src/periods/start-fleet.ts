@@ -1,10 +1,11 @@
-import { PeriodFleet } from '@secagg/testbed/periods/period-fleet';
+import { PeriodFleet, type PeriodPolicy } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 
 export const PERIOD_MS = 40_000;
 
 interface FleetOptions {
-  readonly hasPeriods?: boolean;
+  readonly policy?: PeriodPolicy;
+  readonly hasNoise?: boolean;
   readonly hasFaults?: boolean;
   readonly plan?: object;
   readonly node?: object;
@@ -12,10 +13,10 @@ interface FleetOptions {
 
 export async function startFleet(
   stage: Stage,
-  { hasPeriods = true, hasFaults, plan, node }: FleetOptions,
+  { policy = 'recommended', hasNoise = true, hasFaults, plan, node }: FleetOptions,
 ): Promise<PeriodFleet> {
   if (!hasFaults) stage.chaos.calm();
-  const fleet = new PeriodFleet(stage.folder, stage.urlOf('coordinator'), hasPeriods ? PERIOD_MS : undefined);
+  const fleet = new PeriodFleet(stage.folder, stage.urlOf('coordinator'), { policy, hasNoise, periodMs: PERIOD_MS });
   for (const [name, file] of fleet.writeConfigs(plan, node)) {
     if (!hasFaults) stage.chaos.setClock(name, 0);
     fleet.subjects.set(name, stage.add(name, name === 'coordinator' ? name : 'router-node', file));

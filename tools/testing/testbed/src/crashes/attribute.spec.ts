@@ -36,6 +36,7 @@ describe('attributing batches to a published round', () => {
     ['only in part', { 'router-0:s0': 9 }, ['router-0'], /9 observations of batch router-0-0/],
     ['with an extra observation', { 'router-0:s0': 11 }, ['router-0'], /11 observations of batch router-0-0/],
     ['for a router that did not take part', both, ['router-0'], /router-1 did not take part/],
+    ['under another task', { ...both, 'router-0:general': 10 }, undefined, /belong to no slot/],
     ['too late', { 'router-0:s0': 10 }, undefined, /router-1-\d+ was acknowledged before round 1 but is missing/],
   ])('detects a batch published %s', (what, counts, participants, problem) => {
     if (what === 'twice') judge(resultWith(both));

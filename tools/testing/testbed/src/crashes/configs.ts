@@ -2,13 +2,13 @@
 import { readFileSync } from 'node:fs';
 import { type CrashFleet } from './crash-fleet';
 import {
+  FIRST_SLOTS,
   fleetTerms,
   getSlotKey,
   isRecommended,
   LATENCY_BOUND_S,
   MAX_REQUESTS_PER_ROUTER,
   SEND_DELAY_MS,
-  SLOTS,
   UNITS_PER_REQUEST,
 } from './terms';
 
@@ -30,8 +30,7 @@ export function changeKeys(fleet: CrashFleet, slots: ReadonlyMap<string, readonl
 /** @param settings overrides for the defaults, which are tuned for a real-time crash test */
 export function writeCoordinatorConfig(fleet: CrashFleet, settings: object = {}): string {
   const { noise, privacyUnit, minParticipants, rho, durationMs, undecidedTimeoutMs } = fleetTerms(fleet.kind);
-  const slots = Array.from({ length: SLOTS }, (_, slot) => slot);
-  const keys = listKeys(new Map(fleet.routers.map((router) => [router, slots])));
+  const keys = listKeys(new Map(fleet.routers.map((router) => [router, FIRST_SLOTS])));
   return fleet.configureCoordinator({
     logLevel: 'debug',
     freshnessFile: fleet.at('freshness.cbor'),
@@ -76,7 +75,8 @@ export function writeNodeConfig(fleet: CrashFleet, id: string, coordinatorUrl: s
     unsafeNoNoise: !noise,
     pollWaitMs: 2000,
     retryMaxMs: 250,
-    // Short delays are enough, because the rounds are short and the vectors are small.
+    // A short slot lets more rounds run between kills. The checks treat a node that misses it like a node that is down,
+    // so a busy machine only costs further rounds. A test that needs every node in a given round must hold that round.
     prepareMs: isRecommended(fleet.kind) ? 1000 : 300,
     sendSpreadMs: 100,
     epochGraceMs: 2500,

@@ -1,11 +1,12 @@
 /** A crash-test fleet has six or seven nodes, four of which form the committee. */
 import { type Forgery } from '@secagg/crypto';
-import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
-import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { createAttributionTerms, createPrivacyTerms } from './policy';
 import {
+  FIRST_SLOTS,
   type FleetKind,
   fleetTerms,
   getSlotKey,
@@ -14,7 +15,6 @@ import {
   MAX_REQUESTS_PER_PAIR,
   MAX_REQUESTS_PER_ROUTER,
   PERIOD_MS,
-  SLOTS,
 } from './terms';
 
 const ROUTERS = 6;
@@ -41,8 +41,8 @@ export class CrashFleet extends TrialFleetDirectory {
   readonly forgers = new Map<Forgery, Identity>();
   /** The test's login, if only members and logins can read from the coordinator. */
   readonly token: string | undefined;
-  /** The number of slots per node that the next policy lists, if it signs pairs. */
-  signedSlots = SLOTS;
+  /** The slots that the next policy lists, if it signs pairs. */
+  signedSlots = FIRST_SLOTS;
 
   constructor(
     folder: string,
@@ -70,20 +70,15 @@ export class CrashFleet extends TrialFleetDirectory {
 
   /** Signs the next versions of the policy and roster. The content is unchanged except for revocations and slots. */
   nextDocuments(revokedSerials: number[] = []): FleetDocuments {
-    const terms = fleetTerms(this.kind);
     const policy = {
       clusters: [
         clusterTerms(this.cluster, {
-          min_participants_per_group: terms.leastParticipants,
-          min_assumed_colluders: terms.assumedColluders,
-          privacy_units: [terms.privacyUnit],
-          max_round_rho_units: rhoToBudgetUnits(terms.maxRoundRho),
-          budget_rho_units: rhoToBudgetUnits(terms.budgetRho),
-          unsafe_no_noise: !terms.noise,
+          ...(isRecommended(this.kind) && this.createPairTerms()),
+          min_participants_per_group: fleetTerms(this.kind).leastParticipants,
+          ...createPrivacyTerms(this.kind),
           ...(isVerified(this.kind) && {
             verified_inputs: { max_requests_per_router: MAX_REQUESTS_PER_ROUTER, max_scored_per_router: 100 },
           }),
-          ...(isRecommended(this.kind) && this.createPairTerms()),
         }),
       ],
       ...(isRecommended(this.kind) && RECOMMENDED_FLEET_TERMS),
@@ -94,8 +89,8 @@ export class CrashFleet extends TrialFleetDirectory {
   }
 
   private createPairTerms(): Partial<ClusterPolicy> {
-    const tasks = Array.from({ length: this.signedSlots }, (_, slot) => getSlotKey(this.routers[0], slot).task);
-    const pairs = { models: this.routers, tasks, maxRequests: MAX_REQUESTS_PER_PAIR, measures: ['success', 'latency'] };
-    return createRecommendedTerms(pairs, PERIOD_MS);
+    const { routers, signedSlots } = this;
+    const tasks = signedSlots.map((slot) => getSlotKey(routers[0], slot).task);
+    return createAttributionTerms({ routers, tasks, periodMs: PERIOD_MS, maxRequests: MAX_REQUESTS_PER_PAIR });
   }
 }

@@ -139,8 +139,8 @@ export class FleetChurn {
     const coordinator = subject(this.fixture, 'coordinator');
     const { slots, done } = backlog.replaceSlot(fleet.routers);
     if (isRecommended(fleet.kind)) {
-      fleet.signedSlots += 1;
-      return this.publish('a task was added').then(done);
+      fleet.signedSlots = [...new Set([...slots.values()].flat())];
+      return this.publish('the signed tasks changed').then(done);
     }
     await coordinator.kill();
     changeKeys(fleet, slots);

@@ -9,6 +9,7 @@ import {
   signalFromObservations,
   signalKey,
 } from '@secagg/schema';
+import { GENERAL_TASK } from '@secagg/schema/internal';
 import { buildContribution, type PublishedResult } from '@secagg/protocol';
 import { sealingSuite } from '@secagg/crypto';
 import { computePairSignal } from '@secagg/sandbox/recommended';
@@ -34,7 +35,7 @@ export type RoundKind = 'ordinary' | 'abort' | 'transfer' | 'observe' | 'signal'
 
 const ROUND_LIMIT_MS = 150_000;
 const MAX_DRAIN_ROUNDS = 8;
-/** Leaves real processes enough time to contribute on a busy machine. The round still closes as soon as it is full. */
+/** Makes missed slots rare on a busy machine. The round still closes as soon as it is full. */
 export const SLOW_ROUND: RoundOverrides = { send_delay_ms: 4000, duration_ms: 15_000 };
 
 /**
@@ -230,6 +231,10 @@ export function attribute(
   const included: Batch[] = [];
   const problems: string[] = [];
   for (const router of routers) {
+    // A node counts a batch as `general` if the policy no longer lists its task.
+    const unattributed = result.signal.reward_signals[signalKey(router, GENERAL_TASK)]?.total_samples ?? 0;
+    if (!isCount(kind, unattributed, 0))
+      problems.push(`round ${round} contains ${unattributed} observations of ${router} that belong to no slot`);
     for (let slot = 0; slot < backlog.slots; slot++) {
       const { model, task } = getSlotKey(router, slot);
       const count = result.signal.reward_signals[signalKey(model, task)]?.total_samples ?? 0;

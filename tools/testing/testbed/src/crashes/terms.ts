@@ -3,13 +3,13 @@ import { suiteUnderTest } from '@secagg/sandbox/suite';
 
 /**
  * The kinds of test fleet:
- * - `exact` adds no noise, so every value must match the truth to within its resolution. It uses the privacy unit
+ * - `recommended-noisy` is the default. It has signed pairs, proofs, periods and noise, and only members can read
+ *   results. Batches can still be identified, because their sizes are many standard errors apart.
+ * - `recommended` adds no noise, so every value must match the truth to within its resolution.
+ * - `undecided` is like the default, but gives up on rounds after a few seconds.
+ * - `exact` and `noisy` have the basic policy of the first releases. `exact` adds no noise, and uses the privacy unit
  *   `router`, so that nodes also accept uploaded signals.
- * - `noisy` adds realistic noise to exercise the ledgers. Batches can still be identified, because their sizes are many
- *   standard errors apart.
- * - `undecided` is like `exact`, but gives up on rounds after a few seconds.
- * - `verified` and `verified-noisy` require verified inputs, and therefore use the privacy unit `request`.
- * - `recommended` and `recommended-noisy` have signed pairs, proofs and periods, and only members can read results.
+ * - `verified` and `verified-noisy` add verified inputs with limits per router to the basic policy.
  */
 export type FleetKind =
   | 'exact'
@@ -20,6 +20,8 @@ export type FleetKind =
   | 'recommended'
   | 'recommended-noisy';
 
+export const DEFAULT_KIND: FleetKind = 'recommended-noisy';
+
 export const DURATION_MS = 3000;
 export const SEND_DELAY_MS = 100;
 export const MAX_REQUESTS_PER_ROUTER = 2048;
@@ -29,8 +31,8 @@ export const PERIOD_MS = 1000;
 export const LATENCY_BOUND_S = 4;
 export const UNITS_PER_REQUEST = 65_536;
 
-const isNoisy = (kind: FleetKind): boolean => kind.endsWith('noisy');
-export const isRecommended = (kind: FleetKind): boolean => kind.startsWith('recommended');
+const isNoisy = (kind: FleetKind): boolean => kind.endsWith('noisy') || kind === 'undecided';
+export const isRecommended = (kind: FleetKind): boolean => kind.startsWith('recommended') || kind === 'undecided';
 export const isVerified = (kind: FleetKind): boolean => kind === 'verified' || kind === 'verified-noisy';
 export const hasProofs = (kind: FleetKind): boolean =>
   isVerified(kind) || (isRecommended(kind) && suiteUnderTest() === 'pad');
@@ -60,6 +62,7 @@ export const fleetTerms = (kind: FleetKind) => ({
 
 /** Slots per node. Each slot has its own model–task pair, so that batches can be identified in a result. */
 export const SLOTS = 4;
+export const FIRST_SLOTS: readonly number[] = Array.from({ length: SLOTS }, (_, slot) => slot);
 export const getSlotKey = (router: string, slot: number): { model: string; task: string } => ({
   model: router,
   task: `s${slot}`,

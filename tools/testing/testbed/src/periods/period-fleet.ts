@@ -1,26 +1,62 @@
 /**
- * Drives six nodes and a coordinator, real or simulated, to test periods. Rounds have no noise and each router reports
- * its own model, so that a result shows exactly what each router contributed.
+ * Drives six nodes and a coordinator, real or simulated, to test periods. Each router reports its own model, so that a
+ * result shows what each router contributed.
  */
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { auditTranscript, clusterTerms } from '@secagg/protocol';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { sum } from '@secagg/sandbox/statistics';
-import { type PartyId, type RoundConfig, roundConfigMessage, type RoundOverrides, SecaggError } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
+import {
+  type ClusterPolicy,
+  type PartyId,
+  type RoundConfig,
+  roundConfigMessage,
+  type RoundOverrides,
+  SecaggError,
+} from '@secagg/schema';
+import { createSignedLayout, GENERAL_TASK } from '@secagg/schema/internal';
 import { isSettled, retryUntil, type Subject } from '../crashes/fixture';
+import { createAttributionTerms, createPrivacyTerms, MEASURES } from '../crashes/policy';
+import { DEFAULT_KIND, type FleetKind, fleetTerms } from '../crashes/terms';
+import { createReadSigner } from '../signed-reads';
 
 export const ROUTERS = Array.from({ length: 6 }, (_, i) => `router-${i}`);
-/** The number of requests in a batch. */
-export const BATCH = 10;
+/** The number of requests in a batch. Half of it is more than eight standard errors of a noisy count. */
+export const BATCH = 40;
 const LIMIT_MS = 600_000;
 const ONCE = { attempts: 1, timeoutMs: 10_000 };
 
+/**
+ * - `recommended` has signed pairs, proofs and periods, and only members can read results.
+ * - `without-periods` differs from it only in the periods.
+ * - `without-pairs` has periods and a signed layout for signals, but the coordinator chooses the catalogue.
+ * - `basic` has neither periods nor a signed layout.
+ */
+export type PeriodPolicy = 'recommended' | 'without-periods' | 'without-pairs' | 'basic';
+
+export interface PeriodFleetOptions {
+  readonly policy: PeriodPolicy;
+  readonly periodMs: number;
+  /** Only tests of exact sums turn the noise off. */
+  readonly hasNoise: boolean;
+}
+
+/** With noise, each count is rounded to whole batches. */
 export interface PublishedCounts {
   readonly config: RoundConfig;
-  /** The requests of each router, and those among them that have a latency. */
+  /** The requests of each router. */
   readonly requests: readonly number[];
-  readonly latencies: readonly number[];
+  /** The requests of each router that have a latency. Absent if the round has a histogram instead. */
+  readonly latencies?: readonly number[];
+}
+
+function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<ClusterPolicy> {
+  if (policy === 'basic') return {};
+  if (policy === 'without-pairs')
+    return { periods: { min_ms: periodMs }, layout: createSignedLayout({ input: 'signals', measures: MEASURES }) };
+  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs });
+  return policy === 'recommended' ? { ...terms, periods } : terms;
 }
 
 export class PeriodFleet extends TrialFleetDirectory {
@@ -28,62 +64,58 @@ export class PeriodFleet extends TrialFleetDirectory {
   private readonly operator = this.enrol('operator', ['operator']);
   private readonly acknowledged = new Map<string, number>();
   private readonly clients = new Map<string, RouterNodeClient>();
+  private readonly kind: FleetKind;
+  private readonly periodMs: number;
   readonly api: CoordinatorClient;
 
   constructor(
     folder: string,
     private readonly url: string,
-    periodMs: number | undefined,
+    { policy, periodMs, hasNoise }: PeriodFleetOptions,
   ) {
     super({ name: 'periods', folder, lifetimeMs: 90 * DAY_MS });
-    this.api = new CoordinatorClient({ url, ...ONCE });
+    this.kind = hasNoise ? DEFAULT_KIND : 'recommended';
+    this.periodMs = periodMs;
+    const signRead = createReadSigner(this.authority.publicKey, this.operator);
+    this.api = new CoordinatorClient({ url, signRead, ...ONCE });
     this.enrol('coordinator', ['coordinator']);
     for (const id of ROUTERS) {
       this.enrol(id, ['router', 'committee']);
       this.writeStoreKey(id);
     }
-    this.signPolicy(periodMs);
+    this.signPolicy(policy);
   }
 
-  signPolicy(periodMs: number | undefined): void {
-    const periods = periodMs !== undefined && {
-      periods: { min_ms: periodMs },
-      layout: createSignedLayout({ input: 'signals' }),
-    };
+  signPolicy(policy: PeriodPolicy): void {
+    const terms = createPeriodTerms(policy, this.periodMs);
     this.signDocuments({
+      ...(terms.layout && (terms.layout.pairs ? RECOMMENDED_FLEET_TERMS : { protocol_versions: [1, 3] })),
       clusters: [
-        clusterTerms(this.cluster, {
-          min_participants_per_group: 3,
-          privacy_units: ['request'],
-          unsafe_no_noise: true,
-          max_round_rho_units: 0,
-          budget_rho_units: 2 ** 40,
-          ...periods,
-        }),
+        clusterTerms(this.cluster, { ...terms, min_participants_per_group: 3, ...createPrivacyTerms(this.kind) }),
       ],
       committee: { candidates: ROUTERS.slice(0, 4) as PartyId[], size: 4, threshold: 2 },
-      ...(periods && { protocol_versions: [1, 3] }),
     });
     this.writeDocuments();
   }
 
   /** Returns the configuration file of each party. */
   writeConfigs(plan: object = {}, node: object = {}): Map<string, string> {
+    const { noise, rho, maxRoundRho, budgetRho } = fleetTerms(this.kind);
     const cluster = {
       cluster: this.cluster,
-      keys: ROUTERS.map((id) => `${id}:chat`),
+      keys: ROUTERS.map((id) => `${id}:${GENERAL_TASK}`),
       fields: { latencySamples: true },
       maxRequestsPerRouter: 1000,
       minParticipantsPerGroup: 3,
       maxParticipants: ROUTERS.length,
       sendDelayMs: 0,
       durationMs: 15_000,
-      privacy: { unit: 'request', rho: 'unsafe-none' },
+      privacy: { unit: 'request', rho: noise ? rho : 'unsafe-none' },
       ...plan,
     };
     const timings = { proposalTimeoutMs: 30_000, undecidedTimeoutMs: 100_000 };
     const port = Number(new URL(this.url).port);
-    const settings = { unsafeNoNoise: true, retryMaxMs: 1000, ...node };
+    const settings = { unsafeNoNoise: !noise, maxRoundRho, budgetRho, retryMaxMs: 1000, ...node };
     return new Map([
       ['coordinator', this.configureCoordinator({ port, timings, clusters: [cluster] })],
       ...ROUTERS.map((id) => [id, this.configureRouter(id, this.url, settings)] as const),
@@ -109,11 +141,15 @@ export class PeriodFleet extends TrialFleetDirectory {
     });
   }
 
-  /** Reports one batch to each of the routers. */
-  async report(routers: readonly string[] = ROUTERS, task = 'chat'): Promise<void> {
+  /**
+   * Reports one batch to each of the routers.
+   * @param model defaults to each router's own model
+   */
+  async report(routers: readonly string[] = ROUTERS, model?: string): Promise<void> {
     for (const id of routers) {
       const total = (this.acknowledged.get(id) ?? 0) + BATCH;
-      const rows = Array.from({ length: BATCH }, () => ({ model: id, task, success: true, latency_s: 1 }));
+      const row = { model: model ?? id, task: GENERAL_TASK, success: true, latency_s: 1 };
+      const rows = Array.from({ length: BATCH }, () => row);
       await this.callNode(id, 'accept a batch', (client) =>
         client.postObservations(rows, { idempotencyKey: `batch-${total}` }),
       );
@@ -152,9 +188,15 @@ export class PeriodFleet extends TrialFleetDirectory {
     const { fields, keys } = config.layout;
     const readCounts = (name: string): number[] => {
       const field = fields.findIndex((spec) => spec.name === name);
-      return keys.map((_, key) => audited.sums[0].values[key * fields.length + field] / fields[field].scale);
+      const counts = keys.map((_, key) => audited.sums[0].values[key * fields.length + field] / fields[field].scale);
+      return fleetTerms(this.kind).noise ? counts.map((count) => Math.round(count / BATCH) * BATCH) : counts;
     };
-    return { config, requests: readCounts('samples'), latencies: readCounts('latency_samples') };
+    const hasLatencyCount = fields.some(({ name }) => name === 'latency_samples');
+    return {
+      config,
+      requests: readCounts('samples'),
+      ...(hasLatencyCount && { latencies: readCounts('latency_samples') }),
+    };
   }
 
   async runRound(overrides?: RoundOverrides): Promise<PublishedCounts | undefined> {
