@@ -28,12 +28,20 @@ export interface CrashFixture extends Fixture<Subject> {
   end(): Promise<void>;
 }
 
+interface FixtureSettings {
+  readonly coordinator?: object;
+  readonly nodes?: object;
+  /** Further environment variables of the nodes. */
+  readonly nodeEnvironment?: Environment;
+}
+type Environment = Readonly<Record<string, string>>;
+
 export async function createFixture(
   fleet: CrashFleet,
   draw: UnsafeDraw,
   scripts: Scripts,
   logProgress: (text: string) => void,
-  settings: { readonly coordinator?: object; readonly nodes?: object } = {},
+  settings: FixtureSettings = {},
 ): Promise<CrashFixture> {
   const traceFile = fleet.at('points.txt');
   const proxy = await TestProxy.start(async (proxied) => {
@@ -49,10 +57,11 @@ export async function createFixture(
   );
   const { subjects, fail } = fixture;
   const launcher = new Launcher();
-  const add = (name: string, script: string, configFile: string) =>
-    subjects.set(name, new Subject(name, script, { configFile, traceFile, fleet, launcher }, fail));
+  const add = (name: string, script: string, configFile: string, environment?: Environment) =>
+    subjects.set(name, new Subject(name, script, { configFile, environment, traceFile, fleet, launcher }, fail));
   add('coordinator', scripts.coordinator, writeCoordinatorConfig(fleet, settings.coordinator));
-  for (const id of fleet.routers) add(id, scripts.routerNode, writeNodeConfig(fleet, id, proxy.origin, settings.nodes));
+  for (const id of fleet.routers)
+    add(id, scripts.routerNode, writeNodeConfig(fleet, id, proxy.origin, settings.nodes), settings.nodeEnvironment);
   const end = async () => {
     await Promise.all([...subjects.values()].map((child) => child.kill()));
     await fixture.closeClients();
@@ -87,7 +96,10 @@ class Subject {
   constructor(
     readonly name: string,
     private readonly script: string,
-    private readonly files: Pick<CrashFixture, 'fleet' | 'launcher' | 'traceFile'> & { readonly configFile: string },
+    private readonly files: Pick<CrashFixture, 'fleet' | 'launcher' | 'traceFile'> & {
+      readonly configFile: string;
+      readonly environment: Environment | undefined;
+    },
     private readonly onUnexpected: (problem: string) => void,
   ) {}
 
@@ -112,7 +124,7 @@ class Subject {
    */
   async start(point?: string, { powerLoss = false, sockets = false } = {}): Promise<void> {
     const { name, straceFile } = this;
-    const { configFile, traceFile, fleet } = this.files;
+    const { configFile, environment, traceFile, fleet } = this.files;
     await this.losePower();
     this.expectsKill = point !== undefined;
     this.expectsStop = false;
@@ -122,6 +134,7 @@ class Subject {
     const running = this.files.launcher.start(name, this.script, configFile, {
       nodeOptions: ['--enable-source-maps'],
       environment: {
+        ...environment,
         SECAGG_UNSAFE_CRASH_TRACE: traceFile,
         ...(point === undefined ? {} : { SECAGG_UNSAFE_CRASH_AT: point }),
       },

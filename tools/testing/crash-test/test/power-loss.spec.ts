@@ -8,30 +8,23 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { headerHash } from '@secagg/protocol';
 import { contributionMessage, decodeCanonical, receiptMessage, signedMessage } from '@secagg/schema';
-import { bundled } from '@secagg/testbed/bundles';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import Database from 'libsql';
-import { crashTest } from '../src/crash-test';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
-import { parseCommandLine } from '../src/options';
+import { DEFAULT_KIND } from '@secagg/testbed/crashes/terms';
+import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { readFileTree, waitForLog, losePower, restoreFiles } from '../src/power/power-loss';
 import { canTrace, wrapInStrace } from '../src/power/strace';
-import { runRound, SLOW_ROUND } from '@secagg/testbed/crashes/run-round';
-import { createFixture, type Scripts } from '../src/create-fixture';
+import { runRound } from '@secagg/testbed/crashes/run-round';
+import { createFixture } from '../src/create-fixture';
 import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type Acknowledgement, findAcknowledgements } from './acknowledgements';
+import { bundleScripts } from './run-crash-test';
 
 jest.setTimeout(900_000);
 
 const workspace = resolve(__dirname, '../../../..');
-let scripts: Scripts;
-beforeAll(async () => {
-  scripts = {
-    coordinator: await bundled('coordinator'),
-    routerNode: await bundled('router-node'),
-    cli: await bundled('cli'),
-  };
-});
 const isTraced = canTrace();
 if (!isTraced) console.warn('SKIPPED: the power-loss tests require strace and permission to trace processes');
 const withStrace = isTraced ? it : it.skip;
@@ -84,14 +77,21 @@ interface MemberSnapshot {
   rounds: [string, { report?: unknown; vote?: unknown; answered?: Uint8Array }][];
 }
 
+/** With the saboteur on the roster, a period needs all six nodes, so the round starts only when all can join it. */
+const NODES = 6;
+
 async function traceRound(): Promise<{ fixture: Fixture; logs: Record<string, { log: string; root: string }> }> {
+  const clock = new ShiftedClock(directory);
   const fixture = await createFixture(
-    new CrashFleet(join(directory, 'fleet'), 'exact'),
+    new CrashFleet(join(directory, 'fleet'), DEFAULT_KIND, NODES),
     new UnsafeDraw('power'),
-    scripts,
+    await bundleScripts(),
     (text) => console.error(text),
-    // The test counts the members' messages, so the coordinator must not continue without a slow member.
-    { coordinator: { epochSetupTimeoutMs: 120_000, timings: { reportGraceMs: 20_000, answerGraceMs: 20_000 } } },
+    {
+      // The test counts the members' messages, so the coordinator must not continue without a slow member.
+      coordinator: { epochSetupTimeoutMs: 120_000, timings: { reportGraceMs: 20_000, answerGraceMs: 20_000 } },
+      nodeEnvironment: { ...HELD_SLOT, ...clock.environment },
+    },
   );
   const logs: Record<string, { log: string; root: string }> = {};
   try {
@@ -101,12 +101,10 @@ async function traceRound(): Promise<{ fixture: Fixture; logs: Record<string, { 
         name === 'coordinator' || name === 'router-0' ? { powerLoss: true, sockets: true } : {},
       );
     await retryUntil('an epoch', 60_000, () => fixture.coordinator.currentEpoch());
-    // On a busy machine, nodes may miss their slots. The test needs a published round that includes the traced node.
-    const isPublished = () =>
-      [...fixture.rounds.values()].some(
-        ({ outcome, participants }) => outcome === 'published' && participants.includes('router-0'),
-      );
-    for (let left = 5; left > 0 && !isPublished(); left--) await runRound(fixture, 'ordinary', undefined, SLOW_ROUND);
+    const nodes = fixture.fleet.routers.map((id) => subject(fixture, id).url as string);
+    await runRound(fixture, 'ordinary', ({ round }) => sendContributions(clock, nodes, round), {
+      duration_ms: HELD_ROUND_MS,
+    });
     for (const name of ['coordinator', 'router-0']) {
       const child = subject(fixture, name);
       const { pid } = child;
@@ -126,6 +124,7 @@ const getBody = (bytes: Buffer): Buffer => bytes.subarray(bytes.indexOf('\r\n\r\
 withStrace('syncs all data before a service acknowledges or sends it', async () => {
   const { fixture, logs } = await traceRound();
   expect(fixture.problems).toEqual([]);
+  expect([...fixture.rounds.values()]).toMatchObject([{ outcome: 'published', sizes: [NODES] }]);
 
   const { root } = logs.coordinator;
   const acknowledged = [...findAcknowledgements(logs.coordinator.log, root, new Map())];
@@ -138,14 +137,12 @@ withStrace('syncs all data before a service acknowledges or sends it', async () 
 
   // At the moment of each receipt, the matching contribution must already be durable.
   const receipts = named(acknowledged, 'answered', /contributions/);
-  // A node that misses its slot skips the round.
-  expect(receipts.length).toBeGreaterThanOrEqual(2);
+  expect(receipts.length).toBeGreaterThanOrEqual(NODES);
   for (const { bytes, files } of receipts) {
     const { router, header_hash } = receiptMessage.decode(signedMessage.decode(getBody(bytes)).body);
     const rows = queryRows(files, root, 'coordinator.db', `SELECT bytes FROM contributions WHERE router = '${router}'`);
-    // If an earlier round aborted, the router has more than one stored contribution.
     const hashes = rows.map(([stored]) => headerHash(contributionMessage.decode(toBytes(stored)).header));
-    expect(hashes).toContainEqual(header_hash);
+    expect(hashes).toEqual([header_hash]);
   }
 
   const member = logs['router-0'];
@@ -184,15 +181,4 @@ withStrace('syncs all data before a service acknowledges or sends it', async () 
     const kept = eventsAt(first, 'committee.db', type).length + inSnapshot(snapshotAt(first));
     expect({ type, kept }).toEqual({ type, kept: 1 });
   }
-});
-
-withStrace('loses no acknowledged data when crashes discard unsynced writes', async () => {
-  const printed: string[] = [];
-  const report = await crashTest(parseCommandLine(['--kills', '14', '--seed', 'power', '--power-loss']), {
-    scripts,
-    print: (text) => printed.push(text),
-  });
-  expect({ problems: report.problems, printed }).toMatchObject({ problems: [] });
-  expect(report.kills_at_points).toBeGreaterThan(2);
-  expect(report.outcomes.published).toBeGreaterThan(0);
 });

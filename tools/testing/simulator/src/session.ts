@@ -1,5 +1,4 @@
 /** Bundles the services and runs seeds in worker processes. */
-import { type ChildProcess, fork } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +7,7 @@ import { Platform } from './platform/platform';
 import { bundlePrograms } from './platform/programs';
 import type * as Scenario from './scenario';
 import { type Order, type Outcome, simulate } from './simulation';
+import { WorkerProcess } from './worker-process';
 
 export interface Session {
   readonly workers: number;
@@ -29,22 +29,19 @@ export async function runWorkers<T>(
   drive: (run: (order: Order) => Promise<Outcome>) => Promise<T>,
 ): Promise<T[]> {
   const bundle = join(workspace, `node_modules/.cache/secagg-simulator/programs-${process.pid}.js`);
-  // Use a large young generation, because most allocations are short-lived.
-  const execArgv = [...process.execArgv, '--min-semi-space-size=64', '--max-semi-space-size=64'];
-  if (trace) execArgv.push('--enable-source-maps');
-  if (measures) execArgv.push('--expose-gc');
+  const nodeOptions = [...process.execArgv];
+  if (trace) nodeOptions.push('--enable-source-maps');
+  if (measures) nodeOptions.push('--expose-gc');
   const startWorker = (): Promise<T> => {
-    let child: ChildProcess | undefined;
+    let worker: WorkerProcess | undefined;
     let seeds = 0;
     return drive(async (order) => {
-      if (seeds++ % PER_PROCESS === 0 || !child) {
-        child?.disconnect();
-        child = fork(script, ['worker', bundle], { execArgv });
-        await receive(child);
+      if (seeds++ % PER_PROCESS === 0 || !worker) {
+        await worker?.stop();
+        worker = new WorkerProcess(script, bundle, nodeOptions);
       }
-      child.send({ ...order, trace });
-      return (await receive(child)) as Outcome;
-    }).finally(() => child?.connected && child.disconnect());
+      return worker.run({ ...order, trace });
+    }).finally(() => worker?.stop());
   };
   try {
     await bundlePrograms(workspace, bundle, patches);
@@ -53,17 +50,6 @@ export async function runWorkers<T>(
     rmSync(bundle, { force: true });
   }
 }
-
-const receive = (child: ChildProcess): Promise<unknown> =>
-  new Promise((resolve, reject) => {
-    const ended = (code: number | null) =>
-      reject(new Error(`a simulator worker exited unexpectedly with code ${code}`));
-    child.once('exit', ended);
-    child.once('message', (given) => {
-      child.off('exit', ended);
-      resolve(given);
-    });
-  });
 
 /** The body of a worker process, which runs the simulations that it receives, one at a time. */
 export function work(bundle: string): void {

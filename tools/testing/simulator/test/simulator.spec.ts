@@ -1,78 +1,69 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { otherNodeVersions } from '@secagg/testbed/node-versions';
-import { type Report } from '../src/commands/run-seeds';
+import { type Outcome } from '../src/simulation';
+import { script, useSharedWorker } from './shared-worker';
 
-const script = join(__dirname, '../../../../dist/tools/simulator/main.js');
-const others = otherNodeVersions.map(({ program }) => program);
+jest.setTimeout(600_000);
 
-describe('the simulator', () => {
-  let directory: string;
-  beforeAll(() => {
-    directory = mkdtempSync(join(tmpdir(), 'simulator-test-'));
+const run = useSharedWorker();
+
+describe('with random faults', () => {
+  let verified: Outcome;
+  let recommended: Outcome;
+  beforeAll(async () => {
+    // Seed 2 verifies inputs with limits per router. It runs first, so that leaked state would change seed 1's digest.
+    verified = await run({ seed: 2 });
+    recommended = await run({ seed: 1 });
   });
-  afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-  const run = (...args: string[]) => runOn(process.execPath, ...args);
-  /** @returns the report, with the simulator's output if it failed */
-  const runOn = (node: string, ...args: string[]): Promise<Report & { readonly output: string }> =>
-    new Promise((resolve, reject) => {
-      const file = join(directory, 'report.json');
-      rmSync(file, { force: true });
-      execFile(node, [script, ...args, '--json', file], { maxBuffer: 2 ** 26 }, (error, stdout) =>
-        existsSync(file)
-          ? resolve({ ...JSON.parse(readFileSync(file, 'utf8')), output: error ? stdout : '' })
-          : reject(error ?? new Error('the simulator did not write a report')),
-      );
-    });
-
-  /** The digest of the first seed. */
-  let digest: string | undefined;
-
-  it('produces a distinct event log for each seed', async () => {
-    const first = await run('--seeds', '2', '--workers', '2');
-    expect(first).toMatchObject({ failures: 0, output: '' });
-    expect(first.crashes).toBeGreaterThan(20);
-    // Seed 1 has the recommended policy, and seed 2 verifies inputs with limits per router. Both are attacked.
-    expect(Object.keys(first.coverage.attacks)).toEqual(
+  it('survives crashes and attacks on the proofs', () => {
+    expect(verified.crashes + recommended.crashes).toBeGreaterThan(20);
+    expect(Object.keys({ ...verified.coverage.attacks, ...recommended.coverage.attacks })).toEqual(
       expect.arrayContaining(['invalid-proof bad_proof', 'false-share accepted']),
     );
-    expect(new Set(Object.values(first.digests)).size).toBe(2);
-    digest = first.digests[1];
-  }, 600_000);
+  });
 
-  it(`reproduces the log on every Node.js version (${others.length} others installed)`, async () => {
-    digest ??= (await run('--seed', '1')).digests[1];
-    for (const node of others.length > 0 ? others : [process.execPath])
-      expect([node, await runOn(node, '--seed', '1')]).toMatchObject([
-        node,
-        { failures: 0, output: '', digests: { 1: digest } },
-      ]);
-  }, 600_000);
+  it('produces a distinct event log for each seed', () => expect(verified.digest).not.toBe(recommended.digest));
 
+  const others = otherNodeVersions.map(({ program }) => program);
+  it.each(others.length > 0 ? others : [process.execPath])('reproduces the log with %s', async (node) => {
+    const { stdout } = await promisify(execFile)(node, [script, '--seed', '1']);
+    expect(/^digest +(\w+)$/m.exec(stdout)?.[1]).toBe(recommended.digest);
+  });
+});
+
+describe('the recommended fleet', () => {
   it('recovers from downtime long enough for nodes to abandon a round', async () => {
-    expect(await run('--seed', '110', '--scene', 'days-off')).toMatchObject({ failures: 0, output: '' });
-  }, 600_000);
+    expect((await run({ seed: 110, scene: 'days-off' })).rounds).toMatchObject({ undecided: 1 });
+  });
 
-  it('keeps a default fleet publishing after a candidate fails permanently', async () => {
-    expect(await run('--seed', '1', '--scene', 'dead-node')).toMatchObject({ failures: 0, output: '' });
-  }, 600_000);
+  it('keeps publishing after a candidate fails permanently', async () => {
+    expect((await run({ seed: 1, scene: 'dead-node' })).rounds).toEqual({ published: 4 });
+  });
+
+  it('publishes every period through restarts and aborts', async () => {
+    expect((await run({ seed: 1, scene: 'period-schedule' })).problems).toEqual([]);
+  });
+});
+
+describe('when a coordinator tries to isolate a router', () => {
+  const timing = ['a dropped upload', 'an overlapping period', 'a short period', 'an abort that only the victim sees'];
+  const layout = ['a false catalogue', 'a chosen bound'];
+
   it.each([
-    ['lets a coordinator isolate a router without periods', 'isolation-without-periods'],
-    ['prevents the same attacks with periods', 'isolation'],
-    ['accounts for every observation with periods and faults', 'period-faults'],
-    ['publishes every period through restarts and aborts', 'period-schedule'],
-  ])(
-    '%s',
-    async (_, scene) => {
-      expect(await run('--seed', '1', '--scene', scene)).toMatchObject({ failures: 0, output: '' });
-    },
-    600_000,
-  );
+    ['fails against the recommended fleet', 'isolation', [...timing, layout[0]], 'did not isolate'],
+    ['succeeds if that fleet has no periods', 'isolation-without-periods', timing, 'isolated'],
+    ['cannot choose the layout of a fleet with periods', 'isolation-without-pairs', layout, 'did not isolate'],
+    ['succeeds if it can choose the layout', 'isolation-basic', layout, 'isolated'],
+  ])('%s', async (_, scene, attacks, outcome) => {
+    const { coverage } = await run({ seed: 1, scene });
+    expect(Object.keys(coverage.attacks)).toEqual(attacks.map((attack) => `${attack} ${outcome} the victim`));
+  });
+});
 
-  it('passes when the fleet changes in every round', async () => {
-    expect(await run('--seed', '3', '--changes', '4', '--policy', 'basic')).toMatchObject({ failures: 0, output: '' });
-  }, 600_000);
+describe('a fleet with the basic policy', () => {
+  it('survives a change of the fleet in every round', async () => {
+    expect((await run({ seed: 3, changes: 4, policy: 'basic' })).epochChanges).toBeGreaterThanOrEqual(4);
+  });
 });

@@ -1,0 +1,32 @@
+/** Runs a spec's simulations in one process, because a new process spends seconds on loading and compiling code. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { formatCommand } from '../src/options';
+import { bundlePrograms } from '../src/platform/programs';
+import { type Order, type Outcome } from '../src/simulation';
+import { WorkerProcess } from '../src/worker-process';
+
+const workspace = join(__dirname, '../../../..');
+export const script = join(workspace, 'dist/tools/simulator/main.js');
+
+/** Returns a function that runs a simulation, and throws if any of its checks fails. */
+export function useSharedWorker(): (order: Omit<Order, 'mix'>) => Promise<Outcome> {
+  const directory = mkdtempSync(join(tmpdir(), 'simulator-test-'));
+  const bundle = join(directory, 'programs.js');
+  let worker: WorkerProcess | undefined;
+  beforeAll(() => bundlePrograms(workspace, bundle, []));
+  afterAll(async () => {
+    await worker?.stop();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  return async (options) => {
+    const order = { ...options, mix: {} };
+    worker ??= new WorkerProcess(script, bundle);
+    const outcome = await worker.run(order);
+    const { events, problems } = outcome;
+    if (problems.length > 0)
+      throw new Error([...events, ...problems, `to reproduce: ${formatCommand(order)}`].join('\n'));
+    return outcome;
+  };
+}
