@@ -7,6 +7,8 @@ import { type CoordinatorClient, type PublishedSignal, RouterNodeClient } from '
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
+import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
@@ -18,6 +20,11 @@ const firstRound = readGuideCommands('README', 'Start a fleet');
 /** readme-shells.spec.ts warns if zsh is missing. */
 const SHELL = spawnSync('zsh', ['--version']).error ? ['bash', '--norc'] : ['zsh', '-f'];
 
+const NODE_PORTS = ['8500', '8501', '8502', '8503', '8504', '8505'];
+/** The example's traffic is repeated until it nearly reaches the limit per pair, so that the noise matters less. */
+const TRAFFIC_RUNS = 3;
+
+const clock = new ShiftedClock();
 let folder: string;
 let fleet: Terminal | undefined;
 /** Maps the documented ports to free ones. */
@@ -42,18 +49,19 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Adapts a command to use free ports, and to skip the startup time of npx. */
+/** Adapts a command to use free ports, to hold its round, and to skip the startup time of npx. */
 function adaptCommand(command: string): string {
   const explicit = command
     .replace('fleet up trial', '$& --coordinator http://127.0.0.1:8400')
-    .replace('traffic.mjs --local', '$& 8500 8501 8502 8503 8504 8505');
+    .replace('traffic.mjs --local', `$& ${NODE_PORTS.join(' ')}`)
+    .replace('round start --wait', `$& ${HELD_ROUND_OPTIONS}`);
   const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
   return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
 }
 
 /** Types a command into an interactive shell, which then exits with the command's status. */
 function paste(command: string, shell: readonly string[] = SHELL): Terminal {
-  const terminal = new Terminal([...shell, '-i'], { cwd: folder, env: { HOME: folder } });
+  const terminal = new Terminal([...shell, '-i'], { cwd: folder, env: { HOME: folder, ...clock.environment } });
   terminal.type(`${adaptCommand(command)}; exit\n`);
   return terminal;
 }
@@ -111,7 +119,14 @@ it("ends the README's first start with a table of all four measures", async () =
   await fleet.waitFor(/#login=[^]*Ctrl-C/);
   expect(fleet.text).toContain(`  ${adaptCommand(firstRound[1])}\n  ${firstRound[2]}\n`);
   expect(fleet.text).toContain('up to 10,000 observations per round');
+  for (let runs = 1; runs < TRAFFIC_RUNS; runs++) await run(firstRound[1]);
   const second = paste(firstRound.slice(1).join(' && '));
+  await second.waitFor(/round 1: collecting/);
+  await sendContributions(
+    clock,
+    NODE_PORTS.map((port) => `http://127.0.0.1:${ports.get(port)}`),
+    1,
+  );
   await second.exited;
   const table = second.text;
   expect(table).toMatch(/round 1: collecting[^]*Round 1, verified/);
@@ -122,21 +137,22 @@ it("ends the README's first start with a table of all four measures", async () =
 
 it('publishes the means of the example traffic', async () => {
   const output = await runAll(readGuideCommands('reward-signals', 'Read the result'));
-  const { participants = [], signal, details } = JSON.parse(output) as PublishedSignal;
-  // A node on a busy machine may miss the round. The tolerances are at least six standard errors.
-  expect(participants.length).toBeGreaterThanOrEqual(5);
+  const { participants, signal } = JSON.parse(output) as PublishedSignal;
+  expect(participants).toHaveLength(NODE_PORTS.length);
   const entry = signal.reward_signals['large:general'];
-  expect(Math.abs(entry.total_samples - 800 * participants.length)).toBeLessThan(250);
-  expect(entry.success_rate).toBeCloseTo(0.98, 1);
-  expect(entry.quality_score).toBeCloseTo(0.8, 1);
-  // Noise occasionally adds high knots to the histogram, which raises both the mean and its stated error.
-  expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(6 * details['large:general'].standard_errors.avg_latency);
-  expect(entry.cost_efficiency).toBeCloseTo(6e-6, 5);
+  // The first three tolerances are at least eight standard errors.
+  expect(Math.abs(entry.total_samples - 800 * TRAFFIC_RUNS * NODE_PORTS.length)).toBeLessThan(300);
+  expect(Math.abs(entry.success_rate - 0.98)).toBeLessThan(0.018);
+  expect(Math.abs(Number(entry.quality_score) - 0.8)).toBeLessThan(0.02);
+  // Noise exceeds these tolerances only if it selects an empty knot at 512 s or at 256 USD per million tokens, or a
+  // higher one. That needs five standard errors, or two at each of four knots: about two runs in a million.
+  expect(Math.abs(entry.avg_latency - 4.5)).toBeLessThan(2.25);
+  expect(Math.abs(Number(entry.cost_efficiency) - 6e-6)).toBeLessThan(2e-6);
 });
 
 it('pools rounds, and exports them for a spreadsheet', async () => {
   const output = await runAll(readGuideCommands('reward-signals', 'Read several rounds'));
-  expect(output).toMatch(/^\d+,[^,]+,[56],"large","general",\d{4},/m);
+  expect(output).toMatch(/^\d+,[^,]+,6,"large","general",14\d{3},/m);
 });
 
 it("runs a member's checks", async () => {

@@ -31,6 +31,9 @@ export const HELD_SLOT = { SECAGG_PREPARE_MS: '75000', SECAGG_SEND_SPREAD_MS: '0
  */
 export const HELD_ROUND_MS = 95_000;
 
+/** The options of `secagg round start` that hold one round of a fleet whose settings the test cannot change. */
+export const HELD_ROUND_OPTIONS = `--send-delay-ms ${HELD_SLOT.SECAGG_PREPARE_MS} --duration-ms ${HELD_ROUND_MS}`;
+
 /** Only guards against hangs. */
 const WAIT_LIMIT_MS = 180_000;
 const LONG_POLL_MS = 1000;
