@@ -95,8 +95,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await Promise.all(nodes.map((url) => fleet.report(url, 0, TRAFFIC)));
     // The last router completes the committee, which starts the first round.
     nodes.push(await fleet.startRouter('router-3'));
-    let round = 1;
-    while ((await fleet.waitForRound(round, nodes)) !== 'published') round += 1;
+    await fleet.finishRound(1, nodes);
     [urls.node] = nodes;
     await eventually('the node has verified the round', async () => (await get(`${urls.node}/v1/signal`)).ok);
     csv = (await printResult('--csv')).map((line) => line.split(','));

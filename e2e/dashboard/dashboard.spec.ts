@@ -236,15 +236,11 @@ withBrowser('the dashboard', () => {
     await Promise.all(routerUrls.map((url) => fleet.report(url, 0)));
     // The last router completes the committee, which starts the first round.
     routerUrls.push(await fleet.startRouter('router-3'));
-    let [round, published] = [0, 0];
-    while (published < PUBLISHED) {
-      if (round > 0) {
-        await Promise.all(routerUrls.map((url) => fleet.report(url, round)));
-        // Until a round has been published, the next round starts without waiting for the interval.
-        if (published > 0) fleet.advanceClock(DAY_MS);
-      }
-      round += 1;
-      if ((await fleet.waitForRound(round, routerUrls)) === 'published') published += 1;
+    await fleet.finishRound(1, routerUrls);
+    for (let day = 1; day < PUBLISHED; day++) {
+      await Promise.all(routerUrls.map((url) => fleet.report(url, day)));
+      fleet.clock.advance(DAY_MS);
+      await fleet.finishRound(day + 1, routerUrls);
     }
     await logInAgain(coordinator);
     await logInAgain(router);
@@ -343,7 +339,7 @@ withBrowser('the dashboard', () => {
     await fleet.reportScores(routerUrls[0]);
     for (let hour = 0; hour < 3; hour++) {
       await fleet.route(routerUrls[0], 150, true);
-      fleet.advanceClock(HOUR_MS);
+      fleet.clock.advance(HOUR_MS);
     }
     const { page } = router;
     const panel = page.getByRole('region', { name: 'Compared with your default model, atlas-pro' });
@@ -358,14 +354,14 @@ withBrowser('the dashboard', () => {
   it('reports failures and the suggested fixes', async () => {
     const { page } = coordinator;
     await Promise.all([fleet.kill('router-2'), fleet.kill('router-3')]);
-    fleet.advanceClock(DAY_MS);
+    fleet.clock.advance(DAY_MS);
     await logInAgain(coordinator);
     await toggleDetails(page);
     await expectText(page, '2 of 4 committee members are not responding: router-2, router-3.', 'Rounds cannot run');
     await page.locator('.panel.round').getByText('Collecting').first().waitFor();
-    fleet.advanceClock(ROUND_MS);
+    fleet.clock.advance(ROUND_MS);
     await expectText(page, 'Aborting');
-    fleet.advanceClock(ROUND_MS);
+    fleet.clock.advance(ROUND_MS);
     await expectText(page, 'the committee did not reach a quorum in time');
     expect(await findPageProblems(page, 'coordinator-failing')).toEqual([]);
     expect(coordinator.complaints).toEqual([]);

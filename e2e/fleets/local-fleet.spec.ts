@@ -6,6 +6,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { onTerminal } from '../../apps/cli/test/support/secagg';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { planLayout } from '../../apps/cli/src/local-fleet/options';
@@ -21,13 +23,17 @@ interface Run {
   waitFor(text: string): Promise<unknown>;
 }
 
+const clock = new ShiftedClock();
 const runs: Run[] = [];
 let port: number;
 let up: string;
 let fleet: Run;
 
 function run(command: string): Run {
-  const child = execFile(process.execPath, [CLI, ...command.split(' ')], { cwd });
+  const child = execFile(process.execPath, [CLI, ...command.split(' ')], {
+    cwd,
+    env: { ...process.env, ...clock.environment },
+  });
   const output = { out: '', err: '' };
   child.stdout?.on('data', (text: string) => (output.out += text));
   child.stderr?.on('data', (text: string) => (output.err += text));
@@ -102,7 +108,13 @@ it('rejects a second copy that has passed the preflight checks', async () => {
 });
 
 it.each([1, 2])('prints only the JSON of round %i to a pipe', async (round) => {
-  const { out, err } = await run('round start --wait').result;
+  const { result } = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
+  await sendContributions(
+    clock,
+    [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`),
+    round,
+  );
+  const { out, err } = await result;
   expect(err).toBe('');
   expect(JSON.parse(out)).toMatchObject({ signal: { aggregation_round: round, participant_count: 3 } });
 });

@@ -44,12 +44,9 @@ async function report(nodes: readonly string[], model: string): Promise<void> {
 }
 
 /** Runs the next scheduled round, whose verified result must count one report per model from every participant. */
-async function expectResult(
-  running: readonly string[],
-  models: string[],
-  participants = running.length,
-): Promise<void> {
-  await fleet.runRound(running.length, participants);
+async function expectResult(running: readonly string[], models: string[], senders = running): Promise<void> {
+  await fleet.runRound(running.length, senders);
+  const participants = senders.length;
   const { signal } = JSON.parse(await fleet.succeed('round result')) as PublishedResult;
   expect(signal).toMatchObject({ aggregation_round: ++round, participant_count: participants });
   const reports = Object.entries(signal.reward_signals).map(([key, { total_samples: count }]) => [
@@ -157,7 +154,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       );
       await fleet.settle(eight.length);
       await expectStatus(eight, ['approval']);
-      await expectResult(eight, ['new'], SIX.length);
+      await expectResult(eight, ['new'], SIX);
       await fleet.settle(NINE.length);
       await expectStatus(NINE);
     }),
@@ -184,7 +181,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       await fleet.succeed(`routers revoke ${REPLACED}`);
       await fleet.succeed(`routers invite ${REPLACED} --preapprove`);
       await fleet.join([REPLACED]);
-      await expectResult(NINE, ['new'], others.length);
+      await expectResult(NINE, ['new'], others);
       await expectStatus(NINE);
     }),
   );

@@ -4,8 +4,10 @@ import { type Forgery } from '@secagg/crypto';
 import { auditTranscript, buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol';
 import { type OpenRound } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
+import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { TestPostgres } from '@secagg/testbed/postgres';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
@@ -24,6 +26,7 @@ const timings = {
   undecidedTimeoutMs: TIMEOUT_MS,
 };
 
+const clock = new ShiftedClock();
 let fleet: CoordinatorFleet;
 let coordinators: CoordinatorProcess[] = [];
 let nodes: ServiceProcess[] = [];
@@ -38,12 +41,15 @@ async function startNode(index: number, coordinator: CoordinatorProcess, script:
   const { id, secretKey } = fleet.routers[index];
   fleet.write(`${id}.key`, secretKey, 0o600);
   fleet.writeStoreKey(id);
-  // Allow extra time, because a node that misses its slot on a busy machine skips the round.
-  const settings = { unsafeNoNoise: true, minHonestPerGroup: 1, prepareMs: 20_000, sendSpreadMs: 0, retryMaxMs: 200 };
+  const settings = { unsafeNoNoise: true, minHonestPerGroup: 1, retryMaxMs: 200 };
   const node = new ServiceProcess({
     name: id,
     script,
-    environment: { SECAGG_CONFIG: fleet.configureRouter(id, coordinator.origin, settings) },
+    environment: {
+      ...HELD_SLOT,
+      ...clock.environment,
+      SECAGG_CONFIG: fleet.configureRouter(id, coordinator.origin, settings),
+    },
   });
   nodes.push(node);
   await node.port;
@@ -119,6 +125,7 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
     await send(1, forge(5, open, 'false-share'));
     await coordinators[0].kill();
     coordinators[0] = await start(coordinators[0].port);
+    await sendContributions(clock, clients, 1);
 
     for (const client of clients)
       await eventually(

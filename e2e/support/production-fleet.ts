@@ -4,13 +4,14 @@
  */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { availableParallelism, loadavg, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, type Overview } from '@secagg/client';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { epochMessage } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
+import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
 import { getCertificatePath, startNginx } from '@secagg/testbed/nginx';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Agent, request } from 'undici';
@@ -18,15 +19,10 @@ import { Agent, request } from 'undici';
 const CLI = join(__dirname, '../../dist/tools/cli/main.js');
 const WAIT_LIMIT_MS = 180_000;
 const POLL_MS = 400;
-/** The timeouts allow for a loaded machine. They cost no time, because the clock skips the rest of a round. */
-const ROUND_MS = 90_000;
+/** The timeouts only guard against hangs. */
 const COORDINATOR_TIMEOUTS = { epochSetupTimeoutMs: 120_000, timings: { proposalTimeoutMs: 240_000 } };
 /** Short polls let the coordinator see every node soon after the clock has advanced. */
-const NODE_TIMINGS = { SECAGG_POLL_WAIT_MS: '4000', SECAGG_RETRY_MAX_MS: '2000' };
-
-/** A node waits for its slot in real time. It needs under a second of CPU time to prepare, but shares the cores. */
-const choosePrepareMs = (): number =>
-  Math.min(ROUND_MS / 2, 8000 + 700 * Math.ceil(loadavg()[0] / availableParallelism()));
+const NODE_TIMINGS = { ...HELD_SLOT, SECAGG_POLL_WAIT_MS: '4000', SECAGG_RETRY_MAX_MS: '2000' };
 
 export class ProductionFleet {
   private readonly root = mkdtempSync(join(tmpdir(), 'secagg-production-'));
@@ -81,11 +77,10 @@ export class ProductionFleet {
 
   /** Gives each owner their own invitation, and starts their node. */
   async join(names: readonly string[]): Promise<void> {
-    const environment = { ...NODE_TIMINGS, SECAGG_PREPARE_MS: String(choosePrepareMs()) };
     for (const name of names) {
       const file = `${name}.txt`;
       cpSync(join(this.root, 'maintainer/fleet/invitations', file), join(this.root, name, file));
-      this.spawn(name, `join ${this.url} @${file} --start --port ${await freePort()}`, environment);
+      this.spawn(name, `join ${this.url} @${file} --start --port ${await freePort()}`, NODE_TIMINGS);
     }
     await Promise.all(names.map((name) => this.getProcess(name).url));
   }
@@ -124,22 +119,21 @@ export class ProductionFleet {
     });
   }
 
-  /** Skips to the time that the coordinator has scheduled, and waits for that round to finish. */
-  async runRound(routers: number, contributions: number): Promise<void> {
+  /** Skips to the time that the coordinator has scheduled, and finishes that round with these nodes. */
+  async runRound(routers: number, participants: readonly string[]): Promise<void> {
     const [before] = (await this.settle(routers)).clusters;
-    const round = (before.latest?.round ?? 0) + 1;
-    this.clock.advance(Math.max(0, Date.parse(String(before.next)) - this.clock.nowMs));
-    await this.waitFor(`round ${round}`, ({ clusters: [{ latest, next, waiting }] }) => {
-      if (latest?.round !== round) {
-        // The coordinator waits for dead routers that took part in the previous round.
-        const lacksRouters = routers < (before.latest?.contributions ?? 0);
-        if (lacksRouters && waiting === routers && Date.parse(String(next)) > this.clock.nowMs)
-          this.clock.advance(30_000);
-        return false;
-      }
-      if (latest.phase === 'collecting' && latest.contributions >= contributions) this.clock.advance(15_000);
-      return latest.finished_at !== null;
+    const last = before.latest?.round ?? 0;
+    this.clock.advanceTo(Date.parse(String(before.next)));
+    await this.waitFor(`round ${last + 1}`, ({ clusters: [{ latest, next, waiting }] }) => {
+      if (Number(latest?.round) > last) return true;
+      // The coordinator waits for dead routers that took part in the previous round.
+      const lacksRouters = routers < (before.latest?.contributions ?? 0);
+      if (lacksRouters && waiting === routers && Date.parse(String(next)) > this.clock.nowMs)
+        this.clock.advance(30_000);
+      return false;
     });
+    const round = await HeldRound.waitForAnnouncement(this.clock, this.observer, before.cluster, last);
+    await round.finish(await Promise.all(participants.map((name) => this.getProcess(name).url)));
   }
 
   async stop(): Promise<void> {
@@ -152,7 +146,7 @@ export class ProductionFleet {
     cpSync(join(this.root, 'maintainer/fleet/parties/coordinator'), join(this.root, 'server'), { recursive: true });
     const file = join(this.root, 'server/coordinator.json');
     const config = JSON.parse(readFileSync(file, 'utf8')) as { clusters: object[] };
-    const clusters = config.clusters.map((plan) => ({ ...plan, durationMs: ROUND_MS }));
+    const clusters = config.clusters.map((plan) => ({ ...plan, durationMs: HELD_ROUND_MS }));
     writeFileSync(
       file,
       JSON.stringify({ ...config, ...COORDINATOR_TIMEOUTS, clusters, port: 0, loginsFile: 'logins' }),

@@ -10,6 +10,8 @@ import { SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
 import { Launcher } from '@secagg/sandbox/launcher';
+import { HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 
 const apps = resolve(__dirname, '../../../dist/apps');
 /** A generous timeout for heavily loaded machines. */
@@ -30,7 +32,8 @@ export class DashboardFleet extends TrialFleetDirectory {
   /** The login token for the coordinator and all nodes. */
   readonly token: string;
   private readonly launcher = new Launcher();
-  private aheadMs = 0;
+  /** The clock of every process. */
+  readonly clock = new ShiftedClock(this.folder);
 
   readonly routers = ['router-0', 'router-1', 'router-2', 'router-3'];
   private readonly operator: Identity;
@@ -42,7 +45,6 @@ export class DashboardFleet extends TrialFleetDirectory {
     this.enrol('coordinator', ['coordinator']);
     this.token = this.writeLogin('alice', 'operator');
     this.write('token', this.token, 0o600);
-    this.write('clock', '0');
     this.operator = this.certify('alice', ['operator']);
     for (const id of this.routers) {
       this.enrol(id, ['committee', 'router']);
@@ -80,7 +82,6 @@ export class DashboardFleet extends TrialFleetDirectory {
           minParticipantsPerGroup: 3,
           maxParticipants: 4,
           privacy: { rho: ROUND_RHO },
-          sendDelayMs: 1000,
           durationMs: ROUND_MS,
           trigger: { kind: 'interval', everyMs: DAY_MS, maxSkippedIntervals: 0, spreadBudget: false },
         },
@@ -100,8 +101,6 @@ export class DashboardFleet extends TrialFleetDirectory {
       storeKeyFile: this.storeKeyFile(id),
       tokenFile: this.at('token'),
       budgetRho: BUDGETED_ROUNDS * ROUND_RHO,
-      prepareMs: 3000,
-      sendSpreadMs: 0,
       pollWaitMs: 1000,
       retryMaxMs: 200,
       // The savings report needs many scores.
@@ -192,38 +191,14 @@ export class DashboardFleet extends TrialFleetDirectory {
     return best;
   }
 
-  /**
-   * Waits for a round to finish. On a loaded machine a router may miss its send slot, in which case this method
-   * advances the clock to the deadline.
-   * @returns The round's final phase.
-   */
-  async waitForRound(round: number, routers: readonly string[]): Promise<string> {
+  /** Waits until the coordinator has scheduled a round, and lets these nodes publish it. */
+  async finishRound(number: number, routers: readonly string[]): Promise<void> {
     const client = new CoordinatorClient({ url: this.coordinatorUrl });
-    const nodes = routers.map((url) => new RouterNodeClient({ url, token: this.token }));
-    let phase = '';
-    let shouldClose = false;
-    await eventually(`the end of round ${round}`, async () => {
-      const latest = await client.latestRound(this.cluster, CALL_OPTIONS);
-      if (!latest || latest.round < round) return false;
-      phase = (await client.roundStatus(this.cluster, round, {}, CALL_OPTIONS))?.phase ?? '';
-      if (phase === 'collecting' && !shouldClose) {
-        const all = await Promise.all(nodes.map((node) => node.status(CALL_OPTIONS)));
-        const isIn = ({ participations }: (typeof all)[number]) => participations.some((at) => at.round === round);
-        shouldClose = all.every((item) => item.last_refusal?.round === round || isIn(item));
-        shouldClose &&= all.some((item) => !isIn(item));
-        if (shouldClose) this.advanceClock(ROUND_MS);
-      }
-      return ['published', 'aborted', 'undecided'].includes(phase);
-    });
+    const nodes = routers.map((url) => new RouterNodeClient({ url, token: this.token, ...CALL_OPTIONS }));
+    const round = await HeldRound.waitForAnnouncement(this.clock, client, this.cluster, number - 1);
+    const status = await round.finish(nodes);
     await Promise.all([client, ...nodes].map((item) => item.close()));
-    return phase;
-  }
-
-  /** Advances the clock of every process. */
-  advanceClock(ms: number): void {
-    this.aheadMs += ms;
-    this.write('clock', String(this.aheadMs));
-    this.launcher.signalAll('SIGUSR2');
+    expect(status).toMatchObject({ round: number, phase: 'published' });
   }
 
   async kill(id: string): Promise<void> {
@@ -236,10 +211,8 @@ export class DashboardFleet extends TrialFleetDirectory {
   }
 
   private async serve(id: string, app: string, settings: object): Promise<string> {
-    return this.launcher.start(id, join(apps, app, 'main.js'), this.configure(id, settings), {
-      environment: { TEST_CLOCK_FILE: this.at('clock') },
-      nodeOptions: ['--import', join(__dirname, 'clock.mjs')],
-    }).url;
+    const environment = { ...this.clock.environment, ...(app === 'router-node' && HELD_SLOT) };
+    return this.launcher.start(id, join(apps, app, 'main.js'), this.configure(id, settings), { environment }).url;
   }
 }
 

@@ -1,12 +1,13 @@
 /** Runs the commands of the chart's pods and of the sidecar patch as processes, which must form a fleet. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeStatus } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS, sendContributions } from '@secagg/testbed/held-round';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { helm, listPods, maintainerValues, type Pod, renderChart, type Resource, values } from '../src/chart';
 import { CLI_FUNCTION, deployPath, readCodeBlock, readDeployYaml } from '../src/files';
@@ -51,6 +52,9 @@ function renderPods(): Record<string, Pod> {
     // The first result needs a whole period, which is six hours by default.
     sh(`${readCodeBlock('reference/deploy.md', 'On Kubernetes', 'sh').split('\nkubectl')[0]} --every-s 30`);
     const own = join(directory, 'fleet/parties/coordinator');
+    const config = JSON.parse(readFileSync(join(own, 'coordinator.json'), 'utf8')) as { clusters: object[] };
+    const plan = { ...config.clusters[0], durationMs: HELD_ROUND_MS, maxParticipants: 4 };
+    writeFileSync(join(own, 'coordinator.json'), JSON.stringify({ ...config, clusters: [plan] }));
     runner.secrets
       .set(
         'secagg-coordinator',
@@ -86,6 +90,11 @@ function renderPods(): Record<string, Pod> {
       expect(response.ok).toBe(true);
     }
     start('maintainer');
+    await sendContributions(
+      runner.clock,
+      nodes.map((node) => ({ status: () => getStatus(node) })),
+      1,
+    );
     for (const node of nodes) {
       const url = `${await node.url}/v1/signal`;
       await eventually(

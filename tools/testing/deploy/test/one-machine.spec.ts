@@ -1,11 +1,14 @@
 /**
- * Runs the commands in docs/guide/deploy-and-monitor.md, changing only the ports.
+ * Runs the commands in docs/guide/deploy-and-monitor.md, changing only the ports and the timing.
  */
 import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { findExecutable, workspace } from '../src/files';
 
 jest.setTimeout(600_000);
@@ -32,8 +35,14 @@ const [[start], checks] = page
     writeFileSync(join(directory, 'secagg'), cli, { mode: 0o755 });
     const change = (path: string, changed: (text: string) => string) =>
       writeFileSync(join(directory, path), changed(readFileSync(join(directory, path), 'utf8')));
-    // Give a loaded machine more time to contribute.
-    change('deploy/one-machine.sh', (text) => remapPorts(text.replace('prepare_ms=6000', 'prepare_ms=12000')));
+    // Hold the round, and close it once all four nodes have contributed.
+    const plan = `"durationMs": ${HELD_ROUND_MS}, "maxParticipants": 4`;
+    const editPlan = `sed -i 's/"durationMs": 30000/${plan}/' fleet/parties/coordinator/coordinator.json`;
+    change('deploy/one-machine.sh', (text) =>
+      remapPorts(text)
+        .replace(/^prepare_ms=.*/m, `prepare_ms=${HELD_SLOT.SECAGG_PREPARE_MS}`)
+        .replace('> fleet.log', `$&\n${editPlan}`),
+    );
     change('deploy/prometheus/prometheus.yml', (text) => remapPorts(text.replace(/_interval: 30s/g, '_interval: 1s')));
     const [result, query, status, end] = checks.map(remapPorts);
     const doctor = 'SECAGG_CONFIG=data/router-0/node/router-node.json secagg doctor --json';
@@ -52,7 +61,8 @@ const [[start], checks] = page
       end,
       'wait',
     ];
-    const environment = { ...process.env, PATH: `${directory}:${process.env.PATH}` };
+    const clock = new ShiftedClock(directory);
+    const environment = { ...process.env, ...clock.environment, PATH: `${directory}:${process.env.PATH}` };
     const shell = spawn('bash', ['-c', script.join('\n')], {
       cwd: directory,
       env: environment,
@@ -60,13 +70,21 @@ const [[start], checks] = page
       detached: true,
     });
     const ended = new Promise((resolve) => shell.once('exit', resolve));
-    const limit = setTimeout(() => process.kill(-(shell.pid as number), 'SIGKILL'), 500_000);
-    await ended;
-    clearTimeout(limit);
+    const kill = () => process.kill(-(shell.pid as number), 'SIGKILL');
+    const limit = setTimeout(kill, 500_000);
+    try {
+      const nodes = ['8500', '8501', '8502', '8503'].map((port) => `http://127.0.0.1:${ports.get(port)}`);
+      for (const url of nodes) await eventually(url, () => fetch(`${url}/healthz`).then(Boolean, () => false), 180_000);
+      await sendContributions(clock, nodes, 1);
+      await ended;
+    } finally {
+      clearTimeout(limit);
+      if (shell.exitCode === null && shell.signalCode === null) kill();
+    }
     const { signal } = JSON.parse(readFileSync(join(directory, 'result.json'), 'utf8')) as {
       signal: { participant_count: number };
     };
-    expect(signal.participant_count).toBeGreaterThanOrEqual(3);
+    expect(signal.participant_count).toBe(4);
     const readOutput = (name: string): string => readFileSync(join(directory, name), 'utf8');
     expect(readOutput('query.json')).toContain('"status":"success"');
     // The status must show no problems that would stop a fleet that is left running.

@@ -2,12 +2,15 @@
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
+import { HELD_SLOT } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Container, type Pod } from '../../src/chart';
 import { workspace } from '../../src/files';
 import { getImageEnvironment, type ServiceImage } from '../../src/image-environment';
 
 export class PodRunner {
   readonly secrets = new Map<string, Readonly<Record<string, string | Buffer>>>();
+  readonly clock = new ShiftedClock();
   private readonly processes: ServiceProcess[] = [];
 
   constructor(
@@ -44,8 +47,7 @@ export class PodRunner {
         PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
         SECAGG_PORT: String(image === 'coordinator' ? this.coordinatorPort : 0),
         SECAGG_MONITOR_PORT: '',
-        // Give a loaded machine more time to contribute.
-        ...(image === 'router-node' && { SECAGG_PREPARE_MS: '12000' }),
+        ...(image === 'router-node' && { ...HELD_SLOT, ...this.clock.environment }),
       },
     });
     this.processes.push(started);
