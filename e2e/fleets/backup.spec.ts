@@ -1,94 +1,68 @@
 /** Tests backups of running services, and how a restored router, committee member and coordinator behave. */
-import { freePort } from '@secagg/test-support/ports';
-import { eventually } from '@secagg/test-support/wait';
-import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { eventually } from '@secagg/test-support/wait';
+import { bundled } from '@secagg/testbed/bundles';
+import { type HeldRound } from '@secagg/testbed/held-round';
 import Libsql from 'libsql';
-import { LATE_SLOT } from '../support/send-slot';
-import { kill, type Running, TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
 const unrestored = ids.slice(0, 3);
-/** No round reaches its maximum size, so each one stays open until the test advances the clock. */
-const plan = { minParticipantsPerGroup: 2, maxParticipants: 5, privacy: { epsilon: 0.5 } };
 /** The grace period lets a slow member report, because the tests read router-3's log. */
 const timings = { reportGraceMs: 4000, answerGraceMs: 1000 };
-/** This also exceeds the policy's clock tolerance, during which a restored node joins no round. */
-const ROUND_MS = 120_000;
-const fleet = new TrialFleet(ids);
-const { secagg, at, status, observe, outcome, settled, startRound, node } = bound(fleet);
-const clock = new ShiftedClock(fleet.folder);
-const nodeEnvironment = { ...LATE_SLOT, ...clock.environment };
-let shiftMs = 0;
-let port: number;
+/** This exceeds the policy's clock tolerance, during which a restored node joins no round. */
+const AFTER_RESTORE_MS = 70_000;
+const fleet = new Fleet(ids);
+afterAll(() => fleet.close());
 
-beforeAll(() => {
-  // The CLI runs in this process, and must share the services' clock.
-  const readRealClock = Date.now.bind(Date);
-  jest.spyOn(Date, 'now').mockImplementation(() => readRealClock() + shiftMs);
-});
-afterAll(() => fleet.remove().finally(() => jest.restoreAllMocks()));
-
-function bound(trial: TrialFleet) {
-  return {
-    secagg: trial.secagg.bind(trial),
-    at: trial.at.bind(trial),
-    status: trial.status.bind(trial),
-    observe: trial.observe.bind(trial),
-    outcome: trial.outcome.bind(trial),
-    settled: trial.settled.bind(trial),
-    startRound: trial.startRound.bind(trial),
-    node: trial.node.bind(trial),
-  };
-}
-
+const secagg = (...args: string[]) => fleet.secagg(...args);
+const at = (...names: string[]) => fleet.at(...names);
+const status = (id: string) => fleet.status(id);
+const node = (id: string) => fleet.node(id);
+const startEpoch = () => fleet.operate('epoch start');
 const rounds = async (id: string): Promise<number[]> => (await status(id)).participations.map(({ round }) => round);
 
 /** Deletes router-3's data directory and restores its backup into `dataDir`. */
 async function restoreNode(dataDir: string, ...options: string[]): Promise<void> {
-  await kill(node('router-3'));
+  await fleet.stopNode('router-3');
   rmSync(at(dataDir), { recursive: true, force: true });
   await secagg('restore', 'router-3.backup', dataDir, ...options);
   expect(statSync(at(dataDir, 'router.db')).mode & 0o777).toBe(0o600);
   expect(existsSync(at(dataDir, 'committee.db'))).toBe(false);
-  await fleet.startNode('router-3', { ...nodeEnvironment, SECAGG_DATA_DIR: dataDir });
+  await fleet.startNode('router-3', { SECAGG_DATA_DIR: at(dataDir) });
 }
 
-const startCoordinator = (dataDir: string): Promise<Running> =>
-  fleet.startCoordinator(plan, { port, timings, dataDir }, clock.environment);
-
-function advanceClock(ms: number): void {
-  shiftMs += ms;
-  clock.advance(ms);
+/** Replaces the running coordinator. It is a process if `program` is given. */
+async function startCoordinator(dataDir: string, program?: typeof bundled): Promise<void> {
+  await fleet.coordinator?.stop();
+  await fleet.startCoordinator({ SECAGG_DATA_DIR: at(dataDir) }, program);
 }
 
-const waitForReceipts = (round: number, senders: readonly string[]): Promise<void> =>
-  eventually(`the receipts of round ${round}`, async () =>
-    (await Promise.all(senders.map(status))).every(({ participations }) =>
-      participations.some((entry) => entry.round === round && entry.state === 'sent'),
-    ),
-  );
-
-/** Closes a round after the senders have contributed and the other nodes have rejected it. */
-async function expectPublished(round: number, senders: readonly string[] = ids): Promise<void> {
-  await waitForReceipts(round, senders);
+/** Finishes a round after the other nodes have rejected it, and returns its number. */
+async function expectPublished(round: HeldRound, senders: readonly string[] = ids): Promise<number> {
   for (const id of ids.filter((other) => !senders.includes(other)))
-    await eventually(`the rejection by ${id}`, async () => (await status(id)).last_refusal?.round === round);
-  advanceClock(ROUND_MS);
-  expect(await outcome(round)).toMatchObject({ phase: 'published', contributions: senders.length });
+    await eventually(`the rejection by ${id}`, async () => (await status(id)).last_refusal?.round === round.number);
+  await fleet.finishRound(round, senders);
+  expect(await round.waitForOutcome()).toMatchObject({ contributions: senders.length });
+  return round.number;
 }
+
+const runRound = async (senders = ids): Promise<number> => expectPublished(await fleet.startRound(), senders);
 
 it('backs up a node and the coordinator during a round', async () => {
-  await fleet.create(['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0']);
-  port = await freePort();
-  await startCoordinator('data-coordinator');
-  await Promise.all(ids.map((id) => fleet.startNode(id, nodeEnvironment)));
-  await fleet.startEpoch();
-  await observe('router-3', 7);
-  const round = await startRound(ROUND_MS);
-  await waitForReceipts(round, ids);
+  await fleet.initialise({ options: '--models m --tasks chat', minRouters: 3, hasPeriods: false });
+  fleet.configure({ adaptiveMinimum: false }, { timings, autoEpochs: false });
+  // The CLI must back up the databases of other processes.
+  await startCoordinator('data-coordinator', bundled);
+  await fleet.enrol();
+  await fleet.startNode('router-3', { SECAGG_DATA_DIR: at('data-router-3') }, bundled);
+  await fleet.startNodes();
+  await startEpoch();
+  await fleet.observe('router-3', 7);
+  const round = await fleet.startRound();
+  await round.send(ids.map((id) => node(id).client));
   expect((await status('router-3')).observations.taken).toBe(7);
-  await observe('router-3', 5);
+  await fleet.observe('router-3', 5);
 
   expect(await secagg('backup', 'data-router-3', 'router-3.backup')).toMatchObject({ service: 'router-node' });
   expect(await secagg('backup', 'data-coordinator', 'coordinator.backup')).toMatchObject({ service: 'coordinator' });
@@ -97,13 +71,10 @@ it('backs up a node and the coordinator during a round', async () => {
   expect(listTables('router-3.backup')).not.toContain('epoch_secret');
   expect(readFileSync(at('router-3.backup')).includes('"latency_s"')).toBe(false);
   await expectPublished(round);
-  await settled('router-3', round);
 });
 
 it('restores a node without budget, pending observations or committee seat', async () => {
-  const second = await startRound(ROUND_MS);
-  await expectPublished(second);
-  await settled('router-3', second);
+  await runRound();
   const spent = (await status('router-3')).privacy?.spent_rho as number;
 
   await restoreNode('data-router-3');
@@ -114,58 +85,51 @@ it('restores a node without budget, pending observations or committee seat', asy
   expect(restored.privacy?.spent_rho).toBeGreaterThanOrEqual(spent);
   expect(restored.observations).toEqual({ waiting: 0, taken: 0 });
   // The contribution recorded in the backup is settled as before.
-  await settled('router-3', 1);
+  await fleet.waitUntilSettled('router-3', 1);
 
-  advanceClock(ROUND_MS);
-  await observe('router-3', 3);
-  const third = await startRound(ROUND_MS);
-  await expectPublished(third, unrestored);
+  fleet.clock.advance(AFTER_RESTORE_MS);
+  await fleet.observe('router-3', 3);
+  const third = await runRound(unrestored);
   expect((await status('router-3')).last_refusal).toMatchObject({ round: third, code: 'budget_exhausted' });
   await eventually('its rejection of the work', () => /"code":"no_seat".*work rejected/.test(node('router-3').log()));
 
-  await fleet.startEpoch();
+  await startEpoch();
   const before = node('router-3').log().length;
-  await expectPublished(await startRound(ROUND_MS), unrestored);
+  await runRound(unrestored);
   await eventually('its answer in the new epoch', () =>
     /decision answered|contributions checked/.test(node('router-3').log().slice(before)),
   );
 });
 
 it('lets a node restored with --assume-spent-rho join only later rounds', async () => {
-  const open = await startRound(ROUND_MS);
+  const open = await fleet.startRound();
   await eventually(
     'its contribution or rejection',
-    async () => (await status('router-3')).last_refusal?.round === open,
+    async () => (await status('router-3')).last_refusal?.round === open.number,
   );
   await restoreNode('data-router-3-again', '--assume-spent-rho', '0.1');
   await eventually('its rejection', async () => (await status('router-3')).last_refusal?.code === 'stale_round');
-  expect((await status('router-3')).last_refusal?.round).toBe(open);
+  expect((await status('router-3')).last_refusal?.round).toBe(open.number);
   const { privacy } = await status('router-3');
   expect(privacy?.spent_rho).toBeGreaterThan(0.1);
   expect(privacy?.remaining_rho).toBeGreaterThan(0);
   await expectPublished(open, unrestored);
 
-  await observe('router-3', 2);
-  const next = await startRound(ROUND_MS);
-  await expectPublished(next);
-  await settled('router-3', next);
+  await fleet.observe('router-3', 2);
+  await runRound();
   expect((await status('router-3')).observations).toEqual({ waiting: 0, taken: 0 });
 });
 
 it('resumes a restored coordinator above any number it may have used', async () => {
-  if (fleet.coordinator) await kill(fleet.coordinator);
   const known = await rounds('router-0');
   await secagg('restore', 'coordinator.backup', 'data-coordinator-again');
   await startCoordinator('data-coordinator-again');
   expect(fleet.coordinator?.log()).toMatch(/restored from a backup/);
-  await fleet.startEpoch();
-  const round = await startRound(ROUND_MS);
-  expect(round).toBeGreaterThan(Math.max(...known, 4096));
-  await expectPublished(round);
+  await startEpoch();
+  expect(await runRound()).toBeGreaterThan(Math.max(...known, 4096));
 });
 
 it('honours --assume-rounds and rejects a clock that is behind the backup', async () => {
-  if (fleet.coordinator) await kill(fleet.coordinator);
   await expect(secagg('restore', 'coordinator.backup', 'data-x', '--assume-spent-rho', '1')).rejects.toThrow(
     'only to a router-node',
   );
@@ -179,25 +143,22 @@ it('honours --assume-rounds and rejects a clock that is behind the backup', asyn
   await expect(startCoordinator('data-coordinator-future')).rejects.toThrow(/behind the backup.*--assume-rounds/);
   await secagg('restore', 'coordinator.backup', 'data-coordinator-stated', '--assume-rounds', '500000');
   await startCoordinator('data-coordinator-stated');
-  await fleet.startEpoch();
-  const round = await startRound(ROUND_MS);
-  expect(round).toBeGreaterThan(500_000);
-  // An open round would prevent the next test from starting one.
-  await expectPublished(round);
+  await startEpoch();
+  expect(await runRound()).toBeGreaterThan(500_000);
 });
 
 it('detects a coordinator rollback and resumes above the answered rounds', async () => {
   const [before] = await rounds('router-0');
-  await kill(fleet.coordinator as Running);
+  await fleet.coordinator?.stop();
   // Make an unmarked copy, like a disk image, and then run a round that the copy lacks.
   cpSync(at('data-coordinator-stated'), at('data-image'), { recursive: true });
   await startCoordinator('data-coordinator-stated');
-  const lost = await startRound(ROUND_MS);
-  await expectPublished(lost);
-  await settled('router-0', lost);
+  const lost = await runRound();
   expect(lost).toBeGreaterThan(before);
 
-  await kill(fleet.coordinator as Running);
+  await fleet.coordinator?.stop();
+  // A node checks for a rollback as soon as it reconnects.
+  await eventually('a lost connection', async () => !(await status('router-0')).coordinator.reachable);
   await startCoordinator('data-image');
   await eventually('a node to report the rollback', () =>
     /database rollback detected/.test(fleet.coordinator?.log() ?? ''),
@@ -205,22 +166,20 @@ it('detects a coordinator rollback and resumes above the answered rounds', async
   // Earlier restores cause this warning for other rounds. Any node may be first, and it logs only after the response.
   const warning = new RegExp(`"round":${lost},.*seems to have forgotten a round`);
   await eventually('a node to log the lost round', () => ids.some((id) => warning.test(node(id).log())));
-  await fleet.startEpoch();
-  const next = await startRound(ROUND_MS);
-  expect(next).toBeGreaterThan(lost);
-  await expectPublished(next);
-  expect(await secagg('evidence', 'list', fleet.origin, '--authority', 'fleet/authority.pub', '--json')).toMatchObject({
+  await startEpoch();
+  expect(await runRound()).toBeGreaterThan(lost);
+  expect(await secagg('evidence', 'list', fleet.url, '--authority', 'fleet/authority.pub', '--json')).toMatchObject({
     evidence: [],
   });
 });
 
 it('rejects invalid backups and restores that would bring back votes', async () => {
-  await expect(secagg('restore', 'router-3.backup', 'data-router-0')).rejects.toThrow('router.db already exists');
+  await expect(secagg('restore', 'router-3.backup', 'router-0/data')).rejects.toThrow('router.db already exists');
   writeFileSync(at('noise'), Buffer.alloc(10_000, 7));
   await expect(secagg('restore', 'noise', 'data-new')).rejects.toThrow();
-  await kill(node('router-0'));
+  await fleet.stopNode('router-0');
   for (const name of ['router.db', 'committee.db'])
-    await expect(secagg('restore', `data-router-0/${name}`, 'data-new')).rejects.toThrow(/not made by|not a backup/);
+    await expect(secagg('restore', `router-0/data/${name}`, 'data-new')).rejects.toThrow(/not made by|not a backup/);
   expect(existsSync(at('data-new', 'router.db'))).toBe(false);
   await expect(secagg('backup', '.', 'nothing')).rejects.toThrow('neither');
 });

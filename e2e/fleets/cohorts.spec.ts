@@ -1,4 +1,4 @@
-/** Runs two fleets and their parent as real processes, and kills the parent partway through. */
+/** Runs two fleets and their parent, and kills the parent's process partway through. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,8 +10,7 @@ import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { waitForRelease } from '../support/send-slot';
-import { kill, TrialFleet } from '../support/trial-fleet';
+import { TrialFleet } from '../support/trial-fleet';
 
 const [east, west] = ['east', 'west'].map((name) => new TrialFleet(['router-0', 'router-1'], name));
 const folder = mkdtempSync(join(tmpdir(), 'secagg-parent-'));
@@ -33,9 +32,9 @@ async function startParent(): Promise<void> {
 beforeAll(async () => {
   for (const fleet of [east, west]) {
     const terms = ['--committee', '1', '--threshold', '1', '--candidates', 'router-0', '--min-participants', '2'];
-    await fleet.create([...terms, '--assumed-colluders', '0', '--unsafe-no-noise']);
-    const plan = { keys: ['m:chat', 'n:chat'], minParticipantsPerGroup: 2, maxParticipants: 2 };
-    await fleet.startCoordinator({ ...plan, privacy: { rho: 'unsafe-none' } });
+    const plan = { keys: ['m:chat', 'n:chat'], minParticipantsPerGroup: 2, privacy: { rho: 'unsafe-none' } };
+    await fleet.create([...terms, '--assumed-colluders', '0', '--unsafe-no-noise'], plan);
+    await fleet.startCoordinator();
   }
   const made = await east.secagg('identity', 'create', join(folder, 'parent.key'));
   parentKey = new Uint8Array(Buffer.from(made.public_key as string, 'hex'));
@@ -44,10 +43,10 @@ beforeAll(async () => {
   client = new ParentClient({ url: parentUrl });
   // Use the configuration from docs/reference/cohorts.md, with these fleets' values.
   const page = readFileSync(join(__dirname, '../../docs/reference/cohorts.md'), 'utf8');
-  const values = [east, west].flatMap(({ name, cluster, origin }) => [
+  const values = [east, west].flatMap(({ name, cluster, url }) => [
     [`CLUSTER-OF-${name.toUpperCase()}`, cluster],
     [`CONTENT-OF-AUTHORITY.PUB-OF-${name.toUpperCase()}`, readAuthority(name)],
-    [`https://${name}.example.org`, origin],
+    [`https://${name}.example.org`, url],
   ]);
   const settings = [...values, ['8600', String(port)], ['3600000', '1000']].reduce(
     (text, [shown, value]) => text.replace(shown, value),
@@ -62,27 +61,21 @@ beforeAll(async () => {
       SECAGG_PARENT_POLL_MS: '500',
       SECAGG_PARENT_KEY: Buffer.from(parentKey).toString('hex'),
     };
-    await Promise.all(fleet.ids.map((id) => fleet.startNode(id, environment)));
-    await fleet.startEpoch();
+    await fleet.startNodes(environment);
   }
 });
 
 afterAll(async () => {
   await parent?.kill();
   await client?.close();
-  await Promise.all([east.remove(), west.remove()]);
+  for (const fleet of [east, west]) await fleet.close();
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Runs rounds until one is published, because routers can miss their send slots on a busy machine. */
 async function publish(fleet: TrialFleet, model: string, requests: number): Promise<void> {
   const row = { model, task: 'chat', success: true, latency_s: 1 };
-  await fleet.ask('router-1', (node) => node.postObservations(Array.from({ length: requests }, () => row)));
-  for (let tried = 0; tried < 10; tried++) {
-    if ((await fleet.outcome(await fleet.startRound(6000))).phase === 'published') return;
-    await waitForRelease(fleet);
-  }
-  throw new Error('no round was published');
+  await fleet.node('router-1').client.postObservations(Array.from({ length: requests }, () => row));
+  await fleet.runRound();
 }
 
 /** Fetches all totals. */
@@ -110,7 +103,7 @@ const requestsIn = (all: readonly Total[]): number[] =>
 /** Returns the weight, in requests, of a node's published and private priors for a model. */
 async function getPriorWeights(fleet: TrialFleet, model: string): Promise<number[]> {
   const kinds = ['published', 'private'] as const;
-  const packs = await fleet.ask('router-0', (node) => Promise.all(kinds.map((kind) => node.priors({ kind }))));
+  const packs = await Promise.all(kinds.map((kind) => fleet.node('router-0').client.priors({ kind })));
   return packs.map((found) => Math.round(found?.pack.priors.find((prior) => prior.model === model)?.mass ?? 0));
 }
 
@@ -118,7 +111,8 @@ const roundsIn = (all: readonly Total[]): string[] =>
   all.flatMap(({ rounds }) => rounds.map(({ fleet, round }) => `${fleet}/${round}`));
 
 it('counts each round in exactly one verifiable total despite crashes', async () => {
-  await Promise.all([publish(east, 'm', 30), publish(west, 'n', 50)]);
+  await publish(east, 'm', 30);
+  await publish(west, 'n', 50);
   await eventually('both are counted', async () => requestsIn(await totals()).join() === '30,50');
   expect(requestsIn(await totals('east'))).toEqual([0, 50]);
   // A node learns about a model that only the other fleet has used. Its own fleet's rounds count once, and other fleets
@@ -148,7 +142,7 @@ it('counts each round in exactly one verifiable total despite crashes', async ()
   await expect(check([west, east])).rejects.toThrow('"code": "bad_signature"');
 
   // An unreachable cohort is left out, and the others continue.
-  if (east.coordinator) await kill(east.coordinator);
+  await east.coordinator?.stop();
   await publish(west, 'm', 5);
   await eventually('the other one is counted', async () => requestsIn(await totals()).join() === '35,57');
   await eventually('the parent to report the outage', async () => (await fetch(`${parentUrl}/readyz`)).status === 503);

@@ -22,7 +22,7 @@ const router = (changes: Record<string, string> = {}): Record<string, string> =>
   SECAGG_ID: 'r1',
   SECAGG_PORT: '0',
   SECAGG_CLUSTER: fleet.cluster,
-  SECAGG_COORDINATOR_URL: fleet.origin,
+  SECAGG_COORDINATOR_URL: fleet.url,
   SECAGG_DATA_DIR: fleet.at('data-r1'),
   SECAGG_IDENTITY_KEY_FILE: fleet.at('fleet/parties/r1/identity.key'),
   SECAGG_AUTHORITY_KEY_FILE: fleet.at('fleet/authority.pub'),
@@ -45,12 +45,13 @@ async function doctor(environment: Record<string, string>, ...args: string[]) {
 }
 
 beforeAll(async () => {
-  await fleet.create(['--committee', '4', '--threshold', '2', '--candidates', 'r1,r2,r3,r4']);
+  const plan = { minParticipantsPerGroup: 5, maxParticipants: 8, privacy: { epsilon: 0.1 } };
+  await fleet.create(['--committee', '4', '--threshold', '2', '--candidates', 'r1,r2,r3,r4'], plan);
   const now = jest.spyOn(Date, 'now').mockReturnValue(Date.now() - 30 * DAY_MS);
   await json('fleet', 'issue', 'old', '--roles', 'router', '--days', '1', '--dir', fleet.at('fleet'));
   now.mockRestore();
   await json('fleet', 'roster', '--dir', fleet.at('fleet'));
-  await fleet.startCoordinator({ minParticipantsPerGroup: 5, maxParticipants: 8, privacy: { epsilon: 0.1 } });
+  await fleet.startCoordinator();
   other = await listening(page);
 }, 600_000);
 afterEach(() => {
@@ -59,7 +60,7 @@ afterEach(() => {
 });
 afterAll(async () => {
   page.close();
-  await fleet.remove();
+  await fleet.close();
 });
 
 it('lists its checks and finds no problem in a correct setup', async () => {
@@ -79,7 +80,7 @@ it('lists its checks and finds no problem in a correct setup', async () => {
 });
 
 it('queries a running coordinator about itself', async () => {
-  const own = { SECAGG_CONFIG: fleet.at('coordinator.json'), SECAGG_PORT: new URL(fleet.origin).port };
+  const own = { SECAGG_CONFIG: fleet.at('coordinator.json'), SECAGG_PORT: new URL(fleet.url).port };
   const { codes, findings } = await doctor(own);
   expect(codes).toEqual([]);
   expect(findings.map(({ check }) => check)).toEqual(
@@ -159,7 +160,7 @@ it("reports errors from the service's own configuration check", async () => {
 
 describe('status', () => {
   it('shows the committee and exits with 2 if attention is needed', async () => {
-    const { status, out } = await secagg('status', fleet.origin);
+    const { status, out } = await secagg('status', fleet.url);
     expect(out).toMatch(/^fleet trial: degraded\n/);
     expect(out).toContain('committee  0 of 4 seats; 3 decide a round, 2 open a sum');
     expect(out).toContain('no_epoch: ');
@@ -167,7 +168,7 @@ describe('status', () => {
   });
 
   it('lists the same problems as the doctor in a fleet directory', async () => {
-    await json('fleet', 'coordinator', fleet.origin, '--dir', fleet.at('fleet'));
+    await json('fleet', 'coordinator', fleet.url, '--dir', fleet.at('fleet'));
     const { findings } = await doctor({ SECAGG_FLEET_DIR: fleet.at('fleet') });
     const { due } = JSON.parse((await secagg('status', '--json')).out) as Overview;
     expect(findings.map(({ check }) => check)).toEqual(
@@ -180,10 +181,10 @@ describe('status', () => {
     const setCoordinator = (url: string) => json('fleet', 'coordinator', url, '--dir', fleet.at('fleet'));
 
     beforeEach(async () => {
-      await setCoordinator(fleet.origin);
+      await setCoordinator(fleet.url);
       process.env = { ...before, SECAGG_FLEET_DIR: fleet.at('fleet'), SECAGG_CONFIG: fleet.at('router-node.json') };
     });
-    afterAll(() => setCoordinator(fleet.origin));
+    afterAll(() => setCoordinator(fleet.url));
 
     it('checks the fleet and warns about the variable', async () => {
       const { out, err } = await secagg('status', '--json');
@@ -198,20 +199,19 @@ describe('status', () => {
       expect(status).toBe(1);
     });
 
-    it('does not warn if a URL is passed', async () => expect((await secagg('status', fleet.origin)).err).toBe(''));
+    it('does not warn if a URL is passed', async () => expect((await secagg('status', fleet.url)).err).toBe(''));
   });
 
   it('exits with 0 once the committee and enough routers are running', async () => {
     // A round needs five routers, and a revoked one does not count.
     await json('fleet', 'issue', 'r5', '--roles', 'router', '--dir', fleet.at('fleet'));
     await json('fleet', 'roster', '--revoke', 'old', '--dir', fleet.at('fleet'));
-    await json('fleet', 'publish', fleet.origin, '--dir', fleet.at('fleet'));
-    for (const id of fleet.ids) await fleet.startNode(id);
-    await fleet.startEpoch();
-    expect((await secagg('status', fleet.origin)).status).toBe(2);
-    await fleet.startNode('r5', { SECAGG_STORE_KEY_FILE: 'r1.store.key' });
-    await eventually('r5 has connected', async () => (await secagg('status', fleet.origin)).status === 0);
-    const found = await secagg('status', fleet.origin, '--json');
+    await json('fleet', 'publish', fleet.url, '--dir', fleet.at('fleet'));
+    await fleet.startNodes();
+    expect((await secagg('status', fleet.url)).status).toBe(2);
+    await fleet.startNode('r5', { SECAGG_STORE_KEY_FILE: fleet.at('r1.store.key') });
+    await eventually('r5 has connected', async () => (await secagg('status', fleet.url)).status === 0);
+    const found = await secagg('status', fleet.url, '--json');
     expect(found.status).toBe(0);
     expect(JSON.parse(found.out)).toMatchObject({
       state: 'well',
@@ -223,7 +223,7 @@ describe('status', () => {
   it("shows each node's last contact in the fleet directory", async () => {
     process.env = { ...before, SECAGG_FLEET_DIR: fleet.at('fleet') };
     await json('routers', 'invite', 'r6');
-    expect((await secagg('status', fleet.origin)).out).toMatch(/r5 {2}connected, last contact .*\ninvited {4}r6 /);
+    expect((await secagg('status', fleet.url)).out).toMatch(/r5 {2}connected, last contact .*\ninvited {4}r6 /);
     expect((await secagg('routers', 'list')).out).toMatch(/r6: has not joined[^]*r5.*connected, last contact/);
   });
 
@@ -235,7 +235,7 @@ describe('status', () => {
   it("lets the doctor show a running node's warnings with their fixes", async () => {
     const environment = router({ SECAGG_PORT: new URL(fleet.node('r1').url).port });
     await eventually('the doctor names the renamed model', async () => {
-      await fleet.ask('r1', (client) => client.rank({ task: 'chat', candidates: ['vendor/M'] }));
+      await fleet.node('r1').client.rank({ task: 'chat', candidates: ['vendor/M'] });
       const warning = (await doctor(environment)).findings.find(({ check }) => check === 'model_not_in_catalogue');
       return /vendor\/M \(did you mean m\?\).*aliasesFile/.test(`${warning?.detail} ${warning?.action}`);
     });
@@ -244,7 +244,7 @@ describe('status', () => {
   it("agrees with the doctor on a node's problems", async () => {
     const { url } = fleet.node('r2');
     const listDue = async () => (await fleet.status('r2')).due ?? [];
-    const rank = () => fleet.ask('r2', (client) => client.rank({ task: 'chat', candidates: ['m'] }));
+    const rank = () => fleet.node('r2').client.rank({ task: 'chat', candidates: ['m'] });
     await rank();
     expect(await listDue()).toContainEqual(expect.objectContaining({ reason: 'no_scores', severity: 'note' }));
     for (let request = 1; request < 100; request++) await rank();
@@ -268,7 +268,7 @@ describe('status', () => {
     const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1'];
     execFileSync('openssl', ['req', '-x509', ...curve, ...subject, '-keyout', key, '-out', cert], { stdio: 'pipe' });
     const tls = createTlsServer({ cert: readFileSync(cert), key: readFileSync(key) }, (socket) => {
-      const onward = connect(Number(new URL(fleet.origin).port), '127.0.0.1');
+      const onward = connect(Number(new URL(fleet.url).port), '127.0.0.1');
       for (const end of [socket, onward]) end.on('error', () => undefined);
       socket.pipe(onward).pipe(socket);
     });

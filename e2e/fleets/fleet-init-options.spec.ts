@@ -1,13 +1,7 @@
 /** Every option of `secagg fleet init` leads to a published round, with the configuration files that the CLI writes. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type ClusterBudget } from '@secagg/client';
-import { freePort } from '@secagg/test-support/ports';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Fleet } from '../support/fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
-const TIMEOUT_MS = 300_000;
 const ROUTERS = ['a', 'b', 'c'];
 const COMMON = '--cluster eu --models m --candidates a,b,c --committee 3 --threshold 2 --min-participants 3';
 const FLEETS = {
@@ -23,44 +17,21 @@ const FLEETS = {
     '--clock-tolerance-s 120 --tasks chat,search',
 };
 
-const directory = mkdtempSync(join(tmpdir(), 'secagg-init-options-'));
-const services = new EmbeddedServices();
-const started: Record<string, { url: string; cluster: string }> = {};
-afterAll(async () => {
-  await services.close();
-  rmSync(directory, { recursive: true, force: true });
-});
-
-const initArguments = (name: string, options: string, url: string): string[] => [
-  ...['fleet', 'init', name, '--json', '--dir', join(directory, name), '--coordinator', url],
-  ...`${COMMON} ${options}`.split(' '),
-];
-
 /** Follows docs/guide/reward-signals.md, and applies the settings that `join` asks the router's owner for. */
-async function startFleet(name: string, options: string): Promise<void> {
-  const url = `http://127.0.0.1:${await freePort()}`;
-  const dir = ['--dir', join(directory, name)];
-  const { coordinator, cluster } = await json(...initArguments(name, options, url));
-  await services.start('coordinator', String(coordinator));
+async function startFleet(fleet: Fleet, options: string): Promise<void> {
+  await fleet.initialise({ policy: `${COMMON} ${options}`, isScheduled: true });
+  await fleet.startCoordinator();
   for (const id of ROUTERS) {
-    const { invitations } = await json('routers', 'invite', id, '--organisation', id, ...dir);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    const { config, warnings = [] } = await json('join', url, invitation, '--dir', join(directory, `${name}-${id}`));
+    const { warnings = [] } = await fleet.secagg(...(await fleet.invite(id, `--organisation ${id}`)));
     const consent = (warnings as string[]).map((warning) => warning.split(' ').at(-1)?.split('=') as [string, string]);
-    await services.start('router-node', String(config), {
-      SECAGG_PORT: '0',
-      // Leaves time to prepare a contribution while the next fleet starts on the same machine.
-      SECAGG_PREPARE_MS: '12000',
-      ...Object.fromEntries(consent),
-    });
+    await fleet.startNode(id, Object.fromEntries(consent));
   }
-  await json('routers', 'approve', '--all', ...dir);
-  started[name] = { url, cluster: String(cluster) };
+  await fleet.operate('routers approve --all');
 }
 
 it('covers every option of fleet init', async () => {
   const { out } = await secagg('fleet', 'init', '--help');
-  const used = Object.entries(FLEETS).flatMap(([name, options]) => initArguments(name, options, ''));
+  const used = ['--json --dir --coordinator', COMMON, ...Object.values(FLEETS)].flatMap((line) => line.split(' '));
   const options = [...out.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)].map(([, option]) => option);
   expect(options).toContain('--unit');
   // --dry-run and --help create no fleet, and other specs cover the rest.
@@ -84,40 +55,34 @@ it('explains that a fleet of five needs all of its nodes', async () => {
   expect(routers).toMatch(/exactly 5 has no result while one node is down; run at least 6/);
 });
 
-describe('with the generated configuration', () => {
-  // The fleets start one after another, and their 30-second rounds overlap.
-  beforeAll(async () => {
-    for (const [name, options] of Object.entries(FLEETS)) await startFleet(name, options);
-  }, TIMEOUT_MS);
-
-  it.each(Object.keys(FLEETS))(
-    'publishes the first round of the fleet "%s"',
-    async (name) => {
-      const { url, cluster } = started[name];
-      const trust = ['--cluster', cluster, '--authority', join(directory, name, 'authority.pub')];
-      const { out, err } = await secagg('round', 'result', url, ...trust, '--wait-s', '200');
-      expect(err).toBe('');
-      expect(JSON.parse(out)).toMatchObject({
-        signal: { aggregation_round: 1, participant_count: 3 },
-        privacy: { unit: name === 'router' ? 'router' : 'request' },
-      });
-    },
-    TIMEOUT_MS,
-  );
-
-  it('projects the budget from the schedule after a single round', async () => {
-    const { url, cluster } = started.router;
-    const budget = (await (await fetch(`${url}/v1/clusters/${cluster}/budget`)).json()) as ClusterBudget;
-    // The lifetime budget pays for 185 rounds, at four rounds a day.
-    const daysLeft = (Date.parse(budget.outlook?.runs_out ?? '') - Date.now()) / 86_400_000;
-    expect(Math.abs(daysLeft - 185 / 4)).toBeLessThan(2);
+describe.each(Object.entries(FLEETS))('with the generated configuration of the fleet "%s"', (name, options) => {
+  let fleet: Fleet;
+  beforeAll(() => {
+    fleet = new Fleet(ROUTERS, name);
+    return startFleet(fleet, options);
   });
+  afterAll(() => fleet.close());
 
-  it('reports in doctor that no router is spare', async () => {
-    const environment = jest.replaceProperty(process, 'env', {
-      SECAGG_CONFIG: join(directory, 'exact', 'parties', 'coordinator', 'coordinator.json'),
+  it('publishes the first scheduled round', async () => {
+    expect(await fleet.readResult(await fleet.finishRound(await fleet.waitForRound()))).toMatchObject({
+      signal: { aggregation_round: 1, participant_count: 3 },
+      privacy: { unit: name === 'router' ? 'router' : 'request' },
     });
-    const { out } = await secagg('doctor').finally(() => environment.restore());
-    expect(out).toContain('no_spare_router: a round needs all 3 routers');
   });
+
+  if (name === 'router')
+    it('projects the budget from the schedule after a single round', async () => {
+      // The lifetime budget pays for 185 rounds, at four rounds a day.
+      const runsOut = (await fleet.client.budget(fleet.cluster))?.outlook?.runs_out ?? '';
+      expect(Math.abs((Date.parse(runsOut) - Date.now()) / 86_400_000 - 185 / 4)).toBeLessThan(2);
+    });
+
+  if (name === 'exact')
+    it('reports in doctor that no router is spare', async () => {
+      const environment = jest.replaceProperty(process, 'env', {
+        SECAGG_CONFIG: fleet.directory.at('parties', 'coordinator', 'coordinator.json'),
+      });
+      const { out } = await secagg('doctor').finally(() => environment.restore());
+      expect(out).toContain('no_spare_router: a round needs all 3 routers');
+    });
 });

@@ -1,14 +1,11 @@
 /** Four members call one model through four real sources, under their providers' ids, without aliases or tasks. */
-import { writeFileSync } from 'node:fs';
-import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
+import { type PublishedSignal } from '@secagg/client';
 import { type Connection, type ScriptedCall } from '@secagg/testbed/sources/calls';
 import { isSourceInstalled, sendCalls, type Source } from '@secagg/testbed/sources/send-calls';
 import { freePort } from '@secagg/test-support/ports';
-import { eventually } from '@secagg/test-support/wait';
 import { parse } from 'yaml';
-import { readJson } from '../../apps/cli/src/files';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
 
 interface Member extends Pick<ScriptedCall, 'model' | 'deployment'> {
   readonly source: Source;
@@ -34,38 +31,26 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 const SUCCESSES = sum(MEMBERS.map(({ successes }) => successes));
 const CALLS = SUCCESSES + sum(MEMBERS.map(({ failures }) => failures));
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 const nodes: { readonly url: string; readonly lines: GatewayLines }[] = [];
 
-const fetchJson = async <T>(url: string): Promise<T> => (await (await fetch(url)).json()) as T;
 const parseArguments = (line: string): string[] => line.split(' #')[0].split(' ').slice(1);
 const parseExports = (lines: readonly string[]): Record<string, string> =>
   Object.fromEntries([...lines.join('\n').matchAll(/^export (\w+)=(\S+)$/gm)].map(([, name, value]) => [name, value]));
 
 /**
- * The large epsilon lets a few lost calls fail the test. The fleet has no periods, because a period that is short enough
- * for a test would make reports expire on a slow machine.
+ * This is the end-to-end test of `--owners one`. The large epsilon lets a few lost calls fail the test. The fleet has
+ * no periods, because the sources do not follow the test's clock.
  */
 async function startFleet(): Promise<void> {
-  const names = MEMBERS.map(({ source }) => source);
-  const privacy = '--epsilon 300 --budget-epsilon 900';
-  await fleet.init(`--owners one --dev --nodes ${names.join()} --models ${MODEL},gpt-4o ${privacy}`);
-  const file = fleet.directory.at('parties/coordinator/coordinator.json');
-  const config = readJson(file) as { clusters: object[] };
-  // The round closes as soon as all four members have contributed.
-  const plan = { ...config.clusters[0], trigger: { kind: 'manual' }, maxParticipants: 4, durationMs: 120_000 };
-  writeFileSync(file, JSON.stringify({ ...config, clusters: [plan] }));
+  const options = `--models ${MODEL},gpt-4o --epsilon 300 --budget-epsilon 900`;
+  await fleet.initialise({ policy: `--owners one --dev --nodes ${fleet.ids.join()}`, options });
   await fleet.startCoordinator();
-  for (const name of names) {
-    const joined = await fleet.json(`join ${fleet.url} @${fleet.file} --port ${await freePort()}`, name);
-    await fleet.maintain();
-    const url = await fleet.services.start('router-node', fleet.at(name, 'router-node.json'), {
-      SECAGG_MAX_ROUND_RHO: '200',
-      SECAGG_BUDGET_RHO: '200',
-      SECAGG_PREPARE_MS: '10000',
-      SECAGG_RETRY_MAX_MS: '500',
-    });
-    nodes.push({ url, lines: joined.connect_gateway as GatewayLines });
+  for (const id of fleet.ids) {
+    const port = String(await freePort());
+    const [joined] = await fleet.enrol([id], `--port ${port}`);
+    const settings = { SECAGG_PORT: port, SECAGG_MAX_ROUND_RHO: '200', SECAGG_BUDGET_RHO: '200' };
+    nodes.push({ url: (await fleet.startNode(id, settings)).url, lines: joined.connect_gateway as GatewayLines });
   }
 }
 
@@ -93,21 +78,6 @@ async function makeCalls({ source, successes, failures, ...names }: Member, inde
   return (await sendCalls(source, url, calls, await connectSource(source, lines))).slice(failures);
 }
 
-async function runRound(): Promise<PublishedSignal> {
-  const { cluster } = fleet.directory.policy().clusters[0];
-  const operator = fleet.directory.at('parties/operator');
-  await eventually('the first epoch', async () => {
-    const { status, err } = await secagg('round', 'start', fleet.url, '--cluster', cluster, '--operator', operator);
-    if (status !== 0 && !err.includes('epoch')) throw new Error(err);
-    return status === 0;
-  });
-  const { url } = nodes[0];
-  const hasResult = async (): Promise<boolean> =>
-    (await fetchJson<RouterNodeStatus>(`${url}/v1/status`)).signal_round === 1;
-  await eventually('the result', hasResult, 180_000);
-  return fetchJson(`${url}/v1/signal`);
-}
-
 const isInstalled = MEMBERS.every(({ source }) => isSourceInstalled(source));
 if (!isInstalled) process.stderr.write('SKIPPED: not all four sources are installed (.ci/install-programs)\n');
 
@@ -117,11 +87,12 @@ if (!isInstalled) process.stderr.write('SKIPPED: not all four sources are instal
   let published: PublishedSignal;
 
   beforeAll(async () => {
-    fleet = new MaintainedFleet();
+    fleet = new Fleet(MEMBERS.map(({ source }) => source));
     await startFleet();
     waitedMs = (await Promise.all(MEMBERS.map(makeCalls))).flat();
     for (const { lines } of nodes) nameChecks.push(await secagg(...parseArguments(lines.then_check[0])));
-    published = await runRound();
+    await fleet.runRound();
+    published = (await fleet.node(fleet.ids[0]).client.signal()) as PublishedSignal;
   }, 600_000);
   afterAll(() => fleet.close());
 

@@ -13,20 +13,20 @@ let renewing: ChildProcess | undefined;
 
 afterAll(() => {
   renewing?.kill('SIGKILL');
-  return fleet.remove();
+  return fleet.close();
 });
 
 const documents = async () => (await fleet.status('router-0')).documents;
 
 it('publishes freshness statements directly to a coordinator and a node', async () => {
-  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0']);
-  await fleet.startCoordinator(plan);
+  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0'], plan);
+  await fleet.startCoordinator();
   await fleet.startNode('router-0');
   await eventually('its documents', async () => (await documents())?.freshness === 'fresh');
   await fleet.secagg('fleet', 'roster');
   await fleet.secagg('fleet', 'publish', fleet.node('router-0').url);
   expect(await documents()).toMatchObject({ policy: 1, roster: 2, freshness: 'fresh' });
-  await fleet.secagg('fleet', 'publish', fleet.origin, fleet.node('router-0').url);
+  await fleet.secagg('fleet', 'publish', fleet.url, fleet.node('router-0').url);
 });
 
 it('renews statements repeatedly with an online key', async () => {
@@ -35,8 +35,8 @@ it('renews statements repeatedly with an online key', async () => {
   const script = await bundled('cli');
   renewing = spawn(
     process.execPath,
-    [script, 'fleet', 'freshness', 'renew', fleet.origin, fleet.node('router-0').url, '--every', '0.0002'],
-    { cwd: fleet.folder, env: { PATH: process.env.PATH ?? '' }, stdio: 'ignore' },
+    [script, 'fleet', 'freshness', 'renew', fleet.url, fleet.node('router-0').url, '--every', '0.0002'],
+    { cwd: fleet.root, env: { PATH: process.env.PATH ?? '' }, stdio: 'ignore' },
   );
   const seen = new Set<string>();
   await eventually('three newer statements', async () => {

@@ -1,43 +1,35 @@
-/** Six unmodified GAP-371 routers send signals to a fleet with default privacy. One node is behind a faulty proxy. */
+/**
+ * Six unmodified GAP-371 routers send signals to a fleet without `--owners`, with default privacy. One node is behind a
+ * faulty proxy.
+ */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
-import { Launcher } from '@secagg/sandbox/launcher';
-import { freePort } from '@secagg/test-support/ports';
-import { eventually } from '@secagg/test-support/wait';
 import { bundled } from '@secagg/testbed/bundles';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
-import { TrialFleet } from '../support/trial-fleet';
-
-jest.setTimeout(300_000);
+import { Fleet } from '../support/fleet';
 
 const ids = Array.from({ length: 6 }, (_, i) => `router-${i}`);
 const [BEHIND_PROXY, KILLED, ROUNDING] = [0, 1, 5];
-const fleet = new TrialFleet(ids);
-const launcher = new Launcher();
+const fleet = new Fleet(ids);
 const joined: Record<string, unknown>[] = [];
 const urls: string[] = [];
 /** The number of attempts of each upload through the proxy. */
 const uploads = new Map<string, number>();
 let proxy: TestProxy;
 
-const run = (line: string) => fleet.secagg(...line.split(' '), '--json');
 const get = async <T>(url: string, path: string) => (await (await fetch(url + path)).json()) as T;
-const waitUntilReady = (url: string) =>
-  eventually(`${url} is ready`, async () => (await fetch(`${url}/readyz`)).ok, 120_000);
 
-async function startNode(i: number) {
-  const environment = { SECAGG_PORT: '0' };
-  urls[i] = await launcher.start(ids[i], await bundled('router-node'), String(joined[i].config), { environment }).url;
+async function startNode(i: number): Promise<void> {
+  const settings: Record<string, string> = i === BEHIND_PROXY ? { SECAGG_COORDINATOR_URL: proxy.origin } : {};
+  urls[i] = (await fleet.startNode(ids[i], settings, i === KILLED ? bundled : undefined)).url;
 }
 
 beforeAll(async () => {
-  const origin = `http://127.0.0.1:${await freePort()}`;
-  await run(`fleet init acme --cluster eu --coordinator ${origin} --models gpt-4 --tasks chat,code`);
-  const config = fleet.at('fleet/parties/coordinator/coordinator.json');
-  await launcher.start('coordinator', await bundled('coordinator'), config).url;
+  await fleet.initialise({ policy: '--cluster eu --models gpt-4 --tasks chat,code' });
+  const { url: origin } = await fleet.startCoordinator();
   proxy = await TestProxy.start(async (request) => {
     if (request.method !== 'POST' || !request.path.endsWith('/contributions')) return forwardRequest(request, origin);
     const attempt = (uploads.get(request.path) ?? 0) + 1;
@@ -45,24 +37,17 @@ beforeAll(async () => {
     if (attempt === 1) return once(request.gone, 'abort').then(() => undefined);
     return attempt === 2 ? { status: 502, body: Buffer.from('bad gateway') } : forwardRequest(request, origin);
   });
-  const { invitations } = (await run(`routers invite ${ids.join(' ')}`)) as { invitations: { join: string }[] };
-  for (const [i, invitation] of invitations.entries()) {
-    const line = invitation.join.replace(/^.*?secagg /, '').replace(origin, i === BEHIND_PROXY ? proxy.origin : origin);
-    const rounding = i === ROUNDING ? ' --signal-rate-decimals 2' : '';
-    joined.push(await run(`${line} --signal-cluster-hash production_cluster_EU --signal-periods-disjoint${rounding}`));
+  for (const [i, id] of ids.entries()) {
+    const options = '--signal-cluster-hash production_cluster_EU --signal-periods-disjoint';
+    joined.push(...(await fleet.enrol([id], options + (i === ROUNDING ? ' --signal-rate-decimals 2' : ''))));
   }
-  await run('routers approve --all');
   await Promise.all(ids.map((_, i) => startNode(i)));
-  await Promise.all([origin, ...urls].map(waitUntilReady));
-  // A new fleet starts its first round immediately.
-  const isDecided = async () => (await get<RouterNodeStatus>(urls[1], '/v1/status')).participations[0]?.decision;
-  await eventually('the first round is decided', async () => Boolean(await isDecided()), 120_000);
+  await fleet.waitForNodes();
 });
 
 afterAll(async () => {
-  await launcher.killAll();
+  await fleet.close();
   await proxy?.stop();
-  await fleet.remove();
 });
 
 /** Returns a router's successes and requests by pair. They differ between routers and between periods. */
@@ -83,14 +68,11 @@ it.each([1, 2, 3])('gives every node the true success rates of period %i', async
   for (const i of ids.keys())
     expect(await sendSignal(i, period)).toBe('204 signal_not_in_catalogue, signal_fields_withheld');
   if (period === 2) {
-    await launcher.get(ids[KILLED]).kill();
+    await fleet.stopNode(ids[KILLED]);
     await startNode(KILLED);
-    await waitUntilReady(urls[KILLED]);
   }
-  const { round } = await run('round start --force');
+  await fleet.runRound();
   for (const [i, url] of urls.entries()) {
-    const hasResult = async () => (await get<RouterNodeStatus>(url, '/v1/status')).signal_round === round;
-    await eventually(`${ids[i]} has verified the round`, hasResult, 120_000);
     const { signal, details, withheld, privacy, local_signal } = await get<PublishedSignal>(url, '/v1/signal');
     expect(signal.participant_count).toBe(6);
     expect(privacy.epsilon).toBeLessThanOrEqual(0.5);
@@ -107,7 +89,7 @@ it.each([1, 2, 3])('gives every node the true success rates of period %i', async
 });
 
 it('names the pair that the catalogue lacks', async () => {
-  expect((await run(`names ${urls[0]}`)).keys).toMatchObject([{ key: 'gpt-4:poetry', waiting: 30 }]);
+  expect((await fleet.operate(`names ${urls[0]}`)).keys).toMatchObject([{ key: 'gpt-4:poetry', waiting: 30 }]);
 });
 
 it('states in join and the status that routed requests are not covered', async () => {

@@ -1,43 +1,25 @@
 /** Follows docs/reference/storage.md, "Move from a file to PostgreSQL". */
-import { CoordinatorClient } from '@secagg/client';
-import { freePort } from '@secagg/test-support/ports';
-import { eventually } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { LATE_SLOT } from '../support/send-slot';
-import { kill, TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the tests of a move to it');
-const plan = { minParticipantsPerGroup: 2, maxParticipants: 2, privacy: { epsilon: 0.5 } };
 
 (server ? describe : describe.skip)('after a move from a file to PostgreSQL', () => {
-  let fleet: TrialFleet;
-  let client: CoordinatorClient;
+  let fleet: Fleet;
   let round: number;
 
-  async function runRound(): Promise<number> {
-    await eventually('a committee', async () => (await client.overview()).epoch !== null);
-    const number = await fleet.startRound(60_000);
-    expect(await fleet.outcome(number)).toMatchObject({ phase: 'published' });
-    for (const id of fleet.ids) await fleet.settled(id, number);
-    return number;
-  }
-
   beforeAll(async () => {
-    fleet = new TrialFleet(['router-0', 'router-1']);
-    await fleet.create('--committee 1 --threshold 1 --min-participants 2 --assumed-colluders 0'.split(' '));
-    const config = { port: await freePort(), autoEpochs: true, epochSetupTimeoutMs: 2000 };
-    const original = await fleet.startCoordinator(plan, config);
-    client = new CoordinatorClient({ url: fleet.origin });
-    await Promise.all(fleet.ids.map((id) => fleet.startNode(id, LATE_SLOT)));
-    await runRound();
-    await kill(original);
-    await fleet.startCoordinator(plan, config, { DATABASE_URL: server?.createDatabase() ?? '' });
-    round = await runRound();
-  }, 600_000);
+    fleet = new Fleet();
+    await fleet.start({ options: '--models m' });
+    await fleet.runRound();
+    await fleet.coordinator?.stop();
+    await fleet.startCoordinator({ DATABASE_URL: server?.createDatabase() ?? '' });
+    await fleet.operate('fleet maintain --once');
+    round = await fleet.runRound();
+  });
   afterAll(async () => {
-    await client?.close();
-    await fleet.remove();
+    await fleet.close();
     server?.stop();
   });
 
@@ -49,17 +31,17 @@ const plan = { minParticipantsPerGroup: 2, maxParticipants: 2, privacy: { epsilo
   it('skips round numbers', () => expect(round).toBeGreaterThan(4096));
 
   it('reports the loss of the regression history', async () =>
-    expect((await client.overview()).due).toContainEqual(
+    expect((await fleet.client.overview()).due).toContainEqual(
       expect.objectContaining({ reason: 'regression_history_incomplete', severity: 'note' }),
     ));
 
-  it('has no evidence against any party', async () => expect(await client.evidenceList()).toEqual([]));
+  it('has no evidence against any party', async () => expect(await fleet.client.evidenceList()).toEqual([]));
 
   it('no longer serves the earlier round', () =>
-    expect(fleet.secagg('audit', fleet.origin, '--round', '1')).rejects.toThrow('NOT VERIFIED'));
+    expect(fleet.secagg('audit', fleet.url, '--round', '1')).rejects.toThrow('NOT VERIFIED'));
 
   it('retains the earlier privacy charge only on the nodes', async () => {
-    const budget = await client.budget(fleet.cluster);
+    const budget = await fleet.client.budget(fleet.cluster);
     expect((await fleet.status('router-0')).privacy?.spent_rho).toBeCloseTo(2 * (budget?.rho.spent ?? 0), 6);
   });
 });

@@ -2,54 +2,29 @@
  * Runs complete rounds over a network that drops, duplicates, delays and truncates messages, behind proxies that cut
  * off long polls, and with skewed clocks.
  */
-import { writeFileSync } from 'node:fs';
+import { eventually } from '@secagg/test-support/wait';
+import { bundled } from '@secagg/testbed/bundles';
+import { waitUntilPrepared } from '@secagg/testbed/held-round';
+import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Fault, startFaultyProxy } from '../support/faulty-proxy';
-import { LATE_SLOT } from '../support/send-slot';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
-const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { rho: 'unsafe-none' } };
-const settings = { ...LATE_SLOT, SECAGG_UNSAFE_NO_NOISE: 'true' };
-const policy = [
-  '--committee',
-  '4',
-  '--threshold',
-  '2',
-  '--min-participants',
-  '2',
-  '--assumed-colluders',
-  '0',
-  '--unsafe-no-noise',
-];
+const policy = { options: '--models m --tasks chat', isExact: true, minRouters: 3 };
 
-let fleet: TrialFleet;
-afterEach(() => fleet.remove());
+let fleet: Fleet;
+afterEach(() => fleet.close());
 
-const result = async (round: number): Promise<number> => {
-  const { signal } = (await fleet.secagg(
-    'round',
-    'result',
-    fleet.origin,
-    '--cluster',
-    fleet.cluster,
-    '--round',
-    String(round),
-    '--authority',
-    'fleet/authority.pub',
-  )) as {
-    signal: { reward_signals: Record<string, { total_samples: number }> };
-  };
-  return signal.reward_signals['m:chat'].total_samples;
-};
+const countRequests = async (round: number): Promise<number> =>
+  (await fleet.readResult(round)).signal.reward_signals['m:chat'].total_samples;
 
 it('completes rounds despite network faults and interrupted long polls', async () => {
-  fleet = new TrialFleet(ids);
-  await fleet.create(policy);
-  await fleet.sealOperator();
-  const { url } = await fleet.startCoordinator(plan, {
-    epochSetupTimeoutMs: 60_000,
-    timings: { reportGraceMs: 8000, answerGraceMs: 8000, proposalTimeoutMs: 60_000 },
-  });
+  fleet = new Fleet(ids);
+  await fleet.initialise(policy);
+  const timings = { reportGraceMs: 8000, answerGraceMs: 8000, proposalTimeoutMs: 60_000 };
+  fleet.configure({}, { epochSetupTimeoutMs: 60_000, timings });
+  const { url } = await fleet.startCoordinator();
+  await fleet.enrol();
   const faults = new Set<Fault>();
   const proxy = await startFaultyProxy({
     target: url,
@@ -59,14 +34,11 @@ it('completes rounds despite network faults and interrupted long polls', async (
     onFault: (fault) => faults.add(fault),
   });
   try {
-    await Promise.all(ids.map((id) => fleet.startNode(id, settings, proxy.origin)));
-    await fleet.startEpoch();
+    await fleet.startNodes({ SECAGG_COORDINATOR_URL: proxy.origin });
     for (let round = 1; round <= 3; round++) {
       for (const [i, id] of ids.entries()) await fleet.observe(id, 10 * round + i);
-      expect(await fleet.startRound(30_000)).toBe(round);
-      expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 4 });
-      for (const id of ids) await fleet.settled(id, round);
-      expect(await result(round)).toBe(40 * round + 6);
+      expect(await fleet.runRound()).toBe(round);
+      expect(await countRequests(round)).toBe(40 * round + 6);
     }
     for (const id of ids) {
       const { observations, receipts_not_honoured, participations } = await fleet.status(id);
@@ -90,27 +62,31 @@ it('completes rounds despite network faults and interrupted long polls', async (
 });
 
 it('excludes only the node whose clock skew exceeds the tolerance', async () => {
-  fleet = new TrialFleet([...ids, 'router-4']);
-  await fleet.create([...policy, '--clock-tolerance-s', '300']);
-  writeFileSync(
-    fleet.at('shift.cjs'),
-    'const off = Number(process.env.CLOCK_OFF_MS); const now = Date.now; Date.now = () => now() + off;',
-  );
-  const shifted = (offMs: number) => ({
-    ...settings,
-    NODE_OPTIONS: `--require ${fleet.at('shift.cjs')}`,
-    CLOCK_OFF_MS: String(offMs),
-  });
-  await fleet.startCoordinator({ ...plan, maxParticipants: 5 });
+  fleet = new Fleet([...ids, 'router-4']);
+  await fleet.initialise({ ...policy, options: `${policy.options} --clock-tolerance-s 300`, hasPeriods: false });
+  await fleet.startCoordinator();
+  await fleet.enrol();
   // The last node is not a candidate, because an epoch needs signatures from all of its members.
-  const offsets = [240_000, -240_000, 0, 0, 600_000];
-  await Promise.all(fleet.ids.map((id, i) => fleet.startNode(id, shifted(offsets[i]))));
-  await fleet.startEpoch();
+  const skewsMs = { 'router-0': 240_000, 'router-1': -240_000, 'router-4': 600_000 };
+  const clocks = await Promise.all(
+    Object.entries(skewsMs).map(async ([id, skewMs]) => {
+      const clock = new ShiftedClock();
+      clock.advance(skewMs);
+      await fleet.startNode(id, { CLOCK_SHIFT_FILE: clock.environment.CLOCK_SHIFT_FILE }, bundled);
+      return clock;
+    }),
+  );
+  await fleet.startNodes();
   for (const [i, id] of fleet.ids.entries()) await fleet.observe(id, 10 + i);
-  const round = await fleet.startRound(10_000);
-  expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 4 });
-  for (const id of ids) await fleet.settled(id, round);
-  expect(await result(round)).toBe(46);
+  const held = await fleet.startRound('--max-participants 4');
+  await eventually('the rejection', async () => (await fleet.status('router-4')).last_refusal !== null);
+  await waitUntilPrepared(
+    ids.map((id) => fleet.node(id).client),
+    held.number,
+  );
+  for (const clock of clocks) clock.releaseSlots();
+  const round = await fleet.finishRound(held, ids);
+  expect(await countRequests(round)).toBe(46);
   const wrong = await fleet.status('router-4');
   expect(wrong.last_refusal).toMatchObject({
     round,

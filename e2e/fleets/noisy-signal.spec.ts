@@ -10,24 +10,21 @@ let round: number;
 // The count is 300 with a standard error of about 20, and the latency is 1 s with a standard error of about 3 s.
 beforeAll(async () => {
   const policy = '--unit router --epsilon 300 --budget-epsilon 900 --min-participants 3 --assumed-colluders 0';
-  await fleet.create(`${policy} --candidates a,b,c --committee 3`.split(' '));
   const fields = { unitsPerRequest: 1024 };
   const routerClipNorm = REQUESTS * requestNorm({ fields: defaultFields(fields) });
   const privacy = { unit: 'router', routerClipNorm, rho: 60 };
-  await fleet.startCoordinator({ minParticipantsPerGroup: 3, maxParticipants: 3, fields, privacy });
-  const limits = { SECAGG_MAX_ROUND_RHO: '100', SECAGG_BUDGET_RHO: '100', SECAGG_PREPARE_MS: '4000' };
-  await Promise.all(fleet.ids.map((id) => fleet.startNode(id, { SECAGG_PRIVACY_UNIT: 'router', ...limits })));
-  await fleet.startEpoch();
+  const plan = { minParticipantsPerGroup: 3, fields, privacy };
+  await fleet.create(`${policy} --candidates a,b,c --committee 3`.split(' '), plan);
+  await fleet.startCoordinator();
+  await fleet.startNodes({ SECAGG_PRIVACY_UNIT: 'router', SECAGG_MAX_ROUND_RHO: '100', SECAGG_BUDGET_RHO: '100' });
   for (const id of fleet.ids) await fleet.observe(id, REQUESTS);
-  round = await fleet.startRound(30_000);
-  await fleet.outcome(round);
-  await fleet.settled('a', round);
-}, 300_000);
-afterAll(() => fleet.remove());
+  round = await fleet.runRound();
+});
+afterAll(() => fleet.close());
 
 it.each([
   ['node', () => `${fleet.node('a').url}/v1/signal`],
-  ['coordinator', () => `${fleet.origin}/v1/clusters/${fleet.cluster}/signal`],
+  ['coordinator', () => `${fleet.url}/v1/clusters/${fleet.cluster}/signal`],
 ])('the %s withholds the pair and returns its estimates separately', async (_, url) => {
   const { signal, withheld, noisy } = (await (await fetch(url())).json()) as PublishedSignal;
   expect(signal.reward_signals).toEqual({});
@@ -36,7 +33,7 @@ it.each([
 });
 
 it('recovers the complete result from the transcript', async () => {
-  const result = await fleet.secagg('round', 'result', fleet.origin, '--cluster', fleet.cluster, '--round', `${round}`);
+  const result = await fleet.readResult(round);
   expect(result).toHaveProperty(['signal', 'reward_signals', 'm:chat', 'avg_latency']);
   expect(result).toHaveProperty('withheld_by_services', [{ key: 'm:chat', reason: 'noise' }]);
 });

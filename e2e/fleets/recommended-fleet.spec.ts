@@ -14,16 +14,14 @@ import {
   splitTranscript,
   verifyAnnouncement,
   verifyEpoch,
+  verifyFleet,
 } from '@secagg/protocol';
-import { type ClusterHash } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
-import { readJson } from '../../apps/cli/src/files';
 import { findReaderKeys } from '../../apps/cli/src/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { EmbeddedServices } from '../support/embedded-services';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
 import { createRequests, MODEL_NAMES, summarise } from '../support/uneven-traffic';
 import { runClassesRound } from '../support/classes-round';
 
@@ -35,42 +33,7 @@ const NODES = ['dead', ...HONEST, 'faulty'];
 const PAIR_LIMIT = 2500;
 const SECOND_AUDITOR = resolve(__dirname, '../../tools/testing/second-auditor/audit.mjs');
 
-let fleet: MaintainedFleet;
-let cluster: ClusterHash;
-const failingNodes = new EmbeddedServices();
-
-/** Returns the URLs of the honest nodes. */
-async function startFleet(input: string): Promise<string[]> {
-  await fleet.init(
-    `--owners several --input ${input} --models ${MODEL_NAMES.join()} --nodes ${NODES.join()} --every-s 10`,
-  );
-  [{ cluster }] = fleet.directory.policy().clusters;
-  // The test starts the rounds, so that all traffic is in one period even on a slow machine.
-  const file = fleet.directory.at('parties/coordinator/coordinator.json');
-  const config = readJson(file) as { clusters: { trigger: object }[] };
-  config.clusters[0].trigger = { kind: 'manual' };
-  writeFileSync(file, JSON.stringify(config));
-  await fleet.startCoordinator();
-  for (const name of NODES)
-    await fleet.json(`join ${fleet.url} @${fleet.directory.at('invitations', `${name}.txt`)}`, name);
-  await fleet.maintain();
-  const start = (services: EmbeddedServices, name: string): Promise<string> =>
-    services.start('router-node', fleet.at(name, 'router-node.json'), { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '6000' });
-  for (const name of ['dead', 'faulty']) await start(failingNodes, name);
-  return Promise.all(HONEST.map((name) => start(fleet.services, name)));
-}
-
-/** Starts a round as soon as its period allows. If a slow node makes it abort, the retry covers the same traffic. */
-async function runRound(during?: () => Promise<void>): Promise<PublishedResult> {
-  const start = async (): Promise<boolean> => (await secagg('round', 'start', '--max-participants', '8')).status === 0;
-  for (let attempt = 1; ; attempt++) {
-    await eventually('the start of a round', start, 180_000);
-    await during?.();
-    const { status, out, err } = await secagg('round', 'result', '--wait-s', '180');
-    if (status === 0) return JSON.parse(out) as PublishedResult;
-    if (attempt === 3) throw new Error(err);
-  }
-}
+let fleet: Fleet;
 
 async function send(method: string, url: string, body: object): Promise<void> {
   const headers = { 'content-type': 'application/json' };
@@ -89,7 +52,7 @@ function reportSignal(url: string, router: number): Promise<void> {
     schema_version: 1,
     aggregation_round: 1,
     participant_count: 1,
-    cluster_hash: cluster,
+    cluster_hash: fleet.cluster,
     timestamp: new Date().toISOString(),
     request_bounds: { latency_s: 60 },
     reward_signals: Object.fromEntries(entries.filter(([, entry]) => entry.total_samples > 0)),
@@ -100,19 +63,19 @@ function reportSignal(url: string, router: number): Promise<void> {
 async function sendInvalidVector(client: CoordinatorClient): Promise<void> {
   const { keys } = findReaderKeys({ node: fleet.at('faulty') });
   const identity = { id: 'faulty', secretKey: keys?.secretKeys[0] } as Identity;
-  const view = await fleet.fetchPublished();
-  const open = await client.openRound(cluster, { after: 0, router: identity.id, waitMs: 0 });
+  const view = verifyFleet(fleet.directory.publicKey(), await client.fleet());
+  const open = await client.openRound(fleet.cluster, { after: 0, router: identity.id, waitMs: 0 });
   if (!open) throw new Error('no round is open');
   const round = verifyAnnouncement(view, verifyEpoch(view, open.epoch_certificate, Date.now()), open.announcement);
   const { fields } = round.config.layout;
   const vector = Float64Array.from({ length: round.dimension }, (_, i) => -3000 * fields[i % fields.length].scale);
   const { bytes } = buildContribution(round, identity, vector, random, Date.now(), 'invalid-proof');
-  await Promise.allSettled([client.contribute(cluster, round.config.round, bytes)]);
+  await Promise.allSettled([client.contribute(fleet.cluster, round.config.round, bytes)]);
 }
 
 async function saveTranscript(round: number): Promise<string> {
   const key = fleet.directory.publicKey();
-  const transcript = await withCoordinator(fleet.url, {}, (client) => client.transcript(cluster, round));
+  const transcript = await fleet.client.transcript(fleet.cluster, round);
   const result = publishedResult(auditTranscript(key, transcript) as OpenedRound);
   for (const [name, content] of splitTranscript(key, transcript, result)) {
     mkdirSync(dirname(fleet.at('transcript', name)), { recursive: true });
@@ -128,19 +91,16 @@ describe.each([
   let result: PublishedResult;
 
   beforeAll(async () => {
-    fleet = new MaintainedFleet();
-    process.env.SECAGG_FLEET_DIR = fleet.directory.path;
-    const urls = await startFleet(input);
-    await runRound();
-    await failingNodes.close();
-    for (const [router, url] of urls.entries()) await report(url, router);
-    result = await runRound(() => withCoordinator(fleet.url, { node: fleet.at('faulty') }, sendInvalidVector));
+    fleet = new Fleet(NODES);
+    await fleet.start({ options: `--input ${input} --models ${MODEL_NAMES.join()} --tasks chat` });
+    await eventually('a committee', async () => (await fleet.client.currentEpoch()) !== undefined);
+    for (const id of ['dead', 'faulty']) await fleet.stopNode(id);
+    for (const [router, id] of HONEST.entries()) await report(fleet.node(id).url, router);
+    const round = await fleet.startRound();
+    await withCoordinator(fleet.url, { node: fleet.at('faulty') }, sendInvalidVector);
+    result = await fleet.readResult(await fleet.finishRound(round));
   });
-  afterAll(async () => {
-    delete process.env.SECAGG_FLEET_DIR;
-    await failingNodes.close();
-    await fleet.close();
-  });
+  afterAll(() => fleet.close());
 
   it('counts the honest nodes, and names only the faulty one', async () => {
     expect(result).toMatchObject({ participants: HONEST, invalid_inputs: [{ router: 'faulty' }] });

@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
 import { withRouterNode } from '../../apps/cli/src/services';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Services } from '../support/services';
 import { MaintainedFleet } from '../support/maintained-fleet';
 
 jest.setTimeout(120_000);
@@ -17,7 +17,7 @@ afterAll(() => fleet.close());
 
 /** Runs a node until it has the policy, and returns the rho that its ledger has spent. */
 async function runNode(name: string): Promise<number | undefined> {
-  const services = new EmbeddedServices();
+  const services = new Services();
   try {
     const url = await services.start('router-node', fleet.at(name, 'router-node.json'), { SECAGG_PORT: '0' });
     const fetchPrivacy = async () => (await withRouterNode(url, undefined, (node) => node.status())).privacy;

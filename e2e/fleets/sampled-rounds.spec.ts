@@ -1,17 +1,14 @@
 /** Switches a running fleet to sampled rounds and back. The tests share one fleet and depend on each other. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
+import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
 import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@secagg/protocol';
-import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { freePort } from '@secagg/test-support/ports';
-import { Launcher } from '@secagg/sandbox/launcher';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
 
 jest.setTimeout(300_000);
 
@@ -24,49 +21,16 @@ const CAUTIOUS = 'd';
 const RELEASES = ['c4b41d3e', '61420082', 'f2396c9b'] as const;
 const ALL = [...CURRENT, CAUTIOUS, ...RELEASES];
 
-const directory = mkdtempSync(join(tmpdir(), 'secagg-sampled-'));
-const dir = ['--dir', join(directory, 'fleet')];
+const fleet = new Fleet(ALL, 'sampled');
 const released = new Map<string, ReturnType<typeof extractRelease>>(RELEASES.map((id) => [id, extractRelease(id)]));
-const launcher = new Launcher();
 const nodes: Record<string, RouterNodeClient> = {};
 const urls: Record<string, string> = {};
-let coordinator: CoordinatorClient;
 let cluster: string;
 let url: string;
 
 const runScript = async (...args: string[]): Promise<string> => (await promisify(execFile)('node', args)).stdout;
 
-async function start(name: string, script: string, config: string, environment = {}): Promise<void> {
-  await launcher.spawn({
-    name,
-    script,
-    cwd: directory,
-    environment: { SECAGG_CONFIG: config, ...environment },
-  }).url;
-}
-
-const startNode = (id: string, script: string) =>
-  start(id, script, join(directory, id, 'router-node.json'), {
-    SECAGG_RETRY_MAX_MS: '300',
-    SECAGG_SEND_SPREAD_MS: '0',
-  });
-
-/** Starts rounds until one is published with these nodes, because a node on a busy machine may miss its slot. */
-async function publishRound(ids: readonly string[]): Promise<PublishedSignal> {
-  const size = String(ids.length);
-  for (;;) {
-    let out = '';
-    const options = ['--min-participants', size, '--max-participants', size];
-    await eventually('a round starts', async () => ({ out } = await secagg('round', 'start', ...options)).status === 0);
-    const { round } = JSON.parse(out) as { round: number };
-    if ((await coordinator.roundStatus(cluster, round, { waitMs: 55_000 }))?.phase !== 'published') continue;
-    for (const id of ids)
-      await eventually(`${id} settles`, async () =>
-        (await nodes[id].status()).participations.some((entry) => entry.round === round && entry.state === 'included'),
-      );
-    return (await json('round', 'result', '--round', String(round))) as PublishedSignal;
-  }
-}
+const readResult = async (round: number) => (await json('round', 'result', '--round', `${round}`)) as PublishedSignal;
 
 async function switchSampling(state: 'on' | 'off'): Promise<Record<string, unknown>> {
   const answer = await json('fleet', 'sampling', state, '--json');
@@ -81,42 +45,25 @@ async function getHoursToNextRound(): Promise<number> {
 }
 
 beforeAll(async () => {
-  process.env.SECAGG_FLEET_DIR = dir[1];
-  url = `http://127.0.0.1:${await freePort()}`;
-  const made = await json('fleet', 'init', 'sampled', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
-  cluster = String(made.cluster);
+  const made = await fleet.initialise({ policy: INIT, isScheduled: true });
+  ({ cluster, url } = fleet);
   const config = String(made.coordinator);
-  const text = readFileSync(config, 'utf8')
-    .replace('"latencySamples": true', '"latencySamples": false')
-    .replace('"durationMs": 30000', '"durationMs": 12000');
-  writeFileSync(config, text.replace('"everyMs"', '"maxSkippedIntervals": 0, "everyMs"'));
-  coordinator = new CoordinatorClient({ url });
-  await start('coordinator', await bundled('coordinator'), config);
+  const text = readFileSync(config, 'utf8').replace('"latencySamples":true', '"latencySamples":false');
+  writeFileSync(config, text.replace('"everyMs"', '"maxSkippedIntervals":0,"everyMs"'));
+  await fleet.startCoordinator();
   for (const id of ALL) {
-    const { invitations } = await json('routers', 'invite', id, ...dir);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    const port = await freePort();
-    const joinArgs = ['join', url, invitation, '--dir', join(directory, id), '--port', String(port)];
+    const joinArgs = await fleet.invite(id);
     // Node c is upgraded after it has joined.
     const release = released.get(id === 'c' ? RELEASES[0] : id);
     if (!release && id !== CAUTIOUS) joinArgs.push('--max-drawn-epsilon', '4');
     await (release ? runScript(release('cli'), ...joinArgs) : json(...joinArgs));
-    urls[id] = `http://127.0.0.1:${port}`;
-    nodes[id] = new RouterNodeClient({ url: urls[id] });
   }
-  await json('routers', 'approve', '--all', ...dir);
-  await Promise.all([
-    ...[...CURRENT, CAUTIOUS].map(async (id) => startNode(id, await bundled('router-node'))),
-    ...[...released].map(([id, release]) => startNode(id, release('router-node'))),
-  ]);
+  await json('routers', 'approve', '--all');
+  await Promise.all(ALL.map((id) => fleet.startNode(id, {}, released.get(id))));
+  for (const id of ALL) ({ url: urls[id], client: nodes[id] } = fleet.node(id));
 });
 
-afterAll(async () => {
-  delete process.env.SECAGG_FLEET_DIR;
-  await launcher.killAll();
-  await Promise.all([coordinator, ...Object.values(nodes)].map((client) => client.close()));
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => fleet.close());
 
 describe('after `fleet sampling on`', () => {
   let result: PublishedSignal;
@@ -124,10 +71,13 @@ describe('after `fleet sampling on`', () => {
   const getSpent = () => Promise.all(RELEASES.map(async (id) => (await nodes[id].status()).privacy?.spent_rho));
 
   it('publishes a sampled round with both epsilons', async () => {
-    expect((await publishRound(ALL)).privacy).not.toHaveProperty('sampling');
+    const first = await fleet.finishRound(await fleet.waitForRound());
+    expect((await readResult(first)).privacy).not.toHaveProperty('sampling');
     spentBefore = await getSpent();
     expect((await switchSampling('on')).sampling).toMatch(/epsilon 1\.00, or 4\.32 for a request that is known/);
-    result = await publishRound(CURRENT);
+    const sampled = await fleet.startRound('--min-participants 3 --max-participants 3');
+    await eventually('the rejection', async () => (await nodes[CAUTIOUS].status()).last_refusal !== null);
+    result = await readResult(await fleet.finishRound(sampled, CURRENT));
     expect(result.participants).toEqual(CURRENT);
     expect(result.privacy).toMatchObject({
       epsilon: expect.closeTo(0.5, 4),
@@ -149,9 +99,8 @@ describe('after `fleet sampling on`', () => {
   });
 
   it('prints and records the higher epsilon for a new member', async () => {
-    const { invitations } = await json('routers', 'invite', 'e', ...dir);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    const run = (...args: string[]) => json('join', url, invitation, '--dir', join(directory, 'e'), ...args);
+    const joinArgs = await fleet.invite('e');
+    const run = (...args: string[]) => json(...joinArgs, ...args);
     const { privacy, config } = await run();
     expect(String(privacy)).toMatch(/epsilon 1 per round and a budget of epsilon 8,.*up to 4\.3\d against/);
     expect(readFileSync(String(config), 'utf8')).toMatch(/"maxDrawnEpsilon": 4\.3\d/);
@@ -187,7 +136,7 @@ describe('after `fleet sampling on`', () => {
       summary: expect.arrayContaining([expect.stringContaining('at most 3.94')]),
       epsilon: { spent: privacy?.spent_epsilon, request: privacy?.request_epsilon },
     });
-    expect(await coordinator.budget(cluster)).toMatchObject({ ...stated, warnings: [] });
+    expect(await fleet.client.budget(cluster)).toMatchObject({ ...stated, warnings: [] });
     const getLatest = async () => (await nodes.a.priors())?.pack.rounds.at(0);
     await eventually(
       'the priors use the round',
@@ -197,11 +146,18 @@ describe('after `fleet sampling on`', () => {
   });
 
   it('passes both audits', async () => {
-    const transcript = join(directory, 'transcript');
-    const { status, out } = await secagg('audit', url, '--cluster', 'eu', '--authority', join(dir[1], 'authority.pub'));
+    const transcript = fleet.at('transcript');
+    const { status, out } = await secagg(
+      'audit',
+      url,
+      '--cluster',
+      'eu',
+      '--authority',
+      fleet.directory.at('authority.pub'),
+    );
     expect({ status, out }).toEqual({ status: 0, out: expect.stringMatching(/epsilon 3\.93\d for a request that/) });
-    const published = await coordinator.transcript(cluster, result.signal.aggregation_round);
-    const authority = decodeAuthorityKey(readFileSync(join(dir[1], 'authority.pub')));
+    const published = await fleet.client.transcript(cluster, result.signal.aggregation_round);
+    const authority = decodeAuthorityKey(readFileSync(fleet.directory.at('authority.pub')));
     // The command adds two fields that signal.json does not contain.
     const signal = { ...result, bounds: undefined, withheld_by_services: undefined };
     for (const [name, content] of splitTranscript(authority, published, signal as unknown as PublishedResult)) {
@@ -221,7 +177,7 @@ describe('after `fleet sampling on`', () => {
 describe('after `fleet sampling off`', () => {
   it('publishes an ordinary round that includes the released nodes', async () => {
     await switchSampling('off');
-    expect((await publishRound(ALL)).privacy).not.toHaveProperty('sampling');
+    expect((await readResult(await fleet.runRound())).privacy).not.toHaveProperty('sampling');
   });
 });
 

@@ -1,99 +1,67 @@
 /**
- * A model degrades in a fleet with default privacy whose routers send only precomputed signals. Each change is more
- * than 20 standard errors, and no assertion depends on the absence of false alarms for the healthy model.
+ * A model degrades in a fleet whose routers send only precomputed signals. Each change is more than 20 standard errors,
+ * and no assertion depends on the absence of false alarms for the healthy model.
  */
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type FleetRegressions, type PublishedSignal, RouterNodeClient } from '@secagg/client';
-import { Launcher } from '@secagg/sandbox/launcher';
-import { freePort } from '@secagg/test-support/ports';
+import { type FleetRegressions, type PublishedSignal } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { bundled } from '@secagg/testbed/bundles';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 jest.setTimeout(600_000);
 
 const WAIT_MS = 180_000;
 const [HEALTHY, DEGRADED, RECOVERED] = [0.8, 0.5, 0.95];
-/** These settings only shorten the wait before a node sends. */
-const NODE_SETTINGS = { SECAGG_PORT: '0', SECAGG_MAX_REQUESTS_PER_ROUND: '10000', SECAGG_SEND_SPREAD_MS: '0' };
 const METRIC = /^secure_agg_model_regressions\{.*model="large",measure="success"\} 1$/m;
 const SENTENCE = 'model_regressed: the success rate of large fell by';
 
 const ids = Array.from({ length: 7 }, (_, i) => `router-${i}`);
 const OFFLINE = ids[6];
-const fleet = new TrialFleet(ids);
-const launcher = new Launcher();
-const coordinatorConfig = fleet.at('fleet/parties/coordinator/coordinator.json');
-const configs = new Map<string, string>();
-const nodes = new Map<string, string>();
+const KILLED = ids[0];
+const fleet = new Fleet(ids);
+const coordinatorConfig = fleet.directory.at('parties/coordinator/coordinator.json');
 let origin: string;
 let reportPath: string;
 let round = 0;
 
-const run = (line: string) => fleet.secagg(...line.split(' '), '--json');
 const get = async <T>(url: string) => (await (await fetch(url)).json()) as T;
 const getReport = (url: string) => get<FleetRegressions>(url + (url === origin ? reportPath : '/v1/regressions'));
 const hasMetric = async (url: string) => METRIC.test(await (await fetch(`${url}/metrics`)).text());
-const listServices = () => [origin, ...nodes.values()];
+const listNodes = () => [...fleet.nodes.values()].map(({ url }) => url);
+const listServices = () => [origin, ...listNodes()];
 const isLarge = ({ model }: { model: string }) => model === 'large';
-const startCoordinator = async () => launcher.start('coordinator', await bundled('coordinator'), coordinatorConfig).url;
-
-async function enrol(names: readonly string[]): Promise<void> {
-  const { invitations } = (await run(`routers invite ${names.join(' ')}`)) as { invitations: { join: string }[] };
-  for (const [i, invitation] of invitations.entries()) {
-    const line = invitation.join.replace(/^.*?secagg /, '');
-    const { config } = await run(`${line} --signal-cluster-hash production_cluster_EU --signal-periods-disjoint`);
-    configs.set(names[i], String(config));
-  }
-  await run('routers approve --all');
-}
-
-async function startNode(id: string): Promise<string> {
-  const options = { environment: NODE_SETTINGS };
-  const url = await launcher.start(id, await bundled('router-node'), String(configs.get(id)), options).url;
-  nodes.set(id, url);
-  return url;
-}
-
-async function waitUntilReady(): Promise<void> {
-  for (const url of [...listServices().map((service) => `${service}/readyz`), `${origin}/v1/epochs/current`])
-    await eventually(`${url} succeeds`, async () => (await fetch(url)).ok, WAIT_MS);
-}
+const enrol = (names: readonly string[]) =>
+  fleet.enrol(names, '--signal-cluster-hash production_cluster_EU --signal-periods-disjoint');
+const startNode = async (id: string) => (await fleet.startNode(id)).url;
 
 async function runRound(successRate: number): Promise<void> {
-  await waitUntilReady();
+  await fleet.waitForNodes();
   round += 1;
   const counts = JSON.stringify({ 'large:chat': [4000 * successRate, 4000], 'small:chat': [2800, 4000] });
-  for (const url of nodes.values())
+  for (const url of listNodes())
     await promisify(execFile)('python3', [join(__dirname, '../support/gap371_router.py'), url, String(round), counts]);
-  await run(`round start --force --max-participants ${nodes.size}`);
+  await fleet.runRound();
   for (const url of listServices())
     await eventually(`${url} has round ${round}`, async () => (await getReport(url)).rounds.includes(round), WAIT_MS);
 }
 
 beforeAll(async () => {
-  origin = `http://127.0.0.1:${await freePort()}`;
-  const { cluster } = await run(
-    `fleet init acme --cluster eu --coordinator ${origin} --models large,small --tasks chat`,
-  );
-  reportPath = `/v1/clusters/${String(cluster)}/regressions`;
-  const config = JSON.parse(readFileSync(coordinatorConfig, 'utf8')) as { clusters: { trigger: object }[] };
-  config.clusters[0].trigger = { kind: 'manual' };
-  writeFileSync(coordinatorConfig, JSON.stringify(config));
-  await startCoordinator();
+  // The Python routers do not follow the test's clock, and the test reads the report without a key.
+  const options = '--input signals --models large,small --tasks chat --requests-per-pair 4000 --readers anyone';
+  await fleet.initialise({ options, hasPeriods: false });
+  reportPath = `/v1/clusters/${fleet.cluster}/regressions`;
+  ({ url: origin } = await fleet.startCoordinator({}, bundled));
   await enrol(ids);
-  await Promise.all(ids.map(startNode));
+  await fleet.startNode(KILLED, {}, bundled);
+  await fleet.startNodes();
 });
 
-afterAll(async () => {
-  await launcher.killAll();
-  await fleet.remove();
-});
+afterAll(() => fleet.close());
 
 describe('before the first round', () => {
   it('has nothing to audit', async () => {
@@ -124,8 +92,7 @@ describe('when a model has degraded', () => {
   let report: FleetRegressions;
 
   beforeAll(async () => {
-    await launcher.get(OFFLINE).kill();
-    nodes.delete(OFFLINE);
+    await fleet.stopNode(OFFLINE);
     while (round < 8) await runRound(DEGRADED);
     report = await getReport(origin);
   });
@@ -134,9 +101,8 @@ describe('when a model has degraded', () => {
     expect(report.regressions.filter(isLarge)).toMatchObject([
       { measure: 'success', start: { round: 7 }, change: { value: expect.closeTo(DEGRADED - HEALTHY, 1) } },
     ]);
-    for (const url of nodes.values()) {
-      const client = new RouterNodeClient({ url });
-      expect(await client.regressions().finally(() => client.close())).toEqual(report);
+    for (const { url, client } of fleet.nodes.values()) {
+      expect(await client.regressions()).toEqual(report);
       expect((await get<PublishedSignal>(`${url}/v1/signal`)).privacy.epsilon).toBeLessThanOrEqual(0.5);
     }
   });
@@ -146,7 +112,7 @@ describe('when a model has degraded', () => {
       expect(await secagg('status', url)).toMatchObject({ status: 2, out: expect.stringContaining(SENTENCE) });
       expect(await hasMetric(url)).toBe(true);
     }
-    await waitUntilReady();
+    for (const url of listServices()) expect((await fetch(`${url}/readyz`)).status).toBe(200);
   });
 
   it('gives the same report on a node that was offline', async () => {
@@ -156,16 +122,16 @@ describe('when a model has degraded', () => {
   });
 
   it('retains the report after kill -9', async () => {
-    await Promise.all(['coordinator', ids[0]].map((id) => launcher.get(id).kill()));
-    const url = await startNode(ids[0]);
+    await Promise.all([fleet.coordinator?.stop(), fleet.stopNode(KILLED)]);
+    const url = await startNode(KILLED);
     expect((await secagg('status', url)).out).toContain(SENTENCE);
     expect(await getReport(url)).toEqual(report);
-    await startCoordinator();
+    await fleet.startCoordinator();
     expect(await getReport(origin)).toEqual(report);
   });
 
   it('recomputes the same report from the transcripts', async () => {
-    const audit = await run('audit --regressions');
+    const audit = await fleet.operate('audit --regressions');
     expect({ ...(audit.report as object), rounds: audit.rounds, unavailable_rounds: [] }).toEqual(report);
   });
 

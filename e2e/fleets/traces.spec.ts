@@ -3,8 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { join } from 'node:path';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { LATE_SLOT } from '../support/send-slot';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 interface Span {
   readonly traceId: string;
@@ -33,17 +32,17 @@ const types = new Set<string>();
 let collector: Server;
 /** If true, the collector accepts requests but never responds. */
 let isHanging = false;
-let fleet: TrialFleet;
+let fleet: Fleet;
 
 beforeAll(async () => {
   collector = createServer((request, response) => void receive(request, response));
   await listen(collector);
-  fleet = new TrialFleet(ids);
+  fleet = new Fleet(ids);
   // Use the shipped programs, which load OpenTelemetry from their own chunks.
   fleet.program = (app) => join(__dirname, '../../dist/apps', app, 'main.js');
 });
 afterAll(async () => {
-  await fleet.remove();
+  await fleet.close();
   collector.closeAllConnections();
   collector.close();
 });
@@ -75,20 +74,13 @@ it('joins the spans of all parties into one trace per round', async () => {
     OTEL_BSP_EXPORT_TIMEOUT: '120000',
     OTEL_EXPORTER_OTLP_TIMEOUT: '120000',
   };
-  const policy = ['--committee', '3', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'];
-  await fleet.create([...policy, '--unsafe-no-noise']);
-  await fleet.startCoordinator(
-    { minParticipantsPerGroup: 2, maxParticipants: 3, privacy: { rho: 'unsafe-none' } },
-    {},
-    tracing,
-  );
-  const settings = { ...LATE_SLOT, ...tracing, SECAGG_UNSAFE_NO_NOISE: 'true' };
+  await fleet.initialise({ options: '--models m --committee 3', minRouters: 3 });
+  await fleet.startCoordinator(tracing);
+  await fleet.enrol();
   const [binary, ...others] = ids;
-  await fleet.startNode(binary, { ...settings, OTEL_EXPORTER_OTLP_PROTOCOL: '' });
-  for (const id of others) await fleet.startNode(id, settings);
-  await fleet.startEpoch();
-  const round = await fleet.startRound(60_000);
-  expect(await fleet.outcome(round)).toMatchObject({ phase: 'published' });
+  await fleet.startNode(binary, { ...tracing, OTEL_EXPORTER_OTLP_PROTOCOL: '' });
+  await fleet.startNodes(tracing);
+  await fleet.runRound();
 
   const named = (name: string) => spans.filter((span) => span.name === name);
   const nodeSteps = ['contribute', 'settle', 'vote'];
@@ -109,6 +101,6 @@ it('joins the spans of all parties into one trace per round', async () => {
   expect([...types].sort()).toEqual(['POST /v1/traces application/json', 'POST /v1/traces application/x-protobuf']);
 
   isHanging = true;
-  expect(await fleet.outcome(await fleet.startRound(60_000))).toMatchObject({ phase: 'published' });
+  await fleet.runRound();
   expect(await fleet.coordinator?.process.stop()).toEqual({ code: 0, signal: null });
 });

@@ -7,8 +7,7 @@ import { join } from 'node:path';
 import { type PriorsPack } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { waitForRelease } from '../support/send-slot';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 const REQUEST_TYPES = [
   'code_generation',
@@ -19,17 +18,17 @@ const REQUEST_TYPES = [
   'factual_lookup',
   'general',
 ];
-const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
 /** Each model's success probability. */
 const models: Readonly<Record<string, number>> = { 'openai/gpt-4o:free': 0.9, 'ollama/llama3:8b': 0.5 };
-const PER_KEY = 70;
+const PER_KEY = 250;
 
-const fleet = new TrialFleet(ids);
-afterAll(() => fleet.remove());
+const fleet = new Fleet();
+afterAll(() => fleet.close());
 
 /** Generates traffic in the format of LiteLLM's `generic_api` callback. */
 function traffic(router: number): object[] {
   let id = 0;
+  const endTime = Date.now() / 1000;
   return REQUEST_TYPES.flatMap((task) =>
     Object.entries(models).flatMap(([model, success]) =>
       Array.from({ length: PER_KEY }, (_, i) => ({
@@ -39,8 +38,8 @@ function traffic(router: number): object[] {
         model_group: model,
         model,
         request_tags: [`task:${task}`],
-        startTime: 1_800_000_000,
-        endTime: 1_800_000_002,
+        startTime: endTime - 2,
+        endTime,
         total_tokens: 500,
         response_cost: 0.001,
         messages: [{ role: 'user', content: 'a secret prompt' }],
@@ -72,30 +71,11 @@ function expectEvaluationPriors(text: string): { request_type: string; model: st
   });
 }
 
-/** Runs rounds until one is published, because routers can miss their send slots on a busy machine. */
-async function publishedRound(): Promise<number> {
-  for (let tried = 0; tried < 10; tried++) {
-    const round = await fleet.startRound(8000);
-    if ((await fleet.outcome(round)).phase === 'published') return round;
-    await waitForRelease(fleet);
-  }
-  throw new Error('no round was published');
-}
-
 const packAt = (path: string): PriorsPack => JSON.parse(readFileSync(fleet.at(path), 'utf8')) as PriorsPack;
 
 it('turns LiteLLM traffic into verifiable priors for other gateways', async () => {
-  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0', '--min-participants', '4']);
-  await fleet.startCoordinator({
-    // Use the default tasks.
-    keys: undefined,
-    models: Object.keys(models),
-    minParticipantsPerGroup: 4,
-    maxParticipants: 4,
-    privacy: { epsilon: 1 },
-  });
-  for (const [i, id] of ids.entries()) {
-    await fleet.startNode(id);
+  await fleet.start({ options: `--models ${Object.keys(models).join()} --tasks ${REQUEST_TYPES.join()}` });
+  for (const [i, id] of fleet.ids.entries()) {
     const reply = await fetch(`${fleet.node(id).url}/v1/ingest/litellm`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
@@ -103,12 +83,10 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
     });
     expect(await reply.json()).toMatchObject({ accepted: 14 * PER_KEY, rejected: [] });
   }
-  await fleet.startEpoch();
-  const round = await publishedRound();
-  await fleet.settled('router-1', round);
+  const round = await fleet.runRound();
   const { url } = fleet.node('router-1');
   await eventually('priors of the round', async () => {
-    const found = await fleet.ask('router-1', (client) => client.priors({ kind: 'published' }));
+    const found = await fleet.node('router-1').client.priors({ kind: 'published' });
     return found?.pack.rounds.length === 1 && found.pack.priors.some(({ state }) => state === 'usable');
   });
 
@@ -119,8 +97,8 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   const written = await secagg('priors', 'export', url, '--out', 'pack.json');
   expect(written).toMatchObject({ status: 0, out: '' });
   const pack = packAt('pack.json');
-  expect(pack).toMatchObject({ kind: 'published', cluster: fleet.cluster, rounds: [{ round, participants: 4 }] });
-  expect(pack.rounds[0].epsilon).toBeLessThanOrEqual(1.0001);
+  expect(pack).toMatchObject({ kind: 'published', cluster: fleet.cluster, rounds: [{ round, participants: 5 }] });
+  expect(pack.rounds[0].epsilon).toBeLessThanOrEqual(0.5001);
   expect(pack.priors.every(({ own_requests: own }) => own === 0)).toBe(true);
 
   const { out } = await secagg('priors', 'export', url, '--format', 'litellm-adaptive');
@@ -128,7 +106,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   expect(priors.length).toBeGreaterThanOrEqual(10);
   for (const { model, mean } of priors) expect(Math.abs(mean - models[model])).toBeLessThan(0.25);
   expect(out).toMatch(
-    new RegExp(`^# Secagg priors, from published rounds only\\.\n# fleet trial, cluster ${fleet.cluster}\n`),
+    new RegExp(`^# Secagg priors, from published rounds only\\.\n# fleet acme, cluster ${fleet.cluster}\n`),
   );
   // Exporting from a pack gives the same result as exporting from its node.
   const fromPack = await secagg('priors', 'export', 'pack.json', '--format', 'litellm-adaptive');
@@ -152,7 +130,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   const roundsOnly = await verify('pack.json', '--rounds-only');
   expect(roundsOnly.status).toBe(0);
   expect(roundsOnly.out).toMatch(/^ROUNDS VERIFIED, NUMBERS NOT CHECKED/);
-  const checked = await verify('pack.json', '--coordinator', fleet.origin);
+  const checked = await verify('pack.json', '--coordinator', fleet.url);
   expect(checked).toMatchObject({ status: 0, err: '' });
   expect(checked.out).toContain(`all ${pack.priors.length} priors follow from the transcripts`);
   expect(checked.out).toContain(`1, ${round} to ${round}, each decided`);
@@ -167,7 +145,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
     expect(answer.status).toBe(1);
     return answer.err;
   };
-  const online = ['--coordinator', fleet.origin];
+  const online = ['--coordinator', fleet.url];
   const boosted = (of: PriorsPack): void => void (of.priors[0].success.alpha += 0.1);
   expect(await forged('boosted', boosted, ...online)).toContain(
     'priors.0.success.alpha differs from the value recomputed',
@@ -176,7 +154,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
     'expires_at',
   );
   expect(await forged('cheaper', (of) => (of.rounds[0].epsilon = 0.1), ...online)).toContain('epsilon');
-  expect(await forged('crowd', (of) => (of.rounds[0].participants = 40))).toContain('the decision has 4 routers');
+  expect(await forged('crowd', (of) => (of.rounds[0].participants = 40))).toContain('the decision has 5 routers');
   expect(await forged('other', (of) => (of.rounds[0].round = 7))).toContain('another round');
   expect(await forged('unproven', (of) => delete of.rounds[0].decision)).toContain('no decision');
 
@@ -192,7 +170,7 @@ it('turns LiteLLM traffic into verifiable priors for other gateways', async () =
   expect(own.status).toBe(0);
   expect(packAt('own.json').kind).toBe('private');
   expect(packAt('own.json').priors.some(({ own_requests: count }) => count > 0.95 * PER_KEY)).toBe(true);
-  expect(statSync(join(fleet.folder, 'own.json')).mode & 0o077).toBe(0);
+  expect(statSync(join(fleet.root, 'own.json')).mode & 0o077).toBe(0);
   const privately = await verify('own.json', ...online);
   expect(privately.status).toBe(1);
   expect(privately.err).toContain("private priors include the gateway's own requests");

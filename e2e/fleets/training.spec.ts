@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Services } from '../support/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(1_200_000);
@@ -26,7 +26,7 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
 (existsSync(python) ? describe : describe.skip)('with ten nodes and a total epsilon of 8', () => {
   const directory = mkdtempSync(join(tmpdir(), 'secagg-training-'));
   const dir = ['--dir', join(directory, 'fleet')];
-  const services = new EmbeddedServices();
+  const services = new Services();
   const urls: string[] = [];
   let coordinator: CoordinatorClient;
   let node: RouterNodeClient;

@@ -3,14 +3,9 @@
  * have the settings of `secagg fleet init --sampled`, including the noise and the secret coins. The test
  * acts as the gateways, and starts the rounds instead of waiting a day. The tests must run in order.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type PublishedSignal, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/test-support/ports';
+import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
-import { EmbeddedServices } from '../support/embedded-services';
-import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
 
 jest.setTimeout(900_000);
 
@@ -22,9 +17,7 @@ const ROUTERS = [0, 1, 2, 3, 4, 5].map((i) => `router-${i}`);
 const BATCH = 50;
 const CALL = { timeoutMs: 120_000 };
 
-const directory = mkdtempSync(join(tmpdir(), 'secagg-trial-rounds-'));
-const dir = ['--dir', join(directory, 'fleet')];
-const services = new EmbeddedServices();
+const fleet = new Fleet(ROUTERS, 'trial');
 const nodes: RouterNodeClient[] = [];
 
 /** Ranks and reports requests, with a score whenever the node asks for one. */
@@ -41,20 +34,12 @@ async function sendTraffic(node: RouterNodeClient, count: number, scores: Record
   }
 }
 
-/** Runs a round and waits until every node has the result. A round aborts if a busy machine delays a node. */
+/** Runs a round and waits until every node ranks with its result. */
 async function publishRound(): Promise<PublishedSignal> {
-  const size = String(ROUTERS.length);
-  for (;;) {
-    let out = '';
-    const start = ['round', 'start', '--min-participants', size, '--max-participants', size];
-    await eventually('a round to start', async () => ({ out } = await secagg(...start)).status === 0);
-    const { round } = JSON.parse(out) as { round: number };
-    const result = await secagg('round', 'result', '--round', String(round), '--wait-s', '120');
-    if (result.status !== 0) continue;
-    for (const node of nodes)
-      await eventually('the new priors', async () => (await node.priors())?.pack.rounds.at(0)?.round === round);
-    return JSON.parse(result.out) as PublishedSignal;
-  }
+  const round = await fleet.runRound(ROUTERS, `--min-participants ${ROUTERS.length}`);
+  for (const node of nodes)
+    await eventually('the new priors', async () => (await node.priors())?.pack.rounds.at(0)?.round === round);
+  return (await nodes[0].signal()) as PublishedSignal;
 }
 
 const listChoices = (some: readonly RouterNodeClient[]): Promise<string[]> =>
@@ -67,38 +52,17 @@ async function findPublishedLeader(node: RouterNodeClient): Promise<string | und
 }
 
 beforeAll(async () => {
-  process.env.SECAGG_FLEET_DIR = dir[1];
-  const url = `http://127.0.0.1:${await freePort()}`;
-  const options = ['--cluster', 'eu', '--sampled', '--coordinator', url, '--models', REQUEST.candidates.join()];
-  const configFile = String((await json('fleet', 'init', 'trial', ...dir, ...options)).coordinator);
-  const config = JSON.parse(readFileSync(configFile, 'utf8')) as { clusters: { trigger?: object }[] };
-  delete config.clusters[0].trigger;
-  writeFileSync(configFile, JSON.stringify(config));
-  await services.start('coordinator', configFile);
-  const configs: string[] = [];
-  for (const id of ROUTERS) {
-    const { invitations } = await json('routers', 'invite', id, ...dir);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    configs.push(String((await json('join', url, invitation, '--dir', join(directory, id))).config));
-  }
-  await json('routers', 'approve', '--all', ...dir);
-  const settings = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '5000', SECAGG_SEND_SPREAD_MS: '0' };
+  await fleet.initialise({ policy: `--cluster eu --sampled --models ${REQUEST.candidates.join()}` });
+  await fleet.startCoordinator();
+  await fleet.enrol();
   // The first gateway has no scores of its own, so it can learn only from the others.
-  const started = configs.map((file, i) =>
-    services.start('router-node', file, {
-      ...settings,
-      ...(i === 0 && { SECAGG_FLEET_ADVICE: 'follow' }),
-    }),
-  );
-  for (const nodeUrl of await Promise.all(started)) nodes.push(new RouterNodeClient({ url: nodeUrl }));
+  await fleet.startNode(ROUTERS[0], { SECAGG_FLEET_ADVICE: 'follow' });
+  await fleet.startNodes();
+  nodes.push(...ROUTERS.map((id) => fleet.node(id).client));
   for (const node of nodes) await eventually('a ready node', async () => !(await node.status()).not_ready?.length);
 });
 
-afterAll(async () => {
-  delete process.env.SECAGG_FLEET_DIR;
-  await Promise.all([...nodes.map((node) => node.close()), services.close()]);
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => fleet.close());
 
 describe('after a sampled round in an honest fleet', () => {
   let result: PublishedSignal;

@@ -1,16 +1,13 @@
 /** Runs a vector schedule on two coordinator processes that share PostgreSQL. The tests run in order. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { type Overview, RouterNodeClient, type VectorResult } from '@secagg/client';
+import { type Overview, type VectorResult } from '@secagg/client';
 import { epsilonToRho } from '@secagg/dp-noise';
-import { Launcher } from '@secagg/sandbox/launcher';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { bundled } from '@secagg/testbed/bundles';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { EmbeddedServices } from '../support/embedded-services';
-import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
+import { type Running } from '../support/services';
+import { secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(300_000);
 
@@ -18,39 +15,36 @@ const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the test of vector schedules');
 
 const INIT =
-  '--cluster eu --vector-length 4 --l2-bound 1 --min-participants 2 --max-participants 2 --round-s 8 --decay 2% ' +
-  '--candidates a --committee 1 --threshold 1 --assumed-colluders 0 --json';
+  '--cluster eu --vector-length 4 --l2-bound 1 --min-participants 2 --max-participants 2 --decay 2% ' +
+  '--candidates a --committee 1 --threshold 1 --assumed-colluders 0';
 
 (server ? describe : describe.skip)('with two replicas and a schedule of two rounds', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-schedule-'));
-  const operate = (line: string) => json(...line.split(' '), '--dir', join(directory, 'fleet'));
-  const [launcher, services] = [new Launcher(), new EmbeddedServices()];
   const results: VectorResult[] = [];
+  let fleet: Fleet;
+  let replicas: Running[];
   let ports: number[];
   let settings: Record<string, string>;
-  let node: RouterNodeClient;
 
   /** The replicas get their database from the environment, so the CLI cannot see that they use this file. */
   async function changeSchedule(line: string): Promise<void> {
-    const { status, err } = await secagg(...line.split(' '), '--dir', join(directory, 'fleet'));
+    const { status, err } = await secagg(...line.split(' '));
     expect({ status, err }).toEqual({
       status: 0,
       err: expect.stringMatching(/^warning: cannot confirm .*DATABASE_URL.*\n?$/),
     });
   }
 
+  /** The first replica starts last, so that the fleet's client connects to it. */
   async function startReplicas(): Promise<void> {
-    const script = await bundled('coordinator');
-    for (const port of ports) {
-      const environment = { ...settings, SECAGG_PORT: String(port) };
-      await launcher.spawn({ name: String(port), script, cwd: directory, environment }).url;
-    }
+    replicas = [];
+    for (const port of [...ports].reverse())
+      replicas.push(await fleet.startCoordinator({ ...settings, SECAGG_PORT: String(port) }, bundled));
   }
 
   async function readResult(): Promise<void> {
-    let result: VectorResult | undefined;
-    while (!result) result = await node.vectorResult({ after: results.at(-1)?.round ?? 0, waitMs: 25_000 });
-    results.push(result);
+    const after = results.at(-1)?.round ?? 0;
+    await fleet.finishRound(await fleet.waitForRound(after));
+    results.push((await fleet.node('a').client.vectorResult({ after, waitMs: 25_000 })) as VectorResult);
   }
 
   async function waitForReplicas(what: string, check: (overview: Overview) => boolean): Promise<void> {
@@ -66,34 +60,23 @@ const INIT =
     due.some(({ reason }) => reason === 'schedule_finished');
 
   beforeAll(async () => {
-    ports = [await freePort(), await freePort()];
-    const made = await operate(`fleet init f --coordinator http://127.0.0.1:${ports[0]} ${INIT}`);
+    fleet = new Fleet(['a', 'b']);
+    await fleet.initialise({ policy: INIT });
+    ports = [Number(new URL(fleet.url).port), await freePort()];
     settings = {
-      SECAGG_CONFIG: String(made.coordinator),
       DATABASE_URL: (server as TestPostgres).createDatabase(),
       // Finished rounds leave the journal, so their count must survive in the snapshot.
       SECAGG_FINISHED_ROUND_RETENTION_MS: '1000',
     };
     await startReplicas();
-    const configs: string[] = [];
-    for (const [i, id] of ['a', 'b'].entries()) {
-      const { invitations } = await operate(`routers invite ${id}`);
-      const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-      configs.push(
-        String((await json('join', `http://127.0.0.1:${ports[i]}`, invitation, '--dir', join(directory, id))).config),
-      );
-    }
-    await operate('routers approve --all');
-    const environment = { SECAGG_PORT: '0', SECAGG_RETRY_MAX_MS: '300' };
-    await services.start('router-node', configs[1], environment);
-    node = new RouterNodeClient({ url: await services.start('router-node', configs[0], environment) });
+    await fleet.enrol();
+    await fleet.startNode('a');
+    await fleet.startNode('b', { SECAGG_COORDINATOR_URL: `http://127.0.0.1:${ports[1]}` });
   });
 
   afterAll(async () => {
-    await Promise.all([node?.close(), services.close()]);
-    await launcher.killAll();
+    await fleet.close();
     server?.stop();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   it('stops after the second result', async () => {
@@ -109,7 +92,7 @@ const INIT =
   });
 
   it('remains stopped after both replicas are killed', async () => {
-    for (const port of ports) await launcher.get(String(port)).kill();
+    for (const replica of replicas) await replica.stop();
     await startReplicas();
     await waitForReplicas('the end of the schedule', isFinished);
   });

@@ -1,71 +1,36 @@
-/** Follows docs/reference/vectors.md with real processes. The tests share one fleet and depend on each other. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** Follows docs/reference/vectors.md with one fleet. The tests depend on each other. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CoordinatorClient, RouterNodeClient, type VectorResult } from '@secagg/client';
-import { type RoundStatus, vectorToBytes } from '@secagg/schema';
+import { type RouterNodeClient, type VectorResult } from '@secagg/client';
+import { vectorToBytes } from '@secagg/schema';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
-import { Launcher } from '@secagg/sandbox/launcher';
-import { eventually } from '@secagg/test-support/wait';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet, type Program } from '../support/fleet';
 
 jest.setTimeout(240_000);
 
 const LENGTH = 10_000;
 /** Every round needs the three current nodes. The large epsilon makes each node's vector visible in the sum. */
 const INIT =
-  `--cluster eu --vector-length ${LENGTH} --l2-bound 1 --min-participants 3 --max-participants 3 --round-s 8 ` +
+  `--cluster eu --vector-length ${LENGTH} --l2-bound 1 --min-participants 3 --max-participants 3 ` +
   '--candidates a --committee 1 --threshold 1 --assumed-colluders 0 --epsilon 400 --budget-epsilon 4000';
 
-const directory = mkdtempSync(join(tmpdir(), 'secagg-vectors-'));
-const dir = ['--dir', join(directory, 'fleet')];
-const launcher = new Launcher();
+const CURRENT = ['a', 'b', 'c'];
+
+const fleet = new Fleet([...CURRENT, 'old'], 'vectors');
 const nodes: Record<string, RouterNodeClient> = {};
 const urls: Record<string, string> = {};
-let coordinator: CoordinatorClient;
-let cluster: string;
 
-async function start(name: string, script: string, environment: Record<string, string>): Promise<void> {
-  await launcher.spawn({ name, script, cwd: directory, environment }).url;
+/** A node retains its port, so that a waiting call survives a restart. Node b is a process, because it is killed. */
+async function startNode(id: string, program: Program | undefined = id === 'b' ? bundled : undefined): Promise<void> {
+  const port = id in urls ? new URL(urls[id]).port : String(await freePort());
+  await fleet.startNode(id, { SECAGG_PORT: port, SECAGG_MAX_ROUND_RHO: '1000', SECAGG_BUDGET_RHO: '4000' }, program);
+  ({ url: urls[id], client: nodes[id] } = fleet.node(id));
 }
 
-const startNode = async (id: string, script?: string) =>
-  start(id, script ?? (await bundled('router-node')), {
-    SECAGG_CONFIG: join(directory, id, 'router-node.json'),
-    SECAGG_MAX_ROUND_RHO: '1000',
-    SECAGG_BUDGET_RHO: '4000',
-    SECAGG_RETRY_MAX_MS: '300',
-    SECAGG_SEND_SPREAD_MS: '0',
-  });
-
-const kill = (id: string) => launcher.get(id).kill();
-
-async function startRound(): Promise<number> {
-  let out = '';
-  await eventually('a round starts', async () => ({ out } = await secagg('round', 'start')).status === 0);
-  return (JSON.parse(out) as { round: number }).round;
-}
-
-const getStatus = async (round: number, waitMs = 0) =>
-  (await coordinator.roundStatus(cluster, round, { waitMs })) as RoundStatus;
-
-/** Waits until a round has finished and the given nodes have settled it. */
-async function finishRound(round: number, ids = ['a', 'b', 'c']): Promise<string> {
-  const { phase } = await getStatus(round, 55_000);
-  for (const id of ids)
-    await eventually(`${id} settles`, async () => {
-      const { participations } = await nodes[id].status();
-      return participations.every(({ state }) => state !== 'sent' && state !== 'prepared');
-    });
-  return phase;
-}
-
-/** Starts rounds until one is published, because a node on a busy machine may miss its slot. */
-async function publishRound(): Promise<void> {
-  while ((await finishRound(await startRound())) !== 'published');
-}
+const publishRound = () => fleet.runRound(CURRENT);
 
 const spike = (index: number, value: number) => new Float32Array(LENGTH).fill(value, index, index + 1);
 
@@ -85,41 +50,19 @@ async function put(id: string, query: string, type: string, body: string | Uint8
 }
 
 beforeAll(async () => {
-  process.env.SECAGG_FLEET_DIR = dir[1];
-  const url = `http://127.0.0.1:${await freePort()}`;
-  const made = await json('fleet', 'init', 'vectors', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
-  cluster = String(made.cluster);
-  coordinator = new CoordinatorClient({ url });
-  await start('coordinator', await bundled('coordinator'), { SECAGG_CONFIG: String(made.coordinator) });
-  for (const id of ['a', 'b', 'c', 'old']) {
-    const { invitations } = await json('routers', 'invite', id, ...dir);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    const port = await freePort();
-    await json('join', url, invitation, '--dir', join(directory, id), '--port', String(port));
-    urls[id] = `http://127.0.0.1:${port}`;
-    nodes[id] = new RouterNodeClient({ url: urls[id] });
-  }
-  await json('routers', 'approve', '--all', ...dir);
+  await fleet.initialise({ policy: INIT });
+  await fleet.startCoordinator();
+  await fleet.enrol();
   // An earlier release does not know these settings, which today's `join` writes.
-  const oldConfig = join(directory, 'old/router-node.json');
+  const oldConfig = fleet.at('old/router-node.json');
   writeFileSync(
     oldConfig,
     JSON.stringify({ ...JSON.parse(readFileSync(oldConfig, 'utf8')), fleetAdvice: undefined, maxCostRatio: undefined }),
   );
-  await Promise.all([
-    startNode('a'),
-    startNode('b'),
-    startNode('c'),
-    startNode('old', extractRelease('61420082')('router-node')),
-  ]);
+  await Promise.all([startNode('a'), startNode('b'), startNode('c'), startNode('old', extractRelease('61420082'))]);
 });
 
-afterAll(async () => {
-  delete process.env.SECAGG_FLEET_DIR;
-  await launcher.killAll();
-  await Promise.all([coordinator, ...Object.values(nodes)].map((client) => client.close()));
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => fleet.close());
 
 describe('an invalid submission', () => {
   const zeros = JSON.stringify(new Array(LENGTH).fill(0));
@@ -151,7 +94,7 @@ describe('in the first round, for which node c has no vector', () => {
   });
 
   it('stores the vector sealed', () => {
-    const data = join(directory, 'b', 'data');
+    const data = fleet.at('b', 'data');
     const plain = Buffer.from(vectorToBytes(Float64Array.of(0, -30, 0))).toString('base64');
     const files = readdirSync(data).filter((name) => name.startsWith('observations.db'));
     expect(files.length).toBeGreaterThan(0);
@@ -159,7 +102,7 @@ describe('in the first round, for which node c has no vector', () => {
   });
 
   it('sums the clipped vectors, including one acknowledged before a kill', async () => {
-    await kill('b');
+    await fleet.stopNode('b');
     await startNode('b');
     await nodes.a.submitVector(spike(0, 1), { after: 0 });
     [result] = await Promise.all([nodes.a.aggregateVector(spike(0, 1), { after: 0 }), publishRound()]);
@@ -188,29 +131,23 @@ describe('in the first round, for which node c has no vector', () => {
     expect(status.participations).toEqual([]);
     expect((await nodes.old.budgetHistory()).entries).toEqual([]);
     expect((await fetch(`${urls.old}/healthz`)).status).toBe(200);
-    await kill('old');
+    await fleet.stopNode('old');
   });
 });
 
 describe('when a round aborts because a node is down', () => {
   it('sends the vector once, in the next round, despite a kill', async () => {
-    await kill('c');
+    await fleet.stopNode('c');
     const { after } = await nodes.b.submitVector(spike(2, 1));
     const waiting = nodes.b.aggregateVector(spike(2, 1), { after });
-    let round: number;
-    let status: string;
-    do {
-      round = await startRound();
-      await eventually('b has sent or the round has closed', async () => {
-        const { contributions, phase } = await getStatus(round);
-        return contributions === 2 || phase !== 'collecting';
-      });
-      ({ status } = await nodes.b.submitVector(spike(2, 1), { after }));
-    } while (status !== 'already_sent' && (await finishRound(round, ['a', 'b'])));
-    await kill('b');
-    expect(await finishRound(round, ['a'])).toBe('aborted');
+    const round = await fleet.startRound();
+    await round.send([nodes.a, nodes.b]);
+    expect(await nodes.b.submitVector(spike(2, 1), { after })).toMatchObject({ status: 'already_sent' });
+    await fleet.stopNode('b');
+    await round.close();
+    expect(await round.waitForOutcome()).toMatchObject({ phase: 'aborted' });
     await Promise.all([startNode('b'), startNode('c')]);
-    await finishRound(round);
+    for (const id of ['a', 'b']) await fleet.waitUntilSettled(id, round.number);
     await publishRound();
     const result = await waiting;
     expect(findSpikes(result)).toEqual({ 2: 1 });
@@ -221,7 +158,7 @@ describe('when a round aborts because a node is down', () => {
 describe('after `cluster set-vector` has changed the length', () => {
   it('contributes zeros instead of a vector of the old length', async () => {
     const { after } = await nodes.a.submitVector(spike(0, 1));
-    const changed = await json('cluster', 'set-vector', '--vector-length', '4', '--every-s', '86400', ...dir);
+    const changed = await json('cluster', 'set-vector', '--vector-length', '4', '--every-s', '86400');
     const warnings = [expect.stringContaining('can run out after 12 rounds (12 days)')];
     expect(changed).toMatchObject({ cluster: 'eu', vector: { length: 4, l2Bound: 1 }, warnings });
     await publishRound();

@@ -72,7 +72,10 @@ describe('secagg doctor --litellm', () => {
     link = await TestProxy.start((request) => intercept(request));
     await fleet.create(['--committee', '4', '--threshold', '2']);
     writeFileSync(fleet.at('token'), TOKEN, { mode: 0o600 });
-    await fleet.startNode('r1', { SECAGG_TOKEN_FILE: 'token' }, `http://127.0.0.1:${await freePort()}`);
+    await fleet.startNode('r1', {
+      SECAGG_TOKEN_FILE: fleet.at('token'),
+      SECAGG_COORDINATOR_URL: `http://127.0.0.1:${await freePort()}`,
+    });
     nodeUrl = fleet.node('r1').url;
     litellm = await startLitellm({
       folder: fleet.at('litellm'),
@@ -99,7 +102,7 @@ describe('secagg doctor --litellm', () => {
     await litellm?.process.stop();
     provider?.close();
     await link?.stop();
-    await fleet.remove();
+    await fleet.close();
   });
 
   it('follows one small call from the proxy to the node', async () => {

@@ -30,7 +30,7 @@ import {
 import { freePort } from '@secagg/test-support/ports';
 import { type Provider, type ProviderCall, startProvider } from '@secagg/sandbox/provider';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Services } from '../support/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 const TIMEOUT_MS = 900_000;
@@ -60,7 +60,7 @@ interface RoundResult {
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-quality-routing-'));
 const fleet = join(directory, 'fleet');
-const services = new EmbeddedServices();
+const services = new Services();
 const gateways: Litellm[] = [];
 const nodes: RouterNodeClient[] = [];
 let provider: Provider;

@@ -8,13 +8,13 @@ import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { describeComparisons, setUpComparisons } from '../../apps/cli/src/compare/node-set-up';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Services } from '../support/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(300_000);
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-watch-'));
-const services = new EmbeddedServices();
+const services = new Services();
 let gateway: MockGateway;
 let url: string;
 let fleet: Record<string, unknown>;
@@ -32,7 +32,7 @@ async function invite(directory = join(root, `member-${members}`)): Promise<{ co
 
 /** Starts a node with its saved configuration, and returns its status. */
 async function readStatus(directory: string): Promise<unknown> {
-  const node = new EmbeddedServices();
+  const node = new Services();
   const nodeUrl = await node.start('router-node', join(directory, 'router-node.json'), { SECAGG_PORT: '0' });
   const headers = { authorization: `Bearer ${readFileSync(join(directory, 'token.key'), 'utf8').trim()}` };
   return (await fetch(`${nodeUrl}/v1/status`, { headers })).json().finally(() => node.close());

@@ -27,7 +27,7 @@ import {
   type MockGateway,
   startMockGateway,
 } from '@secagg/test-support/mock-gateway';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Services } from '../support/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 const NODES = 5;
@@ -40,7 +40,7 @@ const NODE_SETTINGS = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '5000', SECAGG_SEND
 jest.setTimeout(1_200_000);
 
 (litellmProgram ? describe : describe.skip)('after a watched model has degraded', () => {
-  const services = new EmbeddedServices();
+  const services = new Services();
   const nodes: { url: string; token: string; client: RouterNodeClient }[] = [];
   let root: string;
   let findReleased: ReturnType<typeof extractRelease>;

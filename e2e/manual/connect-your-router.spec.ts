@@ -28,18 +28,18 @@ const fleet = new TrialFleet(['router-0']);
 const scratch = join(workspace, 'tmp', `connect-your-router-${process.pid}`);
 beforeAll(async () => {
   mkdirSync(scratch, { recursive: true });
-  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0']);
-  await fleet.startCoordinator({
+  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0'], {
     keys: ['gpt-4o:writing'],
     minParticipantsPerGroup: 4,
     maxParticipants: 4,
     privacy: { epsilon: 0.5 },
   });
+  await fleet.startCoordinator();
   await fleet.startNode('router-0');
   await eventually('the plan', async () => (await fleet.status('router-0')).names?.catalogue === 'planned');
 });
 afterAll(async () => {
-  await fleet.remove();
+  await fleet.close();
   rmSync(scratch, { recursive: true, force: true });
 });
 
@@ -53,7 +53,7 @@ const shell = async (script: string): Promise<string> => {
   return stdout;
 };
 const waiting = async (key: string): Promise<number> => {
-  const { keys } = await fleet.ask('router-0', (client) => client.names());
+  const { keys } = await fleet.node('router-0').client.names();
   return keys.find((entry) => entry.key === key)?.waiting ?? 0;
 };
 const only = (heading: string, language: string): string => {
@@ -128,7 +128,7 @@ const hasAi7 = existsSync(join(tools, 'ai-7/node_modules/@ai-sdk/otel'));
 (hasAi7 ? it : it.skip)('receives the task and the ranking id from ai 7', async () => {
   const prices = { small: { input_usd_per_token: 1e-6, output_usd_per_token: 2e-6 } };
   const request = { task: 'writing', candidates: ['small'], default_model: 'small', prices };
-  const ranking = await fleet.ask('router-0', (client) => client.rank(request));
+  const ranking = await fleet.node('router-0').client.rank(request);
   writeFileSync(
     join(scratch, 'ai-7.mjs'),
     `import { createRequire } from 'node:module';
@@ -149,7 +149,7 @@ await provider.shutdown();
   const before = await fleet.status('router-0');
   await shell(`${only('OpenTelemetry', 'bash env')}\n"${join(tools, 'node-22/bin/node')}" ai-7.mjs`);
   expect((await fleet.status('router-0')).tasks?.given).toBe(Number(before.tasks?.given) + 1);
-  const { cost } = await fleet.ask('router-0', (client) => client.rankUsage());
+  const { cost } = await fleet.node('router-0').client.rankUsage();
   expect(cost).toMatchObject({ chosen_usd: expect.closeTo(0.0012, 9), unbilled_usd: expect.closeTo(0, 9) });
 });
 
@@ -162,15 +162,13 @@ it('accepts the plain HTTP examples and responds as documented', async () => {
 
 it('shows waiting observations and previews aliases with secagg names', async () => {
   writeFileSync(join(scratch, 'aliases.json'), only('Names and aliases', 'json'));
-  await fleet.ask('router-0', (client) =>
-    client.postObservations(
-      ['gpt-4o-2024-08-06', 'gpt-4o-mini'].map((model) => ({
-        model,
-        task: 'Copywriting',
-        success: true,
-        latency_s: 1,
-      })),
-    ),
+  await fleet.node('router-0').client.postObservations(
+    ['gpt-4o-2024-08-06', 'gpt-4o-mini'].map((model) => ({
+      model,
+      task: 'Copywriting',
+      success: true,
+      latency_s: 1,
+    })),
   );
   const said = await shell(only('Names and aliases', 'bash'));
   expect(said).toContain('gpt-4o-mini:Copywriting, the model is not in the catalogue');
@@ -203,9 +201,9 @@ it('selects the better model in each ranking example', async () => {
   const rows = (model: string, successes: number) =>
     Array.from({ length: 60 }, (_, i) => ({ model, task: 'writing', success: i < successes, latency_s: 1 }));
   // The better model is listed last, so that choosing by order fails the test.
-  await fleet.ask('router-0', (client) => client.postObservations([...rows('gpt-4o', 0), ...rows('gpt-4o-mini', 60)]));
+  await fleet.node('router-0').client.postObservations([...rows('gpt-4o', 0), ...rows('gpt-4o-mini', 60)]);
   await eventually('the priors follow', async () => {
-    const found = await fleet.ask('router-0', (client) => client.priors({ model: 'gpt-4o-mini', task: 'writing' }));
+    const found = await fleet.node('router-0').client.priors({ model: 'gpt-4o-mini', task: 'writing' });
     return (found?.pack.priors[0]?.own_requests ?? 0) > 55;
   });
   const answer = JSON.parse(await shell(only('Choose a model', 'bash'))) as RankAnswer;

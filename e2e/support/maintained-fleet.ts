@@ -1,33 +1,23 @@
-/** A fleet directory with named nodes, and a real coordinator that runs from a copy of its own directory. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+/** A fleet for the tests of the maintainer's commands. Its coordinator runs from a copy of its own directory. */
+import { cpSync } from 'node:fs';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
-import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
-import { EmbeddedServices } from './embedded-services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from './fleet';
+import { type Running } from './services';
 
-export class MaintainedFleet {
-  readonly root = mkdtempSync(join(tmpdir(), 'secagg-maintained-'));
-  readonly directory = new FleetDirectory(this.at('fleet'));
+export class MaintainedFleet extends Fleet {
   readonly file = this.directory.at('invitations.txt');
-  readonly services = new EmbeddedServices();
-  url = '';
-
-  at(...names: string[]): string {
-    return join(this.root, ...names);
-  }
 
   async init(options: string): Promise<Record<string, unknown>> {
     this.url ||= `http://127.0.0.1:${await freePort()}`;
     return this.json(`fleet init acme --models m --tasks chat --coordinator ${this.url} ${options}`);
   }
 
-  async startCoordinator(): Promise<void> {
+  override startCoordinator(): Promise<Running> {
     cpSync(this.directory.at('parties', 'coordinator'), this.at('server'), { recursive: true });
-    await this.services.start('coordinator', this.at('server', 'coordinator.json'));
+    return this.services.embed('coordinator', this.at('server', 'coordinator.json'), {});
   }
 
   run(command: string, directory = 'fleet'): ReturnType<typeof secagg> {
@@ -55,10 +45,5 @@ export class MaintainedFleet {
     return withCoordinator(this.url, { directory: this.directory }, async (client) =>
       verifyFleet(this.directory.publicKey(), await client.fleet()),
     );
-  }
-
-  async close(): Promise<void> {
-    await this.services.close();
-    rmSync(this.root, { recursive: true, force: true });
   }
 }

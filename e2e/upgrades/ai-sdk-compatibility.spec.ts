@@ -17,7 +17,7 @@ describe.each(selectVersions(RELEASES))('with the node of %s', (release) => {
   beforeAll(async () => {
     fleet.program = extractRelease(release);
     await fleet.create([]);
-    await fleet.startNode('router-0', {}, 'http://127.0.0.1:9');
+    await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: 'http://127.0.0.1:9' });
     await fleet.waitForPriors('router-0');
     provider = await startProvider(async ({ model, messages }) => {
       // Respond only after all calls are ranked, because the report of one call could change the model of the next.
@@ -29,7 +29,7 @@ describe.each(selectVersions(RELEASES))('with the node of %s', (release) => {
   });
   afterAll(async () => {
     provider?.close();
-    await fleet.remove();
+    await fleet.close();
   });
 
   it('ranks, and does not count an aborted call', async () => {

@@ -9,7 +9,8 @@ import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { eventually } from '@secagg/test-support/wait';
-import { type Running, TrialFleet } from '../support/trial-fleet';
+import { type Running } from '../support/services';
+import { TrialFleet } from '../support/trial-fleet';
 
 const workspace = join(__dirname, '../..');
 const releases = RELEASES.map((release) => ({ release, before: extractRelease(release) }));
@@ -72,7 +73,7 @@ describe.each(releases)('a program written against $release', ({ release, before
 
 const ids = ['router-0', 'router-1', 'router-2'];
 const plan = { minParticipantsPerGroup: 2, maxParticipants: 3, privacy: { rho: 'unsafe-none' } };
-const environment = { SECAGG_UNSAFE_NO_NOISE: 'true', SECAGG_PREPARE_MS: '3500' };
+const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed, so its data from earlier releases is NOT tested');
@@ -83,7 +84,7 @@ const fleets = releases.flatMap((release) => ['SQLite', 'PostgreSQL'].map((datab
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database }) => {
   const fleet = new TrialFleet(ids);
   let authorization = '';
-  afterAll(() => fleet.remove());
+  afterAll(() => fleet.close());
 
   const read = async ({ url }: Running, path: string): Promise<unknown> => {
     const answer = await fetch(url + path, { headers: { accept: 'application/json', authorization } });
@@ -114,17 +115,17 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       ...ids.flatMap((id) => ofNode.map((path) => read(fleet.node(id), path))),
     ]);
   };
-  const start = async (config: object): Promise<void> => {
-    await fleet.startCoordinator(plan, config);
+  const start = async (): Promise<void> => {
+    await fleet.startCoordinator();
     await Promise.all(ids.map((id) => fleet.startNode(id, environment)));
   };
   /** On PostgreSQL, the new coordinator starts next to the earlier one, as it does in the chart's rolling update. */
-  const upgrade = async (config: object): Promise<void> => {
+  const upgrade = async (): Promise<void> => {
     const earlier = fleet.coordinator as Running;
     await Promise.all(ids.map((id) => fleet.node(id).process.stop()));
     if (database === 'SQLite') await earlier.process.stop();
-    fleet.program = bundled;
-    await start(config);
+    fleet.program = undefined;
+    await start();
     if (database === 'SQLite') return;
     for (const path of ['/readyz', `/v1/clusters/${fleet.cluster}/rounds/1/transcript`])
       await expect(read(earlier, path)).rejects.toThrow(`${path}: 503`);
@@ -132,16 +133,14 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
   };
   const playRound = async (round: number): Promise<void> => {
     for (const id of ids) await fleet.observe(id, 10 * round);
-    expect(await fleet.startRound(30_000)).toBe(round);
-    expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 3 });
-    for (const id of ids) await fleet.settled(id, round);
+    expect(await fleet.runRound()).toBe(round);
   };
   /** A node loads and extends its history in the background, and then recomputes its priors. */
   const waitForHistory = async (rounds: number): Promise<void> => {
     for (const id of ids) {
       await fleet.waitForPriors(id);
       await eventually(`${rounds} rounds in the priors of ${id}`, async () => {
-        const found = await fleet.ask(id, (client) => client.priors({ kind: 'published' }));
+        const found = await fleet.node(id).client.priors({ kind: 'published' });
         return found?.pack.rounds.length === rounds;
       });
     }
@@ -155,13 +154,17 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
         ...(database === 'PostgreSQL' && { databaseUrl: server?.createDatabase(), dataDir: undefined }),
       };
       fleet.program = before;
-      await fleet.create([
-        ...['--committee', '3', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
-        '--unsafe-no-noise',
-      ]);
+      await fleet.create(
+        [
+          ...['--committee', '3', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
+          '--unsafe-no-noise',
+        ],
+        plan,
+      );
+      fleet.configure({}, config);
       const login = ['login', 'add', 'reader', '--role', 'operator', '--file', 'logins'];
       authorization = `Bearer ${(await fleet.secagg(...login)).token as string}`;
-      await start(config);
+      await start();
       await fleet.startEpoch();
       await playRound(1);
       await playRound(2);
@@ -170,7 +173,7 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       writeFileSync(fleet.at('pack.json'), print(before('cli'), 'priors', 'export', fleet.node(ids[0]).url));
       const routes = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
 
-      await upgrade(config);
+      await upgrade();
       await waitForHistory(2);
       expect(await seen()).toMatchObject(stored);
       const today = [await routesOf(fleet.coordinator as Running), await routesOf(fleet.node(ids[0]))];
@@ -178,7 +181,7 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       // The first release computed priors with a model that no later release has, so only its rounds can be verified.
       const recomputed = release !== 'f2396c9b';
       const verify = ['priors', 'verify', 'pack.json', '--authority', 'fleet/authority.pub', '--json'];
-      const source = recomputed ? ['--coordinator', fleet.origin] : ['--rounds-only'];
+      const source = recomputed ? ['--coordinator', fleet.url] : ['--rounds-only'];
       expect(await fleet.secagg(...verify, ...source)).toMatchObject({ recomputed });
       await playRound(3);
       await waitForHistory(3);

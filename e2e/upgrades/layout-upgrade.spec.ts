@@ -1,23 +1,18 @@
 /** Takes a fleet that release d4c6b0b7 created through both signed layouts, with default privacy. */
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { type PublishedSignal } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { bundled } from '@secagg/testbed/bundles';
-import { isSettled } from '@secagg/testbed/crashes/fixture';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet, type Program } from '../support/fleet';
 
 const IDS = ['router-0', 'router-1', 'router-2'];
 const PAIR = 'gpt-4:chat';
-const fleet = new TrialFleet(IDS);
-const launcher = new Launcher();
+const fleet = new Fleet(IDS);
 const released = extractRelease('d4c6b0b7');
-const coordinatorConfig = fleet.at('fleet/parties/coordinator/coordinator.json');
 const publishedRounds: number[] = [];
 let joinCommands: string[];
 
@@ -25,26 +20,22 @@ const exec = async (command: string, ...args: string[]) =>
   (await promisify(execFile)(command, args, { cwd: fleet.at('.') })).stdout;
 const runReleased = async (line: string) =>
   JSON.parse(await exec(process.execPath, released('cli'), ...line.split(' '), '--json'));
-const run = (line: string) => fleet.secagg(...line.split(' '), '--json');
+const run = (line: string) => fleet.operate(line);
 const runEventually = (line: string) => eventually(line, () => run(line).then(Boolean, () => false), 120_000);
-const call = async (id: string, path: string, init?: RequestInit) =>
-  fetch(`${await launcher.get(id).url}${path}`, init);
+const call = (id: string, path: string, init?: RequestInit) => fetch(`${fleet.node(id).url}${path}`, init);
 const sendSignal = async (id: string) =>
   exec(
     'python3',
     join(__dirname, '../support/gap371_router.py'),
-    await launcher.get(id).url,
+    fleet.node(id).url,
     '1',
     JSON.stringify({ [PAIR]: [8100, 9000] }),
   );
 
-async function start(id: string, findProgram: typeof released | typeof bundled = bundled): Promise<void> {
-  await launcher.processes.get(id)?.stop();
-  if (id === 'coordinator') await launcher.start(id, await findProgram(id), coordinatorConfig).url;
-  else {
-    const environment = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '4000' };
-    await launcher.start(id, await findProgram('router-node'), fleet.at(`${id}/router-node.json`), { environment }).url;
-  }
+/** Starts or restarts a service. Without a program, it runs today's code. */
+async function start(id: string, program?: Program): Promise<void> {
+  await (id === 'coordinator' ? fleet.coordinator : fleet.nodes.get(id))?.stop();
+  await (id === 'coordinator' ? fleet.startCoordinator({}, program) : fleet.startNode(id, {}, program));
 }
 
 async function observe(): Promise<void> {
@@ -56,16 +47,8 @@ async function observe(): Promise<void> {
     ).toBe(true);
 }
 
-/** Repeats a round that a busy machine has aborted. */
 async function publishRound(): Promise<PublishedSignal> {
-  // The data of an aborted round is available again only after the node has verified the abort.
-  for (const id of IDS)
-    await eventually(`${id} to settle its rounds`, async () =>
-      isSettled((await (await call(id, '/v1/status')).json()) as RouterNodeStatus),
-    );
-  await runEventually('round start --max-participants 3');
-  const { round, phase } = (await run('round status --wait-s 120')) as { round: number; phase: string };
-  if (phase === 'aborted') return publishRound();
+  const round = await fleet.runRound();
   publishedRounds.push(round);
   const read = async (id: string) => (await (await call(id, '/v1/signal')).json()) as PublishedSignal;
   for (const id of IDS)
@@ -75,12 +58,10 @@ async function publishRound(): Promise<PublishedSignal> {
 
 beforeAll(async () => {
   const policy = '--committee 3 --assumed-colluders 0 --min-participants 3';
-  await runReleased(
-    `fleet init acme --cluster eu --coordinator http://127.0.0.1:${await freePort()} --models gpt-4 --tasks chat ${policy}`,
-  );
-  const config = JSON.parse(readFileSync(coordinatorConfig, 'utf8'));
-  config.clusters[0].trigger = { kind: 'manual' };
-  writeFileSync(coordinatorConfig, JSON.stringify(config));
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const init = `fleet init acme --cluster eu --coordinator ${url} --models gpt-4 --tasks chat ${policy}`;
+  ({ cluster: fleet.cluster } = await runReleased(init));
+  fleet.configure({ durationMs: HELD_ROUND_MS, trigger: { kind: 'manual' } });
   await start('coordinator', released);
   const { invitations } = await runReleased(`routers invite ${IDS.join(' ')}`);
   joinCommands = invitations.map((invitation: { join: string }) => invitation.join.replace(/^.*?secagg /, ''));
@@ -91,10 +72,7 @@ beforeAll(async () => {
   await publishRound();
   await observe();
 });
-afterAll(async () => {
-  await launcher.killAll();
-  await fleet.remove();
-});
+afterAll(() => fleet.close());
 
 it('names the parties that are too old', async () => {
   const upgrade = () => run('fleet upgrade --input requests').then(() => 'upgraded', String);

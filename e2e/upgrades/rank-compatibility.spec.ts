@@ -1,6 +1,5 @@
 /** Runs the routing calls of released clients against today's node, and of today's client against released nodes. */
 import * as currentClient from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
 import { extractClient, extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { selectVersions } from '@secagg/testbed/versions';
 import { TrialFleet } from '../support/trial-fleet';
@@ -47,16 +46,16 @@ describe.each(pairs)('the client of $client with the node of $node', ({ release,
   let client: Client;
 
   beforeAll(async () => {
-    fleet.program = node === 'today' ? bundled : extractRelease(release);
+    fleet.program = node === 'today' ? undefined : extractRelease(release);
     const library: typeof currentClient = node === 'today' ? jest.requireActual(extractClient(release)) : currentClient;
     await fleet.create([]);
-    await fleet.startNode('router-0', {}, 'http://127.0.0.1:9');
+    await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: 'http://127.0.0.1:9' });
     await fleet.waitForPriors('router-0');
     client = new library.RouterNodeClient({ url: fleet.node('router-0').url });
   });
   afterAll(async () => {
     await client.close();
-    await fleet.remove();
+    await fleet.close();
   });
 
   async function rankAll(): Promise<void> {

@@ -2,47 +2,42 @@
  * Upgrades a running fleet from the last release in the order given in docs/reference/upgrading.md: first the
  * coordinator, then each node. Every round during the upgrade must produce the exact sum.
  */
-import { bundled } from '@secagg/testbed/bundles';
 import { lastRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
 import { TrialFleet } from '../support/trial-fleet';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
 const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { rho: 'unsafe-none' } };
-// Allow enough time to prepare a lattice round on a busy machine.
-const environment = { SECAGG_UNSAFE_NO_NOISE: 'true', SECAGG_PREPARE_MS: '5000' };
+const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
 const fleet = new TrialFleet(ids);
-afterAll(() => fleet.remove());
+afterAll(() => fleet.close());
 
 /** Runs a round. Each round has different observations, so that results cannot be confused. */
 async function runRound(round: number): Promise<void> {
   for (const [i, id] of ids.entries()) await fleet.observe(id, 10 * round + i);
-  expect(await fleet.startRound(30_000)).toBe(round);
-  expect(await fleet.outcome(round)).toMatchObject({ phase: 'published', contributions: 4 });
-  for (const id of ids) await fleet.settled(id, round);
-  const { signal } = (await fleet.secagg(
-    ...['round', 'result', fleet.origin, '--cluster', fleet.cluster, '--round', String(round)],
-    ...['--authority', 'fleet/authority.pub'],
-  )) as { signal: { reward_signals: Record<string, { total_samples: number }> } };
+  expect(await fleet.runRound()).toBe(round);
+  const { signal } = await fleet.readResult(round);
   expect(signal.reward_signals['m:chat'].total_samples).toBe(40 * round + 6);
 }
 
 it('keeps publishing rounds during a rolling upgrade', async () => {
   const before = lastRelease();
   fleet.program = before;
-  const port = { port: await freePort() };
-  await fleet.create([
-    ...['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
-    '--unsafe-no-noise',
-  ]);
-  await fleet.startCoordinator(plan, port);
-  await Promise.all(ids.map((id) => fleet.startNode(id, environment)));
-  await fleet.startEpoch();
+  await fleet.create(
+    [
+      ...['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
+      '--unsafe-no-noise',
+    ],
+    plan,
+  );
+  fleet.configure({}, { port: await freePort() });
+  await fleet.startCoordinator();
+  await fleet.startNodes(environment);
   await runRound(1);
 
-  fleet.program = bundled;
+  fleet.program = undefined;
   await fleet.coordinator?.process.stop();
-  await fleet.startCoordinator(plan, port);
+  await fleet.startCoordinator();
   await runRound(2);
 
   const upgrade = async (id: string): Promise<void> => {
@@ -56,9 +51,9 @@ it('keeps publishing rounds during a rolling upgrade', async () => {
 
   // Both releases support the lattice suites.
   await fleet.secagg('fleet', 'policy', '--suites', 'rlwe-4096');
-  await fleet.secagg('fleet', 'publish', fleet.origin);
+  await fleet.secagg('fleet', 'publish', fleet.url);
   // The last release must follow the authority's key rotation.
-  await fleet.secagg('fleet', 'hand-over', '--coordinator', fleet.origin);
+  await fleet.secagg('fleet', 'hand-over', '--coordinator', fleet.url);
   await runRound(4);
 
   await upgrade('router-3');

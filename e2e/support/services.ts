@@ -1,0 +1,73 @@
+/**
+ * Starts services and stops them together. An embedded service runs inside the Jest worker, through the package's
+ * `startCoordinator` or `startRouterNode`, so a fleet shares one copy of the compiled code. Start a process only if the
+ * test needs a crash, a signal or another build.
+ */
+import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
+import { type ServiceHandle, type ServiceOptions } from '@secagg/host';
+import { type ProcessSpec, ServiceProcess } from '@secagg/sandbox/processes';
+
+export type App = 'coordinator' | 'router-node';
+export type Environment = Readonly<Record<string, string>>;
+type Start = (config: string | object, options: ServiceOptions) => Promise<ServiceHandle>;
+
+export interface Running {
+  readonly url: string;
+  /** @throws Error if the service is embedded */
+  readonly process: ServiceProcess;
+  /** Returns the log as JSON lines. */
+  log(): string;
+  /** Kills a process, or closes an embedded service. */
+  stop(): Promise<unknown>;
+}
+
+// Bypass Jest's module loader, which cannot load the package's ES modules.
+const { createRequire } = (runInThisContext('process') as NodeJS.Process).getBuiltinModule('node:module');
+const loadLibrary = () =>
+  createRequire(__filename)(join(__dirname, '../../dist/apps/library/index.cjs')) as Record<
+    'startCoordinator' | 'startRouterNode',
+    Start
+  >;
+
+export class Services {
+  private readonly stops: Running['stop'][] = [];
+
+  /** Embeds a service, and resolves to its URL. */
+  async start(app: App, configFile: string, environment: Environment = {}): Promise<string> {
+    return (await this.embed(app, configFile, environment)).url;
+  }
+
+  /** @param environment overrides the configuration file */
+  async embed(app: App, configFile: string | undefined, environment: Environment): Promise<Running> {
+    const lines: string[] = [];
+    const write = (msg: string, fields?: object): number => lines.push(JSON.stringify({ ...fields, msg }));
+    const logger = { debug: () => undefined, info: write, warn: write, error: write };
+    const { startCoordinator, startRouterNode } = loadLibrary();
+    const start = app === 'coordinator' ? startCoordinator : startRouterNode;
+    const service = await start(configFile ?? {}, { logger, environment });
+    const stop = (): Promise<void> => service.close();
+    this.stops.push(stop);
+    return {
+      url: service.url,
+      get process(): never {
+        throw new Error(`the ${app} is embedded; start it with a program`);
+      },
+      log: () => lines.join('\n'),
+      stop,
+    };
+  }
+
+  async spawn(spec: ProcessSpec): Promise<Running> {
+    const lines: string[] = [];
+    const service = new ServiceProcess({ ...spec, onLine: (line) => lines.push(line) });
+    const stop = (): Promise<unknown> => service.kill();
+    this.stops.push(stop);
+    return { url: await service.url, process: service, log: () => lines.join('\n'), stop };
+  }
+
+  /** Stops the services in reverse order, so that the nodes stop before their coordinator. */
+  async close(): Promise<void> {
+    for (const stop of this.stops.splice(0).reverse()) await stop();
+  }
+}
