@@ -12,7 +12,7 @@ import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { findChromium, launchBrowser } from '../dashboard/support/browser';
-import { EmbeddedServices } from '../support/embedded-services';
+import { Services } from '../support/services';
 import { MaintainedFleet } from '../support/maintained-fleet';
 
 jest.setTimeout(400_000);
@@ -25,7 +25,7 @@ const RESTORED = NODES.slice(2);
 const SETTINGS = { ...HELD_SLOT, SECAGG_POLL_WAIT_MS: '2000', SECAGG_RETRY_MAX_MS: '1000' };
 
 const fleet = new MaintainedFleet();
-const services = new Map<string, EmbeddedServices>();
+const services = new Map<string, Services>();
 const urls: Record<string, string> = {};
 let clock: ShiftedClock;
 let browser: Browser | undefined;
@@ -35,7 +35,7 @@ let token: string;
 const locate = (name: string, file: string): string => fleet.at('homes', name, name, file);
 
 async function start(name: string): Promise<void> {
-  const embedded = new EmbeddedServices();
+  const embedded = new Services();
   services.set(name, embedded);
   urls[name] = await (name === 'coordinator'
     ? embedded.start(name, fleet.directory.at('parties/coordinator/coordinator.json'))
