@@ -35,7 +35,13 @@ it('shows all four measures with their units and errors', () => {
     'Each router counts at most 10,000 requests per round, so counts can be lower than the traffic.',
     'Cost is a mean over requests, not the bill divided by the tokens.',
     '1 model–task pair is withheld: too few requests.',
+    'Add --rounds 28 to pool recent rounds, which withholds fewer values and costs no budget.',
   ]);
+});
+
+it('suggests pooling only if a value is withheld', () => {
+  expect(formatTable({ ...createResult(), withheld: [] })).not.toContain('--rounds');
+  expect(formatTable({ ...createResult({ quality_score: 3 }), withheld: [] })).toContain('--rounds 28');
 });
 
 it('adds nothing to the JSON of an accurate result', () => {
@@ -64,7 +70,7 @@ it('omits a pair whose success rate is mostly noise', () => {
     formatTable(createResult({ success_rate: 0.3 }))
       .split('\n')
       .slice(1),
-  ).toEqual(['2 model–task pairs are withheld: too few requests.']);
+  ).toEqual(['2 model–task pairs are withheld: too few requests.', expect.stringContaining('--rounds 28')]);
 });
 
 describe('with two pooled rounds of histograms', () => {
@@ -88,11 +94,13 @@ describe('with two pooled rounds of histograms', () => {
     ['the limit per pair', /at most 2,500 requests per pair and round/],
     ["the nodes' own limit", /100,000 for a new node, or 10,000 in a local fleet/],
     ['the median first', /median s +p95 s +mean latency s/],
-    ["a busy pair's intervals", /busy:t .* 4 \(2.8–5.7\) +4 \(2.8–5.7\) +4.00 ±0.09/],
+    ["a busy pair's intervals", /busy:t .* 4 \(3.6–4.4\) +4 \(2.8–5.7\) +4.00 ±0.09/],
     ["a small pair's lower bounds", /small:t .* 4 \(2.8–5.7\) +at least 2.8 +at least 3.2/],
   ])('shows %s', (_, pattern) => {
     expect(formatResultTable(served, layout)).toMatch(pattern);
   });
+
+  it('does not suggest pooling again', () => expect(formatResultTable(served, layout)).not.toContain('--rounds'));
 
   it('writes the same values to the CSV', () => {
     const [headings, ...lines] = formatResultCsv([served])

@@ -11,6 +11,8 @@ type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy
 type Layout = Pick<RoundLayout, 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>;
 
 const MAX_DECIMALS = 4;
+/** This is one week at the default interval. */
+const SUGGESTED_ROUNDS = 28;
 
 /** Lists the values that the services withhold as noise. The released fields stay equal to those of `signal.json`. */
 export function markNoisyValues(result: Result): Result & { readonly withheld_by_services?: readonly Withheld[] } {
@@ -32,7 +34,14 @@ export function formatResultTable(served: PublishedSignal, layout: Layout): stri
     ...(skipped.length > 0
       ? [`Rounds not pooled because of other settings or robust groups: ${skipped.join(', ')}.`]
       : []),
+    ...suggestPooling(served),
   ].join('\n');
+}
+
+function suggestPooling({ pooled, withheld }: PublishedSignal): string[] {
+  return !pooled && withheld.some(({ reason }) => reason === 'noise' || reason === 'no_samples')
+    ? [`Add --rounds ${SUGGESTED_ROUNDS} to pool recent rounds, which withholds fewer values and costs no budget.`]
+    : [];
 }
 
 function formatTitle({ signal, pooled }: PublishedSignal): string {

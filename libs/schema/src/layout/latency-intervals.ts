@@ -19,9 +19,20 @@ const HALF_FIRST_STEP = KNOTS.latency[1] / 2;
 /** Rounded shares can add up to slightly less than 1. */
 const MAX_RANK = 1 - 1e-9;
 
+/** Allows for the unknown distribution between two knots, as a factor on the value and a margin on its rank. */
+interface Allowance {
+  readonly factor: number;
+  readonly rankMargin: number;
+}
+
+const HALF_KNOT: Allowance = { factor: Math.SQRT2, rankMargin: 0 };
+const BUSY_MEDIAN: Allowance = { factor: 1.1, rankMargin: 0.06 };
+
+const showsTail = (count: number, error: number): boolean =>
+  error === 0 || count >= Math.max(MIN_REQUESTS, MIN_KNOT_ERRORS * error);
+
 function boundMean({ mean, standardError, count, shares, highestKnot }: HistogramEstimate, error: number): Interval {
-  const showsTail = error === 0 || count >= Math.max(MIN_REQUESTS, MIN_KNOT_ERRORS * error);
-  if (showsTail && highestKnot < LAST_KNOT)
+  if (showsTail(count, error) && highestKnot < LAST_KNOT)
     return { low: Math.max(0, mean - 2 * standardError), high: mean + 2 * standardError };
   // The standard error mostly allows for hidden slow requests. A lower bound allows for hidden fast ones instead.
   const distances = KNOTS.latency.filter((_, i) => shares[i] > 0).map((knot) => knot - mean);
@@ -29,17 +40,22 @@ function boundMean({ mean, standardError, count, shares, highestKnot }: Histogra
   return { low: Math.max(0, mean - 2 * lowerError), high: null };
 }
 
-/** Moves the rank by two standard errors in each direction, and widens the result by half a knot. */
-function boundQuantile({ count, shares }: HistogramEstimate, error: number, rank: number): Interval {
+/** Moves the rank by two standard errors in each direction, and adds the allowance. */
+function boundQuantile(
+  { count, shares }: HistogramEstimate,
+  error: number,
+  rank: number,
+  { factor, rankMargin }: Allowance,
+): Interval {
   const selected = shares.filter((share) => share > 0).length;
-  const margin = (2 * error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count;
+  const margin = Math.hypot((2 * error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count, rankMargin);
   const lower = rank > margin ? estimateQuantile(KNOTS.latency, shares, rank - margin) : 0;
   // The next knot can hide two standard errors of requests, which raises the true value's rank among the visible ones.
   const upperRank = rank + margin + (2 * error) / count;
   const upper = upperRank < MAX_RANK ? estimateQuantile(KNOTS.latency, shares, upperRank) : Infinity;
-  const high = Math.max(upper * Math.SQRT2, upper + HALF_FIRST_STEP);
+  const high = Math.max(upper * factor, upper + HALF_FIRST_STEP);
   return {
-    low: Math.max(0, Math.min(lower / Math.SQRT2, lower - HALF_FIRST_STEP)),
+    low: Math.max(0, Math.min(lower / factor, lower - HALF_FIRST_STEP)),
     high: high < LAST_KNOT ? high : null,
   };
 }
@@ -49,8 +65,8 @@ function computeIntervals({ counts, error }: LatencyCounts): Intervals | undefin
   if (!estimate) return undefined;
   return {
     mean: boundMean(estimate, error),
-    p50: boundQuantile(estimate, error, 0.5),
-    p95: boundQuantile(estimate, error, 0.95),
+    p50: boundQuantile(estimate, error, 0.5, showsTail(estimate.count, error) ? BUSY_MEDIAN : HALF_KNOT),
+    p95: boundQuantile(estimate, error, 0.95, HALF_KNOT),
   };
 }
 
