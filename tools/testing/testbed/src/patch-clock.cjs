@@ -5,10 +5,11 @@ const { join } = require('node:path');
 const threads = require('node:worker_threads');
 
 /**
- * A timer with a delay strictly inside this range is the send slot of a held round. The services' own timeouts and
- * intervals are outside it. A slot that is not recognised, because preparation was very slow, passes in real time.
+ * Recognises the send slot of a held round by its delay, which is the remaining time and so is rarely a round number.
+ * The services' fixed timeouts are round numbers, such as the deadline of a long poll. A slot that is not recognised
+ * passes in real time.
  */
-const SLOT_TIMER_MS = { min: 60_000, max: 100_000 };
+const isSlotDelay = (delayMs) => delayMs > 60_000 && delayMs < 100_000 && delayMs % 5000 !== 0;
 const POLL_MS = 20;
 
 function readClock(file) {
@@ -51,7 +52,7 @@ function patchTimers(scope, file) {
     clearTimeout(timer);
   };
   const apply = (_target, _this, [callback, delayMs, ...args]) => {
-    if (!(delayMs > SLOT_TIMER_MS.min && delayMs < SLOT_TIMER_MS.max)) return setTimeout(callback, delayMs, ...args);
+    if (!isSlotDelay(delayMs)) return setTimeout(callback, delayMs, ...args);
     const { releases } = readClock(file);
     const fire = () => {
       clear(timer);
