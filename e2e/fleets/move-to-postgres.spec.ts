@@ -1,4 +1,5 @@
 /** Follows docs/reference/storage.md, "Move from a file to PostgreSQL". */
+import { eventually } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { Fleet } from '../support/fleet';
 
@@ -11,9 +12,12 @@ if (!server) console.error('PostgreSQL is not installed: skipping the tests of a
 
   beforeAll(async () => {
     fleet = new Fleet();
-    await fleet.start({ options: '--models m' });
+    // On PostgreSQL, the coordinator uses the database's clock, so the test cannot skip a period.
+    await fleet.start({ options: '--models m', hasPeriods: false });
     await fleet.runRound();
     await fleet.coordinator?.stop();
+    // A node reports its earlier rounds as soon as it reconnects.
+    await eventually('a lost connection', async () => !(await fleet.status('router-0')).coordinator.reachable);
     await fleet.startCoordinator({ DATABASE_URL: server?.createDatabase() ?? '' });
     await fleet.operate('fleet maintain --once');
     round = await fleet.runRound();

@@ -80,7 +80,10 @@ export async function sendContributions(clock: ShiftedClock, nodes: readonly Rou
   await waitForNodes(nodes, round, 'sent');
 }
 
-/** A round of a real coordinator. All parties must follow the clock, because closing the round may advance it. */
+/**
+ * A round of a real coordinator. All parties must follow the clock, because closing the round may advance it. A
+ * coordinator on PostgreSQL uses the database's clock instead, so its rounds must close by becoming full.
+ */
 export class HeldRound {
   private sent = 0;
 
