@@ -1,15 +1,14 @@
 /**
  * Follows "Train a model" in docs/reference/vectors.md with ten real nodes. The tests share one fleet and run in order.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { spawn } from 'node:child_process';
-import { homedir, tmpdir } from 'node:os';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
-import { freePort } from '@secagg/test-support/ports';
+import { type RouterNodeClient } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
-import { Services } from '../support/services';
-import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
+import { secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(1_200_000);
 
@@ -24,65 +23,34 @@ const INIT =
 const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
 
 (existsSync(python) ? describe : describe.skip)('with ten nodes and a total epsilon of 8', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-training-'));
-  const dir = ['--dir', join(directory, 'fleet')];
-  const services = new Services();
-  const urls: string[] = [];
-  let coordinator: CoordinatorClient;
+  let fleet: Fleet;
   let node: RouterNodeClient;
-  let cluster: string;
-  let url: string;
-
-  async function invite(id: string): Promise<string[]> {
-    const { invitations } = await json('routers', 'invite', id, ...dir);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    return ['join', url, invitation, '--dir', join(directory, id)];
-  }
-
-  /** Starts rounds until one is published, because the committee may be forming or a node may miss its slot. */
-  async function publishRound(): Promise<void> {
-    await eventually(
-      'a published round',
-      async () => {
-        const { status, out } = await secagg('round', 'start');
-        const round =
-          status === 0 && (await coordinator.roundStatus(cluster, JSON.parse(out).round, { waitMs: 55_000 }));
-        return round !== false && round?.phase === 'published';
-      },
-      300_000,
-    );
-  }
 
   beforeAll(async () => {
-    process.env.SECAGG_FLEET_DIR = dir[1];
-    url = `http://127.0.0.1:${await freePort()}`;
-    const made = await json('fleet', 'init', 'digits', '--json', '--coordinator', url, ...dir, ...INIT.split(' '));
-    cluster = String(made.cluster);
-    coordinator = new CoordinatorClient({ url });
-    await services.start('coordinator', String(made.coordinator));
-    const configs = [];
-    for (const id of ids) configs.push((await json(...(await invite(id)), '--unit', 'example')).config);
-    await json('routers', 'approve', '--all', ...dir);
-    const environment = { SECAGG_PORT: '0', SECAGG_SEND_SPREAD_MS: '0' };
-    for (const config of configs) urls.push(await services.start('router-node', String(config), environment));
-    node = new RouterNodeClient({ url: urls[0] });
+    fleet = new Fleet(ids, 'digits');
+    await fleet.initialise({ policy: INIT });
+    await fleet.startCoordinator();
+    await fleet.enrol(ids, '--unit example');
+    await fleet.startNodes();
+    node = fleet.node(ids[0]).client;
   });
+  afterAll(() => fleet.close());
 
-  afterAll(async () => {
-    delete process.env.SECAGG_FLEET_DIR;
-    await Promise.all([coordinator?.close(), node?.close(), services.close()]);
-    rmSync(directory, { recursive: true, force: true });
-  });
+  /** The trainers wait for the result themselves, so the test does not poll the nodes for it. */
+  async function publishRound(): Promise<void> {
+    const round = await fleet.startRound();
+    expect(await round.finish(ids.map((id) => fleet.node(id).client))).toMatchObject({ phase: 'published' });
+  }
 
   it('requires the consent of an operator who joins', async () => {
-    expect(await secagg(...(await invite('undecided')))).toMatchObject({
+    expect(await secagg(...(await fleet.invite('undecided')))).toMatchObject({
       status: 1,
       err: expect.stringContaining('pass --unit example to accept this'),
     });
   });
 
   it("makes the lifetime budget the node's own limit", () => {
-    expect(JSON.parse(readFileSync(join(directory, ids[0], 'router-node.json'), 'utf8'))).toMatchObject({
+    expect(JSON.parse(readFileSync(fleet.at(ids[0], 'router-node.json'), 'utf8'))).toMatchObject({
       budgetWindowDays: 0,
     });
   });
@@ -95,8 +63,8 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
     // This round precedes the trainers, so its sum is only noise.
     await publishRound();
     const outputs = ids.map(() => '');
-    const trainers = urls.map((nodeUrl, party) => {
-      const env = { PARTY: String(party), ROUTER_NODE_URL: nodeUrl, OPENBLAS_NUM_THREADS: '1' };
+    const trainers = ids.map((id, party) => {
+      const env = { PARTY: String(party), ROUTER_NODE_URL: fleet.node(id).url, OPENBLAS_NUM_THREADS: '1' };
       const trainer = spawn(python, [join(workspace, 'examples/train-digits.py')], { env });
       for (const stream of [trainer.stdout, trainer.stderr]) stream.on('data', (text) => (outputs[party] += text));
       return trainer;
@@ -132,8 +100,8 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
   it('reports an exhausted budget to a waiting call and in the status', async () => {
     const { round: after } = (await node.vectorResult()) ?? {};
     // The 30 rounds have already cost more than the budget of this policy.
-    await json('fleet', 'policy', '--cluster', 'eu', '--budget-epsilon', '2', ...dir);
-    await json('fleet', 'publish', ...dir);
+    await fleet.operate('fleet policy --cluster eu --budget-epsilon 2');
+    await fleet.operate('fleet publish');
     const expected = { code: 'budget_exhausted', message: expect.stringMatching(/another round and never refills/) };
     await expect(node.aggregateVector(new Float32Array(641), { after, exampleBound: 1 })).rejects.toMatchObject(
       expected,

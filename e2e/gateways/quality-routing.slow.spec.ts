@@ -14,10 +14,10 @@
  * - The timeouts allow for a busy machine.
  */
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { RouterNodeClient } from '@secagg/client';
+import { type RouterNodeClient } from '@secagg/client';
+import { type PublishedResult } from '@secagg/protocol';
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import {
   callLitellm,
@@ -27,11 +27,9 @@ import {
   litellmProgram,
   startLitellm,
 } from '@secagg/sandbox/litellm';
-import { freePort } from '@secagg/test-support/ports';
 import { type Provider, type ProviderCall, startProvider } from '@secagg/sandbox/provider';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
-import { Services } from '../support/services';
-import { json, secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
 
 const TIMEOUT_MS = 900_000;
 const ROUTERS = ['router-0', 'router-1', 'router-2', 'router-3', 'router-4'];
@@ -48,24 +46,11 @@ const SCORES = {
   writing: { small: 0.3, medium: 0.9, large: 0.92 },
 };
 const REPORTS_PER_NODE_AND_PAIR = 1000;
-const MAX_ROUND_ATTEMPTS = 4;
 
-interface RoundResult {
-  readonly signal: {
-    readonly aggregation_round: number;
-    readonly reward_signals: Record<string, { total_samples: number; quality_score: number }>;
-  };
-  readonly privacy: object;
-}
-
-const directory = mkdtempSync(join(tmpdir(), 'secagg-quality-routing-'));
-const fleet = join(directory, 'fleet');
-const services = new Services();
+const fleet = new Fleet(ROUTERS, 'trial');
 const gateways: Litellm[] = [];
 const nodes: RouterNodeClient[] = [];
 let provider: Provider;
-let coordinatorUrl: string;
-let cluster: string;
 /** The gateway of `router-0`, which has neither a judge nor an application that scores. */
 let learner: Litellm;
 /** The gateway of `router-1`, which routes between `small` and `medium` and uses `large` as its judge. */
@@ -80,34 +65,15 @@ function respond({ model, messages }: ProviderCall): string {
 
 /** Follows docs/guide/reward-signals.md, and returns the URLs of the nodes. */
 async function startFleet(): Promise<string[]> {
-  coordinatorUrl = `http://127.0.0.1:${await freePort()}`;
-  const created = await json(
-    ...['fleet', 'init', 'trial', '--cluster', 'eu', '--dir', fleet, '--coordinator', coordinatorUrl],
-    ...['--models', Object.keys(USD_PER_MILLION).join(), '--unsafe-no-noise'],
-  );
-  cluster = String(created.cluster);
-  const configFile = String(created.coordinator);
-  const config = JSON.parse(readFileSync(configFile, 'utf8')) as { clusters: { trigger?: object }[] };
-  delete config.clusters[0].trigger;
-  writeFileSync(configFile, JSON.stringify(config));
-  await services.start('coordinator', configFile);
-  const urls: string[] = [];
+  await fleet.initialise({ policy: `--cluster eu --models ${Object.keys(USD_PER_MILLION).join()}`, isExact: true });
+  await fleet.startCoordinator();
+  await fleet.enrol();
   for (const id of ROUTERS) {
-    const { invitations } = await json('routers', 'invite', id, '--dir', fleet);
-    const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
-    const joined = await json('join', coordinatorUrl, invitation, '--dir', join(directory, id));
-    const config = JSON.parse(readFileSync(String(joined.config), 'utf8')) as object;
-    writeFileSync(String(joined.config), JSON.stringify({ ...config, maxCostRatio: undefined }));
-    const settings = {
-      SECAGG_PORT: '0',
-      SECAGG_UNSAFE_NO_NOISE: 'true',
-      SECAGG_PREPARE_MS: '5000',
-      ...(id === ROUTERS[0] ? { SECAGG_FLEET_ADVICE: 'follow' } : { SECAGG_SCORED_SHARE: '1' }),
-    };
-    urls.push(await services.start('router-node', String(joined.config), settings));
+    const file = fleet.at(id, 'router-node.json');
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), maxCostRatio: undefined }));
+    await fleet.startNode(id, id === ROUTERS[0] ? { SECAGG_FLEET_ADVICE: 'follow' } : { SECAGG_SCORED_SHARE: '1' });
   }
-  await json('routers', 'approve', '--all', '--dir', fleet);
-  return urls;
+  return ROUTERS.map((id) => fleet.node(id).url);
 }
 
 async function startGateway(name: string, environment: Record<string, string>): Promise<Litellm> {
@@ -116,7 +82,7 @@ async function startGateway(name: string, environment: Record<string, string>): 
     return deployment(model, provider.url, price);
   });
   const gateway = await startLitellm({
-    folder: join(directory, name),
+    folder: fleet.at(name),
     modules: [join(__dirname, '../../deploy/litellm/secagg_router.py')],
     config: {
       model_list: models,
@@ -163,23 +129,7 @@ async function sendJudgedTraffic(): Promise<number | undefined> {
   throw new Error(`the judge graded too few answers\n${judged.process.lastWords()}`);
 }
 
-/**
- * Runs a round and waits until the learner's node ranks with its result. If a node misses its slot on a busy machine,
- * the round aborts and the next round covers the same observations.
- */
-async function runRound(...options: string[]): Promise<RoundResult> {
-  const target = [coordinatorUrl, '--cluster', cluster];
-  const start = ['round', 'start', ...target, '--operator', join(fleet, 'parties/operator'), ...options];
-  for (let attempt = 1; ; attempt++) {
-    const { round } = await json(...start, '--max-participants', String(ROUTERS.length));
-    const query = ['--round', String(round), '--authority', join(fleet, 'authority.pub'), '--wait-s', '120'];
-    const { status, out, err } = await secagg('round', 'result', ...target, ...query);
-    if (status !== 0 && attempt < MAX_ROUND_ATTEMPTS) continue;
-    expect(err).toBe('');
-    await eventually('the result', async () => (await nodes[0].signal())?.signal.aggregation_round === round);
-    return JSON.parse(out) as RoundResult;
-  }
-}
+const runRound = async (options = '') => fleet.readResult(await fleet.runRound(ROUTERS, options));
 
 async function expectMove(task: string, model: string): Promise<void> {
   // The node recomputes its priors in the background.
@@ -188,10 +138,9 @@ async function expectMove(task: string, model: string): Promise<void> {
 }
 
 afterAll(async () => {
-  await Promise.all([...nodes.map((node) => node.close()), ...gateways.map(({ process }) => process.kill())]);
-  await services.close();
+  await Promise.all(gateways.map(({ process }) => process.kill()));
+  await fleet.close();
   provider?.close();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
@@ -203,11 +152,11 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
   beforeAll(async () => {
     provider = await startProvider(respond);
     const urls = await startFleet();
-    nodes.push(...urls.map((url) => new RouterNodeClient({ url })));
+    nodes.push(...ROUTERS.map((id) => fleet.node(id).client));
     const judge = {
       ROUTER_NODE_JUDGE: 'large',
       ROUTER_NODE_JUDGE_DAILY_USD: '1000',
-      ROUTER_NODE_JUDGE_SPEND_FILE: join(directory, 'judge-spend.db'),
+      ROUTER_NODE_JUDGE_SPEND_FILE: fleet.at('judge-spend.db'),
       ROUTER_NODE_CANDIDATES: 'small,medium',
     };
     [learner, judged] = await Promise.all([
@@ -215,7 +164,6 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
       startGateway('judged', { ROUTER_NODE_URL: urls[1], ...judge }),
     ]);
     for (const node of nodes) await eventually('a ready node', async () => !(await node.status()).not_ready?.length);
-    await eventually('a committee', async () => (await fetch(`${coordinatorUrl}/v1/epochs/current`)).ok);
   });
 
   it('starts on its default model', async () => {
@@ -224,7 +172,7 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
 
   describe("after a round with another gateway's verdicts", () => {
     let drawn: number | undefined;
-    let result: RoundResult;
+    let result: PublishedResult;
 
     beforeAll(async () => {
       drawn = await sendJudgedTraffic();
@@ -259,7 +207,7 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
       );
       for (const node of nodes.slice(1)) await node.postObservations(observations);
       expect(await listChoices('analytical_reasoning')).not.toContainEqual(expect.stringContaining('large'));
-      const { privacy } = await runRound('--epsilon', String(DEFAULT_ROUND_PLAN.epsilon));
+      const { privacy } = await runRound(`--epsilon ${DEFAULT_ROUND_PLAN.epsilon}`);
       expect(privacy).toMatchObject({ unit: 'request', epsilon: expect.closeTo(0.5, 1) as number });
     });
 
