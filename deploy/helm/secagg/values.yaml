@@ -85,7 +85,8 @@ node:
   maxCostRatio: 2
   fleetAdvice: verify
   storage: { size: 5Gi, className: '' }
-  resources: { requests: { cpu: 100m, memory: 320Mi }, limits: { memory: 1Gi } }
+  # With less CPU, a full store can make a node miss its send time, which reveals that it is busy.
+  resources: { requests: { cpu: 600m, memory: 320Mi }, limits: { memory: 1Gi } }
   # Additional volumes and mounts for every node. A node's own entries in `nodes` are appended to these.
   extraVolumes: []
   extraVolumeMounts: []

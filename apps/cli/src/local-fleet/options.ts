@@ -9,6 +9,8 @@ const DEFAULT_NODES = Array.from({ length: 6 }, (_, index) => partyId.parse(`rou
 const MAX_PORT = 65_535;
 /** A node's send time depends on this limit and never on its traffic, so a lower limit shortens every round. */
 export const ROWS_PER_LOCAL_NODE = 10_000;
+/** The capacity of the store also delays the send time, by two seconds at this size. */
+export const LOCAL_NODE_LIMITS = { maxRequestsPerRound: ROWS_PER_LOCAL_NODE, maxObservations: 40_000 };
 
 export interface LocalParty {
   readonly id: string;

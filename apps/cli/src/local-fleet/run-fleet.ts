@@ -10,7 +10,7 @@ import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { CommandError, type Output } from '../output';
 import { withCoordinator } from '../services';
-import { formatLocalUrl, type LocalLayout, type LocalParty, ROWS_PER_LOCAL_NODE } from './options';
+import { formatLocalUrl, LOCAL_NODE_LIMITS, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
 import { Supervisor } from './supervisor';
 
@@ -80,5 +80,5 @@ async function joinIfNew(directory: FleetDirectory, url: string, { id, port }: L
   const token = readInvitationFile(file).get(id);
   if (!token)
     throw new CommandError(`${file} has no invitation for ${id}; run secagg routers invite ${id} --preapprove`);
-  await joinOnce(url, { token }, { dir, port, settings: { maxRequestsPerRound: ROWS_PER_LOCAL_NODE } });
+  await joinOnce(url, { token }, { dir, port, settings: LOCAL_NODE_LIMITS });
 }

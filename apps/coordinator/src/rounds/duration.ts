@@ -16,6 +16,8 @@ const MAX_WORD_BYTES = 8;
 const INTAKE_MS = 10;
 /** The coordinator checks proofs one at a time, and allows each a tenth of the time for proving. */
 const VERIFY_MS_PER_COORDINATE = PREPARATION_MS.perProvenCoordinate / 10;
+/** A node that has joined a fleet with signed pairs stores the rows of two full rounds. */
+const STORE_MS = PREPARATION_MS.perStoredRow * 2 * ROWS_PER_NODE;
 
 /** Sizing a proof builds its statement, which is too slow to repeat at every check of the epoch. */
 const durations = new WeakMap<ClusterPlan, { readonly view: FleetView; readonly durationMs: number }>();
@@ -51,5 +53,5 @@ function computePairsMs(view: FleetView, plan: ClusterPlan, senders: number): nu
     : dimension * MAX_WORD_BYTES;
   const uploadMs = Math.max(bytes / NODE_BYTES_PER_MS, (senders * bytes) / COORDINATOR_BYTES_PER_MS);
   const verifyMs = proofs ? senders * dimension * VERIFY_MS_PER_COORDINATE : 0;
-  return Math.max(0, Math.ceil(rowsMs + vectorMs + uploadMs + verifyMs));
+  return Math.ceil(STORE_MS + rowsMs + vectorMs + uploadMs + verifyMs);
 }

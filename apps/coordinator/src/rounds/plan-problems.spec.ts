@@ -49,8 +49,8 @@ describe('when the configured duration fills an epoch', () => {
   const findProblems = (maxRequests: number): string[] =>
     texts({ privacy_units: ['request'], layout: createSignedLayout({ pairs: { models: ['m'], maxRequests } }) }, plan);
 
-  it('accepts signed pairs that need no further time', () => {
-    expect(findProblems(100)).toEqual([]);
+  it('accepts a policy without signed pairs', () => {
+    expect(texts({ privacy_units: ['request'], layout: createSignedLayout({}) }, plan)).toEqual([]);
   });
 
   it('reports signed pairs that extend the round', () => {

@@ -54,6 +54,32 @@ describe('the slot of a contribution', () => {
     expect(preparationMs(round({}, 1), limits)).toBeLessThan(preparationMs(round({}, 2), limits));
   });
 
+  describe('with signed pairs', () => {
+    const withPairs = (config = round()): RoundConfig => ({
+      ...config,
+      layout: { ...config.layout, max_requests_per_pair: 5000 },
+    });
+
+    it.each([
+      [{}, 5000],
+      [{ maxRequestsPerRound: 100_000 }, 10_000],
+      [{ maxObservations: 40_000 }, 2000],
+    ])('allows for the capacity of a store with %j', (settings, storeMs) => {
+      const own = { ...limits, ...settings };
+      expect(preparationMs(withPairs(), own) - preparationMs(round(), own)).toBeCloseTo(storeMs);
+    });
+
+    // Release 0.7.0 allows 30 s for 10,000 requests, and 0.2 ms for each further request.
+    it.each([
+      [5000, 29_000],
+      [100_000, 48_000],
+    ])('meets the default deadline of 0.7.0 for %i requests with any store', (requests, lengthMs) => {
+      const largest = { ...limits, maxRequestsPerRound: 100_000, maxObservations: 100_000_000 };
+      const { sendAtMs } = chooseSlot(withPairs(round({ lengthMs }, requests)), largest, announced, 1);
+      expect(announced + lengthMs - sendAtMs).toBeGreaterThan(5000);
+    });
+  });
+
   it('is jittered by at most a tenth of the remaining time', () => {
     const first = chooseSlot(round({ delayMs: 5000 }), limits, announced, 0).sendAtMs;
     expect(chooseSlot(round({ delayMs: 5000 }), limits, announced, 0.5).sendAtMs).toBe(first + 500);

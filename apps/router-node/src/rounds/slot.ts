@@ -7,6 +7,7 @@ import { ensure } from '@secagg/protocol';
 import { PREPARATION_MS } from '@secagg/protocol/internal';
 import { layoutDimension, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../config';
+import { getSampleLimits } from '../store/observations/sample-limits';
 import { getRequestLimit } from '../worker/observations/messages';
 
 export interface Slot {
@@ -16,16 +17,23 @@ export interface Slot {
   readonly sendAtMs: number;
 }
 
-type SlotConfig = Pick<Config, 'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRound'>;
+type SlotConfig = Pick<Config, 'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRound' | 'maxObservations'>;
 
 function getMsPerCoordinate({ verified_inputs, layout }: RoundConfig): number {
   if (verified_inputs) return PREPARATION_MS.perProvenCoordinate;
   return layout.vector ? PREPARATION_MS.perVectorElement : PREPARATION_MS.perCoordinate;
 }
 
-/** Returns an upper bound on the preparation time. It depends on the round's limits, never on the node's data. */
+/** Returns the time for reading a full store, and for first returning an aborted round's rows to it. */
+function getStoreMs({ layout }: RoundConfig, limits: SlotConfig): number {
+  if (layout.max_requests_per_pair === undefined) return 0;
+  return Math.min(PREPARATION_MS.perStoredRow * getSampleLimits(limits).maxObservations, PREPARATION_MS.maxForStore);
+}
+
+/** Returns an upper bound on the preparation time. It depends on limits and settings, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
   limits.prepareMs +
+  getStoreMs(config, limits) +
   PREPARATION_MS.perRequest * getRequestLimit(config, limits) +
   getMsPerCoordinate(config) * layoutDimension(config.layout);
 

@@ -23,13 +23,13 @@ import { pollUntil } from '@secagg/test-support/wait';
 import { type ShiftedClock } from './shifted-clock';
 
 /** The settings of a node whose rounds are held. `patch-clock.cjs` recognises the slot's timer by its length. */
-export const HELD_SLOT = { SECAGG_PREPARE_MS: '75000', SECAGG_SEND_SPREAD_MS: '0' } as const;
+export const HELD_SLOT = { SECAGG_PREPARE_MS: '70000', SECAGG_SEND_SPREAD_MS: '0' } as const;
 
 /**
- * The `durationMs` of a held round. It covers the slot and a node's allowance for 50,000 requests. It is no longer,
- * because a coordinator whose clock skips two minutes considers its committee unresponsive.
+ * The `durationMs` of a held round. It covers the slot and a node's allowance for 50,000 requests and its store. It
+ * is no longer, because a coordinator whose clock skips two minutes considers its committee unresponsive.
  */
-export const HELD_ROUND_MS = 95_000;
+export const HELD_ROUND_MS = 87_000;
 
 /** The options of `secagg round start` that hold one round of a fleet whose settings the test cannot change. */
 export const HELD_ROUND_OPTIONS = `--send-delay-ms ${HELD_SLOT.SECAGG_PREPARE_MS} --duration-ms ${HELD_ROUND_MS}`;

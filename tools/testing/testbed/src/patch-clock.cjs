@@ -9,7 +9,7 @@ const threads = require('node:worker_threads');
  * The services' fixed timeouts are round numbers, such as the deadline of a long poll. A slot that is not recognised
  * passes in real time.
  */
-const isSlotDelay = (delayMs) => delayMs > 60_000 && delayMs < 100_000 && delayMs % 5000 !== 0;
+const isSlotDelay = (delayMs) => delayMs > 60_000 && delayMs < 110_000 && delayMs % 5000 !== 0;
 const POLL_MS = 20;
 
 function readClock(file) {

@@ -77,7 +77,9 @@ export function writeNodeConfig(fleet: CrashFleet, id: string, coordinatorUrl: s
     retryMaxMs: 250,
     // A short slot lets more rounds run between kills. The checks treat a node that misses it like a node that is down,
     // so a busy machine only costs further rounds. A test that needs every node in a given round must hold that round.
-    prepareMs: isRecommended(fleet.kind) ? 1000 : 300,
+    prepareMs: isRecommended(fleet.kind) ? 500 : 300,
+    // With signed pairs, this capacity adds another 500 ms.
+    ...(isRecommended(fleet.kind) && { maxObservations: 10_000 }),
     sendSpreadMs: 100,
     epochGraceMs: 2500,
     eventsPerSnapshot: 9,
