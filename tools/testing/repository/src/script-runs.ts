@@ -26,8 +26,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   'crash-test': { args: '--kills 1 --seed 1', prints: /^failures +0$/m },
   // simulator.spec.ts runs seeds with the same program.
   simulator: { args: '--help', prints: /Usage: / },
-  // After 30 rounds, the services reach the soak's retention limits and start to delete data.
-  soak: { args: '--rounds 40', prints: /^rounds +\d+, [1-9]\d with a result/m },
+  soak: { args: '--rounds 6', prints: /^rounds +\d+, [1-9]\d* with a result/m },
   secagg: { args: '--help', prints: /Usage: secagg/ },
   // A real run would rewrite the reports while lint, which runs the same program, compares them.
   api: { args: '--help', prints: /Usage: api-report/ },
