@@ -44,7 +44,13 @@ export { checkAfter, checkExampleBound } from './layout/vector-options';
 export { describeConflict, findConflict, getModes, listConflicts, type Mode, MODE_NAMES, type Modes } from './modes';
 export { describeFirstIssue } from './input';
 export { type PrivacyUnit } from './messages/fields';
-export { getRoundVersion, PAIRS_ROUND_VERSION, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION } from './messages/round';
+export {
+  getRoundVersion,
+  LAYOUT_V2_ROUND_VERSION,
+  PAIRS_ROUND_VERSION,
+  SAMPLED_ROUND_VERSION,
+  SIGNED_ROUND_VERSION,
+} from './messages/round';
 export { getChangedRequestFactor } from './layout/request-distance';
 export { isPlaceholder } from './layout/decode';
 export {
@@ -74,11 +80,13 @@ export {
   getPairLimit,
   listSignedKeys,
   MAX_REQUESTS_PER_PAIR,
+  type PairMinimum,
   REQUESTS_PER_PAIR,
   ROWS_PER_NODE,
   type SignedPairs,
   sumPairLimits,
 } from './layout/signed-pairs';
+export { findPresence, limitPresence } from './layout/presence';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
 export {
   addRounds,

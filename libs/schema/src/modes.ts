@@ -8,6 +8,7 @@ export const MODE_NAMES = {
   signals: 'precomputed signals',
   pairs: 'signed pairs',
   proofs: 'proofs for signed pairs',
+  minimum: 'a minimum of routers per pair',
   periods: 'periods',
   sampled: 'sampled rounds',
   verified: 'verified inputs with limits per router',
@@ -46,6 +47,7 @@ const REJECTED: Reasons = {
   },
   pairs: { sampled: 'the analysis of sampling does not cover a limit per pair' },
   proofs: { lattice: NEEDS_PAD },
+  minimum: { groups: 'the minimum applies to one sum' },
   periods: { groups: 'groups open smaller sums' },
   sampled: {
     vectors: NO_REQUESTS,
@@ -81,8 +83,9 @@ export const MODE_CONFLICTS: readonly ModeConflict[] = [...listRows(REJECTED, fa
 interface ModeTerms {
   readonly layout?: {
     readonly input?: string;
-    readonly pairs?: { readonly proofs: boolean };
+    readonly pairs?: { readonly proofs: boolean; readonly minimum?: object };
     readonly max_requests_per_pair?: number;
+    readonly pair_minimum?: object;
     readonly vector?: object;
   };
   readonly periods?: object;
@@ -113,6 +116,7 @@ export function getModes(terms: ModeTerms): Modes {
     signals: layout?.input === 'signals',
     pairs: announcesPairs || layout?.pairs !== undefined,
     proofs: announcesPairs ? verifiesInputs : layout?.pairs?.proofs,
+    minimum: (layout?.pair_minimum ?? layout?.pairs?.minimum) !== undefined,
     periods: (terms.periods ?? terms.start_ms) !== undefined,
     sampled: terms.sampled === true || privacy?.sampling_ppm !== undefined,
     verified: verifiesInputs && !announcesPairs,

@@ -10,13 +10,13 @@ import { CONTINUOUS_MEASURES } from '@secagg/schema/internal';
 import { ceilSqrt } from './ceil-sqrt';
 import { OVERSHOOT } from './circuit';
 import { MODULUS } from './field';
-import { findRangesProblem, getCoordinateReach } from './pair-ranges';
+import { findRangesProblem, getCoordinateExcess, getCoordinateReach } from './pair-ranges';
 
 /** The parts of an announcement that determine the statement. */
 export interface InputTerms {
   readonly layout: Pick<
     RoundLayout,
-    'keys' | 'fields' | 'max_requests_per_router' | 'max_requests_per_pair' | 'max_participants'
+    'keys' | 'fields' | 'max_requests_per_router' | 'max_requests_per_pair' | 'pair_minimum' | 'max_participants'
   >;
   /** Ignored if the layout has a limit per pair. */
   readonly maxScored: number;
@@ -43,10 +43,26 @@ export const hasSignedPairs = ({ layout }: InputTerms): boolean => layout.max_re
 
 const getDimension = ({ layout }: InputTerms): number => layout.keys.length * layout.fields.length;
 
+/** Returns the smallest integer whose square is at least `factor` times the variance. */
+function ceilDeviation({ numerator, denominator }: InputTerms['variance'], factor = 1): number {
+  const divisor = BigInt(denominator);
+  return ceilSqrt((BigInt(factor) * BigInt(numerator) + divisor - 1n) / divisor);
+}
+
+/**
+ * Returns the most that a sum of `contributions` coordinates plausibly exceeds the routers' bounds by, if `malicious` of
+ * them use their whole allowance and the noise reaches `deviations` standard deviations. The arithmetic is exact.
+ */
+export const getSumExcess = (
+  variance: InputTerms['variance'],
+  { contributions, malicious, deviations }: Readonly<Record<'contributions' | 'malicious' | 'deviations', number>>,
+): number =>
+  malicious * getCoordinateExcess(TAIL * ceilDeviation(variance)) +
+  ceilDeviation(variance, deviations * deviations * contributions);
+
 /** Returns the bounds within which an honest router keeps its noise. */
 export function noiseBounds(terms: InputTerms): VectorBounds {
-  const [numerator, denominator] = [BigInt(terms.variance.numerator), BigInt(terms.variance.denominator)];
-  const sigma = ceilSqrt((numerator + denominator - 1n) / denominator);
+  const sigma = ceilDeviation(terms.variance);
   return { coordinate: TAIL * sigma, norm: sigma * (ceilSqrt(BigInt(getDimension(terms))) + TAIL) };
 }
 

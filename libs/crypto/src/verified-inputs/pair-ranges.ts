@@ -17,7 +17,10 @@ import {
 import { ceilSqrt } from './ceil-sqrt';
 import { OVERSHOOT, type Terms } from './circuit';
 
-type PairLayout = Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>;
+type PairLayout = Pick<
+  RoundLayout,
+  'keys' | 'fields' | 'max_requests_per_router' | 'max_requests_per_pair' | 'pair_minimum'
+>;
 
 interface Interval {
   /** A linear combination of the pair's coordinates, which are indexed by field. */
@@ -34,12 +37,17 @@ export interface Range extends Interval {
 /** The truncation probability and the soundness error are derived for these two limits. */
 const MAX_PAIRS = 512;
 const MAX_KEYS = 768;
-/** An upper bound on the probability that a router's noise exceeds an allowance and is drawn again. */
-export const PAIR_TRUNCATION_PROBABILITY = 2 ** -56;
 /** A constraint that stays below this magnitude is zero modulo p only if it is zero over the integers. */
 const MAX_MAGNITUDE = 2 ** 47;
 /** Ratios of scales are rounded up to multiples of 1/256, so that coefficients remain small. */
 const RESOLUTION = 256;
+
+/**
+ * Returns an upper bound on the probability that a router's noise exceeds an allowance and is drawn again. Each range
+ * adds 2·exp(-50), so the bound covers 46 ranges per key, or 93 in version 2 of the layout.
+ */
+export const getPairTruncationProbability = ({ version }: Pick<RoundLayout, 'version'>): number =>
+  version === undefined ? 2 ** -56 : 2 ** -55;
 
 const gcd = (a: number, b: number): number => (b === 0 ? Math.abs(a) : gcd(b, a % b));
 const getFactor = (units: number, { scale }: FieldSpec): number => Math.ceil((RESOLUTION * units) / scale);
@@ -68,7 +76,7 @@ function listInequalities(fields: readonly FieldSpec[], f: number): Terms[] {
     ];
   }
   const histogram = findHistogram(fields, name.replace(/_knot$/, ''));
-  if (name === 'samples' || (histogram && histogram.offset !== f)) return [];
+  if (name === 'samples' || name === 'presence' || (histogram && histogram.offset !== f)) return [];
   const total = Array.from({ length: histogram?.knots.length ?? 1 }, (_, i) => [f + i, -RESOLUTION] as const);
   return [[...boundByCount(fields, isOfSuccesses ? 'successes' : 'samples', scale), ...total]];
 }
@@ -94,7 +102,8 @@ function listKeyRanges(layout: PairLayout, key: string, tail: number): Range[] {
   const isComparison = isWatchKey(key) && separatesComparisons(layout.fields);
   const fields = getKeyFields(layout.fields, key);
   const coordinates = fields.map(({ name, bound_units: bound, centre_units: centre }, f): Interval => {
-    const rows = isComparison && !name.startsWith('quality') ? 0 : getPairLimit(layout, key);
+    const limit = (name === 'presence' && layout.pair_minimum?.requests) || getPairLimit(layout, key);
+    const rows = isComparison && !name.startsWith('quality') ? 0 : limit;
     return { terms: [[f, 1]], low: -rows * centre, high: rows * (bound - centre) };
   });
   const inequalities = fields
@@ -121,6 +130,10 @@ export function getCoordinateReach(layout: PairLayout, tail: number): number {
   const kinds = [...new Set(listRanges(layout, tail))];
   return Math.max(0, ...kinds.flatMap((ranges) => ranges.slice(0, layout.fields.length).map(getReach)));
 }
+
+/** Returns how far a valid contribution can exceed the bound of one coordinate: by noise, rounding and overshoot. */
+export const getCoordinateExcess = (tail: number): number =>
+  getReach(widen({ terms: [[0, 1]], low: 0, high: 0 }, tail));
 
 /** Describes why the ranges of a layout cannot be proven, or returns undefined if they can. */
 export function findRangesProblem(layout: PairLayout, tail: number): string | undefined {

@@ -1,6 +1,6 @@
 /** The terms of a round with signed pairs. */
 import { requestNorm, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, sumPairLimits } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout, type PairMinimum, sumPairLimits } from '@secagg/schema/internal';
 import { type InputTerms } from '../../src';
 
 export const WATCHED = { model: '["m","n"]', task: 'secagg.watch' };
@@ -8,15 +8,24 @@ export const WATCHED = { model: '["m","n"]', task: 'secagg.watch' };
 export type PairOptions = NonNullable<Parameters<typeof createSignedLayout>[0]> & {
   readonly keys?: string[];
   readonly limit?: number;
+  readonly minimum?: PairMinimum;
   /** One router's noise, as a multiple of the sensitivity. */
   readonly noise?: number;
 };
 
 export function createPairTerms(options: PairOptions = {}): InputTerms & { layout: RoundLayout } {
-  const { keys = [`${WATCHED.model}:${WATCHED.task}`, 'm:general'], limit = 2500, noise = 1 } = options;
-  const signed = createSignedLayout({ ...options, pairs: { models: ['m'], maxRequests: limit } });
+  const { keys = [`${WATCHED.model}:${WATCHED.task}`, 'm:general'], limit = 2500, noise = 1, minimum } = options;
+  const signed = createSignedLayout({ ...options, pairs: { models: ['m'], maxRequests: limit, minimum } });
   const total = sumPairLimits(keys, limit);
   const limits = { max_requests_per_router: total, max_requests_per_pair: limit, max_participants: 1000 };
-  const layout = { keys, fields: buildSignedFields(signed), input: signed.input, ...limits, word_bits: 47 };
+  const presence = minimum && { version: signed.version, pair_minimum: minimum };
+  const layout = {
+    keys,
+    fields: buildSignedFields(signed),
+    input: signed.input,
+    ...limits,
+    ...presence,
+    word_bits: 47,
+  };
   return { layout, maxScored: total, variance: { numerator: (noise * requestNorm(layout)) ** 2, denominator: 1 } };
 }

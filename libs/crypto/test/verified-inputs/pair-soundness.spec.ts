@@ -1,7 +1,7 @@
 /** The statement for signed pairs accepts only what an independent oracle accepts. */
 import { getKeyFields } from '@secagg/schema/internal';
 import { findTermsProblem, InputProofs, verifiedWordBits } from '../../src';
-import { PAIR_TRUNCATION_PROBABILITY } from '../../src/verified-inputs/pair-ranges';
+import { getPairTruncationProbability } from '../../src/verified-inputs/pair-ranges';
 import { buildPairStatement } from '../../src/verified-inputs/pair-statement';
 import { assignValues, buildWitness, toDigits } from '../../src/verified-inputs/witness';
 import { committee, context, seededRandom, seeds } from './fixture';
@@ -10,6 +10,7 @@ import { createPairTerms } from './pair-fixture';
 import { abs, applyForm, type Form, listForms, listViolated } from './pair-oracle';
 
 const random = seededRandom('pairs');
+const MINIMUM = { routers: 3, requests: 400 };
 
 describe.each([
   ['requests', 1],
@@ -122,12 +123,13 @@ describe('at the limits of the terms', () => {
     Array.from({ length }, (_, i) => `${i}:${i < 512 ? 'general' : 'secagg.watch'}`);
 
   it.each(['requests', 'signals'] as const)('meets the stated error bounds for %s', (input) => {
-    for (const measures of [undefined, ['success', 'latency', 'cost']]) {
-      const terms = createPairTerms({ input, measures, keys: listKeys(768) });
+    const choices = [{}, { measures: ['success', 'latency', 'cost'] }];
+    for (const options of [...choices, ...choices.map((each) => ({ ...each, minimum: MINIMUM }))]) {
+      const terms = createPairTerms({ input, ...options, keys: listKeys(768) });
       expect(findTermsProblem(terms)).toBeUndefined();
       const { constraints, valueCount } = buildPairStatement(terms);
       expect(constraints.length + 2).toBeLessThan(2 ** 13);
-      expect(valueCount * 2 * Math.exp(-50)).toBeLessThan(PAIR_TRUNCATION_PROBABILITY);
+      expect(valueCount * 2 * Math.exp(-50)).toBeLessThan(getPairTruncationProbability(terms.layout));
     }
   });
 

@@ -7,11 +7,12 @@ import { encodeSignal, requestNorm } from './encode';
 import { countsLatencies, fieldMagnitude, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 import { drawBytes } from '../bytes';
+import { limitPresence } from './presence';
 
 /** Returns one coordinate of a pair in units. `samples` is the pair's number of requests at the round's weight. */
 type FieldEncoder = (pair: PairTotals, samples: number) => number;
 
-/** Exceeds the norm of rounding three coordinates by one unit each. */
+/** Covers the norm of rounding four coordinates by one unit each. */
 const ROUNDING_UNITS = 2;
 
 /** Returns true if the layout has the field, and the field's bound is not below the declared bound. */
@@ -27,7 +28,9 @@ export function fitsBound(
 /** Returns the largest effect of one request of a rounded signal on the coordinates other than `successes`. */
 function getCountNorm(fields: readonly FieldSpec[]): number {
   const latency = fields.find(({ name }) => name === 'latency');
-  return Math.hypot(fields[0].scale, !latency || countsLatencies(fields) ? 0 : latency.centre_units);
+  const presence = fields.find(({ name }) => name === 'presence');
+  const latencyEffect = !latency || countsLatencies(fields) ? 0 : latency.centre_units;
+  return Math.hypot(fields[0].scale, latencyEffect, presence?.scale ?? 0);
 }
 
 /** Returns the number of successes that the sensitivity covers if a request sends no other measure. */
@@ -69,7 +72,7 @@ function createFieldEncoder(
   roundedScale: number,
 ): FieldEncoder {
   const { scale, centre_units: centre } = field;
-  if (field.name === 'samples') return (_, samples) => samples * scale;
+  if (field.name === 'samples' || field.name === 'presence') return (_, samples) => samples * scale;
   if (field.name === 'successes')
     return (pair, samples) =>
       ((pair.successes ?? 0) + roundedScale * (pair.rounded_successes ?? 0)) * scale - samples * centre;
@@ -125,6 +128,7 @@ export function encodeRequestTotals(
       vector[start + f] = (offsets ? Math.floor(units + offsets[f]) : Math.round(units)) + 0;
     });
   }
+  limitPresence(layout, vector);
   return vector;
 }
 

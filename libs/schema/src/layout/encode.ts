@@ -7,12 +7,13 @@ import { isWatchKey } from '../signal/watch-keys';
 import { fieldMagnitude, type FieldSpec, listRowKinds, separatesComparisons, toComparisonField } from './fields';
 import { encodeKnots, getKnots } from './histogram';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
+import { limitPresence } from './presence';
 import { getPairLimit } from './signed-pairs';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
   const { name, mean } = findMeasure(
-    field === 'samples' ? 'successes' : field.replace(/_(samples|knot)$/, ''),
+    field === 'samples' || field === 'presence' ? 'successes' : field.replace(/_(samples|knot)$/, ''),
   ) as MeasureSpec;
   return { field, name, mean, isCount: name !== field, knots: getKnots(field) };
 }
@@ -28,7 +29,8 @@ export const encodeValue = (field: FieldSpec, value: number): number =>
 
 /**
  * Encodes a valid observation into `out`, which has one element per field. The elements are integers with a norm of at
- * most `requestNorm`. An element is 0 if the observation lacks the field.
+ * most `requestNorm`. An element is 0 if the observation lacks the field. Unlike {@link accumulate}, a plain sum of
+ * these elements can exceed the layout's limit on `presence`.
  * @returns The index of the observation's key, or -1 if the key is not in the catalogue, in which case `out` is
  * unchanged.
  */
@@ -114,6 +116,7 @@ export function encodeSignal(
         vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * factor);
     });
   }
+  limitPresence(layout, vector);
   return { vector, missing, scaledBy };
 }
 
@@ -158,6 +161,7 @@ export function accumulate(layout: RoundLayout, observations: Iterable<RewardObs
     const start = index * width;
     for (let f = 0; f < width; f++) vector[start + f] += one[f];
   }
+  limitPresence(layout, vector);
   return { vector, taken, missing };
 }
 

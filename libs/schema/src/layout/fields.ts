@@ -19,7 +19,8 @@ export const LAYOUT_FIELD_NAMES: readonly FieldName[] = [
   ...new Set<FieldName>([...FIELD_NAMES, 'latency_samples', ...MEASURES.flatMap(({ name, count }) => [name, count])]),
 ];
 
-export const MAX_FIELDS = LAYOUT_FIELD_NAMES.length + Object.values(KNOTS).flat().length;
+/** Counts the linear fields, `presence` and the knots. */
+export const MAX_FIELDS = LAYOUT_FIELD_NAMES.length + 1 + Object.values(KNOTS).flat().length;
 
 /** Maps each field to the count that is the denominator of its mean, in a layout without `latency_samples`. */
 export const DENOMINATOR = toRecord(MEASURES, ({ name, count }) => [name, count]) as {
@@ -54,7 +55,7 @@ export const MAX_UNITS = 2 ** 44;
  */
 export const fieldSpecSchema = z
   .strictObject({
-    name: z.enum([...LAYOUT_FIELD_NAMES, ...KNOT_FIELD_NAMES]),
+    name: z.enum([...LAYOUT_FIELD_NAMES, 'presence', ...KNOT_FIELD_NAMES]),
     /** Integer units per 1.0 of the field (a request, a second, a quality of 1, or 1 USD per token), from 1 to 2^44. */
     scale: z.int().min(1).max(MAX_UNITS),
     /** The largest value of one request in units, from 1 to 2^44. Equals `scale` except for latency and cost. */
@@ -128,12 +129,12 @@ export function fieldListProblem(names: readonly FieldSpec['name'][]): string | 
   return findListProblem(names, LAYOUT_FIELD_NAMES);
 }
 
-/** Like `fieldListProblem`, for a signed layout, which may have histograms and may omit latency. */
+/** Like `fieldListProblem`, for a signed layout, which may have `presence` and histograms, and may omit latency. */
 export function findSignedFieldsProblem(fields: readonly FieldSpec[]): string | undefined {
   const names = fields.map(({ name }) => name);
   if (!names.includes('samples') || !names.includes('successes')) return 'samples and successes are required';
   if (fields.some(({ name, scale }, f) => name === names[f - 1] && scale !== fields[f - 1].scale))
     return 'the knots of a histogram must have the same scale';
   const knots = KNOT_FIELD_NAMES.flatMap((name) => getKnots(name)?.map(() => name) ?? []);
-  return findListProblem(names, [...LAYOUT_FIELD_NAMES, ...knots]);
+  return findListProblem(names, [...LAYOUT_FIELD_NAMES, 'presence', ...knots]);
 }

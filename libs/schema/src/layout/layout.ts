@@ -11,8 +11,9 @@ import {
   MAX_FIELDS,
   separatesComparisons,
 } from './fields';
-import { clusterInputSchema } from './signed-layout';
-import { getMaxPairLimit, MAX_REQUESTS_PER_PAIR } from './signed-pairs';
+import { findPresence, type PresenceLayout } from './presence';
+import { clusterInputSchema, layoutVersionSchema } from './signed-layout';
+import { getMaxPairLimit, MAX_REQUESTS_PER_PAIR, pairMinimumSchema } from './signed-pairs';
 import { type VectorLayout, vectorLayoutSchema } from './vector';
 
 /** The maximum width of a word (a vector element). It needs six bytes of keystream, and sums stay exact in float64. */
@@ -39,6 +40,8 @@ export const roundLayoutSchema = z
     fields: z.array(fieldSpecSchema).max(MAX_FIELDS),
     /** Present exactly if the policy signs the cluster's layout. */
     input: clusterInputSchema.optional(),
+    /** Present exactly if the signed layout has a version. */
+    version: layoutVersionSchema.optional(),
     /** Present only if the round sums arbitrary vectors. */
     vector: vectorLayoutSchema.optional(),
     /** The maximum number of requests that a router reports per round across all keys, from 1 to 2^30. */
@@ -48,6 +51,8 @@ export const roundLayoutSchema = z
       .max(2 ** 30),
     /** The limit for each key. Present exactly if the policy signs pairs, and the limit above then does not apply. */
     max_requests_per_pair: z.int().min(1).max(MAX_REQUESTS_PER_PAIR).optional(),
+    /** Present exactly if the policy signs a minimum of routers per pair. The fields then include `presence`. */
+    pair_minimum: pairMinimumSchema.optional(),
     /** The maximum number of contributions in one sum, from 1 to 10^6. */
     max_participants: z.int().min(1).max(1_000_000),
     /**
@@ -56,7 +61,7 @@ export const roundLayoutSchema = z
     word_bits: z.int().min(4).max(MAX_WORD_BITS),
   })
   .superRefine((layout, context) => {
-    const problem = findShapeProblem(layout);
+    const problem = findShapeProblem(layout) ?? findVersionProblem(layout);
     // This refinement also runs on lists of invalid length, and only a valid list has a maximum magnitude.
     if (problem !== undefined) {
       context.addIssue({ code: 'custom', path: [problem.path], message: problem.message, input: undefined });
@@ -84,6 +89,18 @@ function findShapeProblem(layout: {
     return { path: 'fields', message: 'comparison_scale requires input' };
   const message = layout.input ? findSignedFieldsProblem(fields) : fieldListProblem(fields.map((field) => field.name));
   return message === undefined ? undefined : { path: 'fields', message };
+}
+
+function findVersionProblem(
+  layout: PresenceLayout & { readonly version?: number; readonly max_requests_per_pair?: number },
+): ReturnType<typeof findShapeProblem> {
+  const { version, pair_minimum: minimum } = layout;
+  if (version && layout.max_requests_per_pair === undefined)
+    return { path: 'version', message: 'requires max_requests_per_pair' };
+  if (minimum && !version) return { path: 'pair_minimum', message: 'requires version 2' };
+  const hasPresence = findPresence(layout.fields) >= 0;
+  if (hasPresence === (minimum !== undefined)) return undefined;
+  return { path: 'pair_minimum', message: 'must be present exactly if the fields include presence' };
 }
 
 export type RoundLayout = z.infer<typeof roundLayoutSchema>;

@@ -20,7 +20,8 @@ export function getChangedRequestFactor(
 ): number {
   const sent = listRowKinds(fields)[kind];
   let samePair = 0;
-  for (const field of sent.filter(({ name }) => !name.endsWith('samples'))) {
+  // Within one pair, a changed request leaves `samples` and `presence` unchanged.
+  for (const field of sent.filter(({ name }) => !name.endsWith('samples') && name !== 'presence')) {
     // A value can cross its whole range. An optional value can instead disappear together with its count.
     const count = sent.find(({ name }) => name === `${field.name}_samples`);
     if (getKnots(field.name)) samePair += 2 * field.scale ** 2;

@@ -11,7 +11,7 @@ import {
 } from '../signal/measures';
 import { type FieldName, type FieldSpec, fieldMagnitude, LAYOUT_FIELD_NAMES } from './fields';
 import { getKnots } from './histogram';
-import { GENERAL_TASK, type SignedPairs, signedPairsSchema } from './signed-pairs';
+import { GENERAL_TASK, type PairMinimum, type SignedPairs, signedPairsSchema } from './signed-pairs';
 
 /** What a cluster's routers report: individual requests, or precomputed signals. */
 export const clusterInputSchema = z.enum(['requests', 'signals']);
@@ -28,7 +28,11 @@ const NANO = 1e9;
 const sortMeasures = (measures: readonly string[]): SignedMeasure[] =>
   SIGNED_MEASURES.filter((measure) => measures.includes(measure));
 
-export const signedLayoutSchema = z.strictObject({
+/** Parties that do not know this version reject the policy and its rounds. An absent version is 1. */
+export const layoutVersionSchema = z.literal(2);
+
+const signedLayoutFields = z.strictObject({
+  version: layoutVersionSchema.optional(),
   input: clusterInputSchema,
   measures: z
     .array(z.enum(SIGNED_MEASURES))
@@ -45,6 +49,13 @@ export const signedLayoutSchema = z.strictObject({
   /** Signs the catalogue, limits each pair instead of each router, and omits the latency of failed requests. */
   pairs: signedPairsSchema.optional(),
 });
+
+export const signedLayoutSchema = signedLayoutFields
+  .refine(({ version, pairs }) => !version || pairs !== undefined, { error: 'requires pairs', path: ['version'] })
+  .refine(({ version, pairs }) => version !== undefined || !pairs?.minimum, {
+    error: 'requires version 2',
+    path: ['pairs', 'minimum'],
+  });
 /** The input, measures and bounds of a cluster, which determine the fields of its rounds. */
 export type SignedLayout = z.infer<typeof signedLayoutSchema>;
 
@@ -67,11 +78,19 @@ interface PairOptions {
   readonly maxRequests: number;
   /** Defaults to true. */
   readonly proofs?: boolean;
+  /** Selects version 2 of the layout. */
+  readonly minimum?: PairMinimum;
 }
 
-function createSignedPairs({ models, tasks = [], maxRequests, proofs = true }: PairOptions): SignedPairs {
+function createSignedPairs({ models, tasks = [], maxRequests, proofs = true, minimum }: PairOptions): SignedPairs {
   const sort = (names: readonly string[]): string[] => [...new Set(names)].sort(compareKeys);
-  const pairs = { models: sort(models), tasks: sort([...tasks, GENERAL_TASK]), max_requests: maxRequests, proofs };
+  const pairs = {
+    models: sort(models),
+    tasks: sort([...tasks, GENERAL_TASK]),
+    max_requests: maxRequests,
+    proofs,
+    ...(minimum && { minimum }),
+  };
   const issue = signedPairsSchema.safeParse(pairs).error?.issues[0];
   if (!issue) return pairs;
   const path = String(issue.path[0] ?? 'pairs');
@@ -104,6 +123,7 @@ export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLay
   if (cost !== undefined) layout.max_cost_nano_usd_per_token = toWholeUnits(cost, NANO, NANO, 'cost', 'USD per token');
   if (options.suites?.every((suite) => suite === 'rlwe-2048')) layout.units_per_request = NARROW_WORD_UNITS;
   if (options.pairs) layout.pairs = createSignedPairs(options.pairs);
+  if (layout.pairs?.minimum) layout.version = 2;
   return layout;
 }
 
@@ -163,6 +183,7 @@ export function buildSignedFields(layout: SignedLayout, isSampled = false): Fiel
     return name.endsWith('samples') ? createCount(name, range) : createSum(name, range, bounds[name]);
   });
   if (isSampled) return linear;
+  const presence = layout.pairs?.minimum ? [createCount('presence', linear[0].scale)] : [];
   const withKnots = HISTOGRAM_MEASURES.filter(
     ({ policyName }) => input === 'requests' && measures.includes(policyName),
   );
@@ -170,7 +191,7 @@ export function buildSignedFields(layout: SignedLayout, isSampled = false): Fiel
     ...createCount(`${name}_knot`, Math.round(units * histogram.weight)),
     ...(name === 'latency' && layout.pairs && { successes_only: true }),
   }));
-  return addComparisonScales([...linear, ...histograms]).flatMap(
+  return addComparisonScales([...linear, ...presence, ...histograms]).flatMap(
     (field) => getKnots(field.name)?.map(() => ({ ...field })) ?? field,
   );
 }

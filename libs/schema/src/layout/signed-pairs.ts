@@ -17,10 +17,19 @@ export const ROWS_PER_NODE = 100_000;
 export const GENERAL_TASK = 'general';
 const COMPARISONS_PER_PAIR = 200;
 const MAX_PAIRS = 65_536;
+export const MAX_ROUTERS_PER_PAIR = 100;
 
 const sortedNames = (name: z.ZodString) =>
   z.array(name).min(1).max(MAX_PAIRS).refine(isStrictlyIncreasing, 'must be sorted, without duplicates');
 const getMaxLength = (names: readonly string[]): number => names.reduce((max, { length }) => Math.max(max, length), 0);
+
+export const pairMinimumSchema = z.strictObject({
+  /** The number k of routers that must have used a pair before the committee decrypts it. */
+  routers: z.int().min(2).max(MAX_ROUTERS_PER_PAIR),
+  /** The number T of requests with which a router counts in full towards the minimum. */
+  requests: z.int().min(1).max(MAX_REQUESTS_PER_PAIR),
+});
+export type PairMinimum = z.infer<typeof pairMinimumSchema>;
 
 export const signedPairsSchema = z
   .strictObject({
@@ -32,6 +41,16 @@ export const signedPairsSchema = z
     max_requests: z.int().min(1).max(MAX_REQUESTS_PER_PAIR),
     /** Requires each router to prove that its contribution is valid. */
     proofs: z.boolean(),
+    /** Leaves a pair encrypted unless enough routers used it. Requires version 2 of the layout. */
+    minimum: pairMinimumSchema.optional(),
+  })
+  .refine(({ minimum, proofs }) => !minimum || proofs, {
+    error: 'requires proofs, because one router could otherwise claim the presence of many',
+    path: ['minimum'],
+  })
+  .refine(({ minimum, max_requests: limit }) => !minimum || minimum.requests <= limit, {
+    error: 'must not exceed max_requests',
+    path: ['minimum', 'requests'],
   })
   .refine(({ models, tasks }) => models.length * tasks.length <= MAX_PAIRS, `must form at most ${MAX_PAIRS} pairs`)
   .refine(

@@ -56,10 +56,18 @@ export const SAMPLED_ROUND_VERSION = 2;
 export const SIGNED_ROUND_VERSION = 3;
 /** The version of an announcement whose policy signs its pairs and their limit. */
 export const PAIRS_ROUND_VERSION = 4;
+/** The version of an announcement whose signed layout has version 2. */
+export const LAYOUT_V2_ROUND_VERSION = 5;
 
 const roundConfigFields = z.strictObject({
   ...ofRound,
-  v: z.literal([protocolVersion, SAMPLED_ROUND_VERSION, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION]),
+  v: z.literal([
+    protocolVersion,
+    SAMPLED_ROUND_VERSION,
+    SIGNED_ROUND_VERSION,
+    PAIRS_ROUND_VERSION,
+    LAYOUT_V2_ROUND_VERSION,
+  ]),
   /** Present if the cluster has periods. Routers contribute only the data that has arrived since this time. */
   start_ms: timeMs.optional(),
   round_time_ms: timeMs,
@@ -85,7 +93,8 @@ const roundConfigFields = z.strictObject({
 type VersionedFields = Pick<z.infer<typeof roundConfigFields>, 'start_ms' | 'layout' | 'privacy'>;
 
 /** Returns the only version that an announcement with these fields may have. */
-export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields): 1 | 2 | 3 | 4 {
+export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields): 1 | 2 | 3 | 4 | 5 {
+  if (layout.version !== undefined) return LAYOUT_V2_ROUND_VERSION;
   if (layout.max_requests_per_pair !== undefined) return PAIRS_ROUND_VERSION;
   if (start_ms !== undefined || layout.input !== undefined) return SIGNED_ROUND_VERSION;
   return privacy.sampling_ppm === undefined ? protocolVersion : SAMPLED_ROUND_VERSION;
@@ -94,6 +103,7 @@ export function getRoundVersion({ start_ms, layout, privacy }: VersionedFields):
 const roundConfigSchema = roundConfigFields.refine((config) => config.v === getRoundVersion(config), {
   path: ['v'],
   error:
+    'must be 5 with layout.version; without it, it ' +
     'must be 4 with layout.max_requests_per_pair; otherwise, it must be 3 with start_ms or layout.input; ' +
     'without them, it must be 2 if privacy.sampling_ppm is present, and 1 otherwise',
 });

@@ -13,6 +13,7 @@ import {
   addTotals,
   encodeAndReport,
   isWatchKey,
+  limitPresence,
   selectPairs,
   sumPairs,
   TRIAL_SAMPLING_PPM,
@@ -247,6 +248,7 @@ function sumObservations(
     for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
     scores.note(index, encoded);
   }
+  limitPresence(layout, vector);
   // Verdicts have the lowest draws, so only other verdicts can displace them.
   counts.comparisons = Math.min(counts.comparisons, config.verified_inputs?.max_scored_per_router ?? Infinity);
   return { ...counts, vector, warnings: scores.removeExcess(vector) };

@@ -17,12 +17,16 @@ export interface LayoutPlan {
   readonly fields: readonly FieldSpec[];
   /** Set from the policy, if it signs the cluster's layout. */
   readonly input?: RoundLayout['input'];
+  /** Set from the policy, if its signed layout has a version. */
+  readonly layoutVersion?: RoundLayout['version'];
   /** Makes the round sum arbitrary vectors. Requires the privacy unit `router` or `example`, and one group. */
   readonly vector?: VectorShape;
   /** Ignored in a vector round. */
   readonly maxRequestsPerRouter: number;
   /** Set from the policy, if it signs pairs. */
   readonly maxRequestsPerPair?: number;
+  /** Set from the policy, if it signs a minimum of routers per pair. */
+  readonly pairMinimum?: RoundLayout['pair_minimum'];
   readonly maxParticipants: number;
 }
 
@@ -53,9 +57,11 @@ export function planLayout(plan: LayoutPlan & { readonly privacy: PlannedPrivacy
     keys: [...plan.keys],
     fields: [...plan.fields],
     ...(plan.input && { input: plan.input }),
+    ...(plan.layoutVersion && { version: plan.layoutVersion }),
     ...(vector && { vector }),
     max_requests_per_router: vector ? 1 : plan.maxRequestsPerRouter,
     ...(plan.maxRequestsPerPair && { max_requests_per_pair: plan.maxRequestsPerPair }),
+    ...(plan.pairMinimum && { pair_minimum: plan.pairMinimum }),
     max_participants: plan.maxParticipants,
   };
   const clipNorm = vector ? getVectorSensitivity(vector) : unit === 'request' ? requestNorm(shape) : routerClipNorm;

@@ -1,6 +1,12 @@
 /** Applies and enforces the layout that a cluster's policy signs (docs/design/protocol.md, "Signed layouts"). */
 import { type ClusterPolicy, encodeCanonical, type RoundConfig } from '@secagg/schema';
-import { buildSignedFields, isWatchKey, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  isWatchKey,
+  listSignedKeys,
+  type PairMinimum,
+  sumPairLimits,
+} from '@secagg/schema/internal';
 import { sameBytes } from '../wire/documents';
 import { checkModes } from './modes';
 import { type LayoutPlan } from './planned-layout';
@@ -13,15 +19,25 @@ export function applySignedLayout<Plan extends LayoutPlan>(
   isSampled: boolean,
 ): Plan {
   if (!policy?.layout || plan.vector) return plan;
-  const { input, pairs } = policy.layout;
+  const { input, version, pairs } = policy.layout;
   const signed = { ...plan, input, fields: buildSignedFields(policy.layout, isSampled) };
   if (!pairs) return signed;
   const keys = [...listSignedKeys(pairs), ...plan.keys.filter(isWatchKey)].sort();
   const limit = pairs.max_requests;
-  return { ...signed, keys, maxRequestsPerPair: limit, maxRequestsPerRouter: sumPairLimits(keys, limit) };
+  return {
+    ...signed,
+    keys,
+    maxRequestsPerPair: limit,
+    maxRequestsPerRouter: sumPairLimits(keys, limit),
+    layoutVersion: version,
+    pairMinimum: pairs.minimum,
+  };
 }
 
-/** Throws `policy` unless the round has exactly the input, fields, pairs and limit that the policy signs. */
+const formatMinimum = (minimum: PairMinimum | undefined): string =>
+  minimum ? `${minimum.routers} routers with ${minimum.requests} requests` : 'none';
+
+/** Throws `policy` unless the round has exactly the layout that the policy signs. */
 export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: RoundConfig): void {
   const { layout, privacy } = config;
   const allow = (isMet: boolean, problem: string): void => allowIn(config)('policy.layout', isMet, problem);
@@ -34,13 +50,19 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     limit === signedLimit,
     `its limit per pair is ${limit ?? 'absent'}, but the policy signs ${signedLimit ?? 'none'}`,
   );
+  const [minimum, signedMinimum] = [layout.pair_minimum, signed?.pairs?.minimum].map(formatMinimum);
+  allow(minimum === signedMinimum, `its minimum per pair is ${minimum}, but the policy signs ${signedMinimum}`);
+  allow(
+    layout.version === signed?.version,
+    `its layout has version ${layout.version ?? 1}, but the policy signs version ${signed?.version ?? 1}`,
+  );
   if (!signed) return;
   const expected = buildSignedFields(signed, privacy.sampling_ppm !== undefined);
   allow(
     sameBytes(encodeCanonical(layout.fields), encodeCanonical(expected)),
     'its fields differ from the measures and bounds that the policy signs',
   );
-  checkModes('policy.layout', config, 'layout', 'pairs');
+  checkModes('policy.layout', config, 'layout', 'pairs', 'minimum');
   if (!signed.pairs) return;
   // A key cannot contain a line break, so the joined lists are unambiguous.
   allow(

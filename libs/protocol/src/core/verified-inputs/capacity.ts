@@ -42,6 +42,7 @@ export function estimateProvenBytes(
     fields: buildSignedFields(signed),
     max_requests_per_router: total,
     max_requests_per_pair: signed.pairs.max_requests,
+    pair_minimum: signed.pairs.minimum,
     max_participants: 1,
   };
   const variance = { numerator: (TYPICAL_NOISE * requestNorm(layout)) ** 2, denominator: 1 };

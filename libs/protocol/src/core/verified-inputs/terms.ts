@@ -13,7 +13,7 @@ import {
   verifiedRequestNorm,
   verifiedWordBits,
 } from '@secagg/crypto';
-import { PAIR_TRUNCATION_PROBABILITY } from '@secagg/crypto/internal';
+import { getPairTruncationProbability } from '@secagg/crypto/internal';
 import {
   type ClusterPolicy,
   type FieldSpec,
@@ -89,6 +89,7 @@ interface InputPlan {
   readonly vector?: object;
   readonly maxRequestsPerRouter: number;
   readonly maxRequestsPerPair?: number;
+  readonly pairMinimum?: RoundConfig['layout']['pair_minimum'];
   readonly maxParticipants: number;
   readonly suite?: RoundConfig['suite'];
   readonly privacy: { readonly unit: PrivacyUnit };
@@ -114,6 +115,7 @@ function planPairInputs(plan: InputPlan): PlannedInputs {
     fields: [...fields],
     max_requests_per_router: maxRequestsPerRouter,
     max_requests_per_pair: plan.maxRequestsPerPair,
+    pair_minimum: plan.pairMinimum,
     max_participants: plan.maxParticipants,
   };
   return {
@@ -170,7 +172,8 @@ export function planInputs(
 export function truncationDelta(config: RoundConfig, epsilon: number, contributions: number): number {
   if (!config.verified_inputs) return 0;
   const hasPairs = config.layout.max_requests_per_pair !== undefined;
-  return (1 + Math.exp(epsilon)) * contributions * (hasPairs ? PAIR_TRUNCATION_PROBABILITY : TRUNCATION_PROBABILITY);
+  const probability = hasPairs ? getPairTruncationProbability(config.layout) : TRUNCATION_PROBABILITY;
+  return (1 + Math.exp(epsilon)) * contributions * probability;
 }
 
 /**

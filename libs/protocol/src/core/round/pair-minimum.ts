@@ -1,0 +1,107 @@
+/**
+ * Decides which model–task pairs the committee may decrypt, and derives the terms of that rule for a policy
+ * (docs/design/protocol.md, "A minimum of routers per pair"). Wilson et al., "Differentially Private SQL with Bounded
+ * User Contribution" (PETS 2020), also release a partition only if a noisy count of its contributors passes a threshold.
+ */
+import { type InputTerms } from '@secagg/crypto';
+import { getSumExcess } from '@secagg/crypto/internal';
+import { planNoise } from '@secagg/dp-noise';
+import { type ClusterPolicy, requestNorm, type RoundConfig } from '@secagg/schema';
+import {
+  buildSignedFields,
+  findPresence,
+  isWatchKey,
+  type PairMinimum,
+  type SignedLayout,
+  type SignedPairs,
+} from '@secagg/schema/internal';
+import { withPrivacyErrors } from './privacy';
+
+/** Noise exceeds this many standard deviations with a probability of about 3e-5. */
+const THRESHOLD_DEVIATIONS = 4;
+/** With this margin, exactly k routers open a pair as reliably as k - 1 routers leave it closed. */
+const PLANNED_DEVIATIONS = 2 * THRESHOLD_DEVIATIONS;
+/** With this margin, exactly k routers still open a pair in 98% of rounds. */
+const MIN_DEVIATIONS = THRESHOLD_DEVIATIONS + 2;
+/** A lower cap would let a router with very little traffic count in full, although it hides nothing. */
+const DEFAULT_REQUESTS = 400;
+
+type Variance = InputTerms['variance'];
+
+/** A minimum of k tolerates k - 2 lying routers. A minimum of 2 has the same margin as one of 3. */
+const getMargin = (routers: number, variance: Variance, contributions: number, deviations: number): number =>
+  getSumExcess(variance, { contributions, malicious: Math.max(1, routers - 2), deviations });
+
+/** Returns the largest sum of presence, in units, at which a pair remains closed. */
+const getThreshold = ({ routers, requests }: PairMinimum, scale: number, variance: Variance, size: number): number =>
+  (routers - 1) * requests * scale + getMargin(routers, variance, size, THRESHOLD_DEVIATIONS);
+
+/**
+ * Returns whether each key is open. Only the presence coordinates of `sums` are read.
+ * @param size The number of contributions in the decided set.
+ */
+export function listOpenPairs(
+  { layout, privacy }: Pick<RoundConfig, 'layout' | 'privacy'>,
+  size: number,
+  sums: Float64Array,
+): boolean[] {
+  const { keys, fields, pair_minimum: minimum } = layout;
+  if (!minimum) return keys.map(() => true);
+  const offset = findPresence(fields);
+  const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
+  const threshold = getThreshold(minimum, fields[offset].scale, variance, size);
+  return keys.map((key, k) => isWatchKey(key) || sums[k * fields.length + offset] > threshold);
+}
+
+export interface ExpectedRound {
+  /** The number of routers on the roster. */
+  readonly routers: number;
+  /** The cost of a round, in units of 2^-40 rho. Defaults to the most that the policy allows. */
+  readonly costUnits?: number | undefined;
+}
+
+export interface PlannedMinimum {
+  readonly minimum: PairMinimum;
+  /** A pair opens above this many requests, of which each router supplies at most `minimum.requests`. */
+  readonly neededRequests: number;
+  /** Explains why exactly k routers would not reliably open a pair. Undefined if they would. */
+  readonly problem: string | undefined;
+}
+
+type MinimumTerms = Pick<
+  ClusterPolicy,
+  'min_participants_per_group' | 'min_assumed_colluders' | 'max_round_rho_units' | 'budget_rho_units'
+> & { readonly layout: SignedLayout & { readonly pairs: SignedPairs } };
+
+/**
+ * Derives the cap T for a minimum of `routers`, from the noise of a round at the policy's minimum of participants.
+ * @throws SecaggError `policy` if the sampler does not support that noise.
+ */
+export function planPairMinimum(cluster: MinimumTerms, routers: number, expected: ExpectedRound): PlannedMinimum {
+  const { layout, min_participants_per_group: participants } = cluster;
+  const limit = layout.pairs.max_requests;
+  const fields = buildSignedFields({ ...layout, pairs: { ...layout.pairs, minimum: { routers, requests: limit } } });
+  const { scale } = fields[findPresence(fields)];
+  const noise = {
+    units: Math.min(expected.costUnits ?? Infinity, cluster.max_round_rho_units, cluster.budget_rho_units),
+    sensitivity: requestNorm({ fields }),
+    honestQuorum: participants - cluster.min_assumed_colluders,
+    dimension: layout.pairs.models.length * layout.pairs.tasks.length * fields.length,
+  };
+  // A policy that pays for no noise allows only rounds without it.
+  const variance =
+    noise.units > 0 ? withPrivacyErrors(() => planNoise(noise)).shareVariance : { numerator: 0, denominator: 1 };
+  const size = Math.max(expected.routers, participants);
+  const countRequests = (deviations: number): number =>
+    Math.ceil(getMargin(routers, variance, size, deviations) / scale);
+  const minimum = { routers, requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))) };
+  const neededRequests = Math.ceil(getThreshold(minimum, scale, variance, size) / scale);
+  const neededLimit = countRequests(MIN_DEVIATIONS);
+  const problem =
+    size < routers
+      ? `the cluster has only ${size} routers`
+      : limit < neededLimit
+        ? `at this noise, each of them needs ${neededLimit} requests, but the limit per pair is ${limit}`
+        : undefined;
+  return { minimum, neededRequests, problem: problem && `${routers} routers could not open a pair: ${problem}` };
+}
