@@ -75,6 +75,7 @@ const known: Readonly<Record<Exclude<CoordinatorEvent['type'], 'contribution-acc
   'vote-received': true,
   'transfer-received': true,
   'answer-received': true,
+  'presence-opened': true,
   'round-published': true,
   'round-undecided': true,
   'round-released': true,

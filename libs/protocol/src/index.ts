@@ -73,7 +73,6 @@ export { announceRound, planRound, type RoundPlan } from './core/coordinator/ann
 export {
   answerTurn,
   attestedOutcome,
-  buildTranscript,
   decidedRouters,
   isOpenable,
   isToAttest,
@@ -83,6 +82,7 @@ export {
   receiveOutcome,
   receiveTransfer,
 } from './core/coordinator/open-sums';
+export { buildTranscript } from './core/coordinator/transcripts';
 export {
   type AcceptedElsewhere,
   checkContribution,

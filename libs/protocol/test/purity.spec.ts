@@ -10,6 +10,7 @@ import { fingerprint } from './support/fingerprint';
 // Jest hoists these mocks above the imports, so every caller gets the instrumented functions.
 jest.mock('../src/core/coordinator/announce-round', () => mockWatched('../src/core/coordinator/announce-round'));
 jest.mock('../src/core/coordinator/open-sums', () => mockWatched('../src/core/coordinator/open-sums'));
+jest.mock('../src/core/coordinator/transcripts', () => mockWatched('../src/core/coordinator/transcripts'));
 jest.mock('../src/core/coordinator/receive-contribution', () =>
   mockWatched('../src/core/coordinator/receive-contribution'),
 );

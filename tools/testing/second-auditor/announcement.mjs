@@ -15,6 +15,7 @@ import { checkVerifiedInputs, getMagnitude, max, sumSquares } from './verified-i
 import { checkPairProofs } from './verified-inputs/ranges.mjs';
 
 function deriveVersion({ layout, privacy, start_ms: start }) {
+  if (layout.version === 2) return 5;
   if (hasPairs(layout)) return 4;
   if (layout.input !== undefined || start !== undefined) return 3;
   return privacy.sampling_ppm === undefined ? 1 : 2;

@@ -45,14 +45,19 @@ const scoredLimit = { max_scored_per_router: f.uint(0, 2 ** 30) };
 const input = f.oneOf('requests', 'signals');
 const MEASURES = ['success', 'latency', 'quality', 'cost'];
 
+const pairMinimum = f.map({ routers: f.uint(2, 100), requests: f.uint(1, MILLION) });
+
 function signedPairs(value, path) {
   f.map({
     models: f.sorted(1, 65_536, f.text(1, 200)),
     tasks: f.sorted(1, 65_536, f.text(1, 200, /^[^:]+$/)),
     max_requests: f.uint(1, MILLION),
     proofs: f.bool,
+    minimum: f.optional(pairMinimum),
   })(value, path);
   const checkValid = createCheck('invalid', path);
+  checkValid(!value.minimum || value.proofs, 'a minimum requires proofs');
+  checkValid((value.minimum?.requests ?? 0) <= value.max_requests, 'minimum.requests must not exceed max_requests');
   checkValid(value.tasks.includes('general'), 'tasks must include general');
   checkValid(value.models.length * value.tasks.length <= 65_536, 'expected at most 65536 pairs');
   for (const key of listSignedKeys(value)) {
@@ -61,7 +66,8 @@ function signedPairs(value, path) {
   }
 }
 
-const signedTerms = f.map({
+const signedFields = f.map({
+  version: f.optional(f.oneOf(2)),
   input,
   measures: f.array(1, 4, f.oneOf(...MEASURES), (name) => MEASURES.indexOf(name)),
   max_latency_ms: f.optional(f.uint(1, 14_400_000)),
@@ -69,6 +75,12 @@ const signedTerms = f.map({
   units_per_request: f.optional(f.uint(100, 12_800)),
   pairs: f.optional(signedPairs),
 });
+
+function signedTerms(value, path) {
+  signedFields(value, path);
+  check(!value.version || value.pairs !== undefined, 'invalid', `${path}.version: requires pairs`);
+  check(!value.pairs?.minimum || value.version === 2, 'invalid', `${path}.pairs.minimum: requires version 2`);
+}
 
 const clusterPolicyFields = f.map({
   cluster: f.cluster,
@@ -203,21 +215,32 @@ const catalogueLayout = f.map({
 
 const signedField = (value, path) =>
   f.map({
-    name: f.oneOf(...FIELD_NAMES, 'latency_knot', 'cost_knot'),
+    name: f.oneOf(...FIELD_NAMES, 'presence', 'latency_knot', 'cost_knot'),
     ...fieldUnits,
     comparison_scale: f.optional(f.uint(2, 2 ** 44)),
     ...(value?.name === 'latency_knot' && { successes_only: f.optional(f.oneOf(true)) }),
   })(value, path);
 
 // The fields need no further rules here, because they must equal those that the policy determines.
-const signedLayout = f.map({
+const signedLayoutFields = f.map({
+  version: f.optional(f.oneOf(2)),
   keys: f.sorted(1, 65_536, layoutKey),
   input,
-  fields: f.array(2, 43, signedField),
+  fields: f.array(2, 44, signedField),
+  pair_minimum: f.optional(pairMinimum),
   max_requests_per_pair: f.optional(f.uint(1, MILLION)),
   max_requests_per_router: f.uint(1, 2 ** 30),
   ...layoutLimits,
 });
+
+function signedLayout(value, path) {
+  signedLayoutFields(value, path);
+  const checkValid = createCheck('invalid', path);
+  checkValid(!value.version || value.max_requests_per_pair !== undefined, 'version requires max_requests_per_pair');
+  checkValid(!value.pair_minimum || value.version === 2, 'pair_minimum requires version 2');
+  const hasPresence = value.fields.some(({ name }) => name === 'presence');
+  checkValid(hasPresence === 'pair_minimum' in value, 'pair_minimum and the field presence require each other');
+}
 
 const vectorLayout = f.map({
   keys: f.array(0, 0),
@@ -233,7 +256,7 @@ const vectorLayout = f.map({
 });
 
 const announcement = message(2 * MIB, {
-  v: f.uint(1, 4),
+  v: f.uint(1, 5),
   fleet: f.name,
   cluster: f.cluster,
   round: f.counter,

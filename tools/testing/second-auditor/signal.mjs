@@ -4,8 +4,9 @@ import { centred } from './packing.mjs';
 import { computeNorm, implausibleGroups } from './plausibility.mjs';
 import { rhoToEpsilon } from './privacy.mjs';
 import { getChargeTolerance } from './sampling.mjs';
+import { isClosed } from './presence.mjs';
 import { decodeKnots, isComparisonKey } from './signed-layout.mjs';
-import { hasPairs } from './signed-pairs.mjs';
+import { hasPairs, hasReservedTask } from './signed-pairs.mjs';
 
 const TOLERANCE = 1e-13;
 const DELTA_TOLERANCE = 1e-12;
@@ -77,7 +78,9 @@ function decodeKeys(config, totals, sigma) {
   const decoded = { signals: {}, details: {}, withheld: [] };
   keys.forEach((key, k) => {
     const coordinates = fields.map((spec, f) => ({ ...spec, sum: totals[k * fields.length + f] }));
-    if (!isComparisonKey(key, fields)) decodeKey(decoded, key, coordinates, sigma);
+    if (isComparisonKey(key, fields)) return;
+    if (!hasReservedTask(key) && isClosed(coordinates)) decoded.withheld.push({ key, reason: 'few_routers' });
+    else decodeKey(decoded, key, coordinates, sigma);
   });
   return decoded;
 }
@@ -148,7 +151,8 @@ function decodeMean(field, count, sigma) {
 // "Auditing").
 function computeTruncatedDelta({ layout }, { epsilon, delta }, groups) {
   const largestGroup = Math.max(...groups.map(({ members }) => members.length));
-  return Math.min(1, delta + (1 + Math.exp(epsilon)) * largestGroup * 2 ** (hasPairs(layout) ? -56 : -58));
+  const exponent = layout.version === 2 ? -55 : hasPairs(layout) ? -56 : -58;
+  return Math.min(1, delta + (1 + Math.exp(epsilon)) * largestGroup * 2 ** exponent);
 }
 
 // Accepts the published charge and drawn epsilon of a sampled round if they differ from ours only by rounding error.

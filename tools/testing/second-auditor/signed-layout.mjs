@@ -20,6 +20,7 @@ const WEIGHTS = [
   ['cost', 'cost', 0, 0.53, 0.25],
   ['cost_samples', 'cost', 0, 0.53, 0.25],
   ['latency_samples', 'latency', 0, 1.06, 0],
+  ['presence', 'success', 1, 1, 0],
   ['latency_knot', 'latency', 1.5, 0, 0],
   ['cost_knot', 'cost', 0.75, 0, 0],
 ];
@@ -38,6 +39,7 @@ export function deriveFields(signed, isSampled) {
   for (const [name, measure, ...weights] of WEIGHTS) {
     const range = Math.round((signed.units_per_request ?? 12_800) * weights[column]);
     if (range === 0 || !signed.measures.includes(measure) || (isSampled && measure === 'cost' && !cost)) continue;
+    if (name === 'presence' && !signed.pairs?.minimum) continue;
     const scale = bounds[name] ? Math.max(1, Math.round((2 * range) / bounds[name])) : range;
     const bound = Math.round((bounds[name] ?? 1) * scale);
     const centre = bounds[name] ? Math.floor(bound / 2) : 0;
@@ -57,6 +59,7 @@ const formatFields = (fields) =>
 export function checkSignedLayout({ layout: signed }, config) {
   const checkPolicy = createCheck('policy', 'announcement');
   checkPolicy(config.layout.input === signed?.input, 'layout.input differs from the policy');
+  checkPolicy(config.layout.version === signed?.version, 'layout.version differs from the policy');
   checkSignedPairs(signed?.pairs, config);
   if (!signed) return;
   const expected = deriveFields(signed, config.privacy.sampling_ppm !== undefined);

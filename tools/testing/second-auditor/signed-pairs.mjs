@@ -13,13 +13,18 @@ export function getKeyLimit(layout, key) {
   return hasReservedTask(key) ? RESERVED_KEY_LIMIT : layout.max_requests_per_pair;
 }
 
-export function checkSignedPairs(pairs, { layout, privacy }) {
+export function checkSignedPairs(pairs, { layout, privacy, groups }) {
   const checkPolicy = createCheck('policy', 'announcement');
   checkPolicy(
     layout.max_requests_per_pair === pairs?.max_requests,
     'layout.max_requests_per_pair differs from the policy',
   );
+  checkPolicy(
+    ['routers', 'requests'].every((name) => layout.pair_minimum?.[name] === pairs?.minimum?.[name]),
+    'layout.pair_minimum differs from the policy',
+  );
   if (!pairs) return;
+  checkPolicy(!pairs.minimum || groups === 1, 'a minimum of routers per pair requires exactly one group');
   checkPolicy(privacy.sampling_ppm === undefined, 'a round with signed pairs cannot be sampled');
   const signed = new Set(listSignedKeys(pairs));
   const announced = layout.keys.filter((key) => !hasReservedTask(key));

@@ -22,9 +22,17 @@ import {
   headersRoot,
   openReport,
   readyBody,
-  type VerifiedDecision,
   verifyDecision,
 } from '../core/round/decision';
+import {
+  eraseClosed,
+  getOpening,
+  hasPairMinimum,
+  type Opening,
+  readOpenPairs,
+  type VerifiedPresence,
+} from '../core/round/openings';
+import { listOpenPairs } from '../core/round/pair-minimum';
 import { roundCost } from '../core/round/privacy';
 import { openOnDecision } from '../core/round/statements';
 import { agreement, openAnnouncement, type VerifiedRound, verifyAnnouncement } from '../core/round/verified-round';
@@ -51,7 +59,11 @@ type OpenedSum = OpenedRound['sums'][number];
  * ```
  */
 export function auditTranscript(authorityKey: Bytes, transcript: Transcript): AuditedRound {
-  const steps = auditInSteps(authorityKey, transcript);
+  return runSteps(auditInSteps(authorityKey, transcript));
+}
+
+/** Runs an audit to its end without pausing. */
+export function runSteps<T>(steps: Generator<void, T, void>): T {
   for (;;) {
     const { done, value } = steps.next();
     if (done) return value;
@@ -63,6 +75,36 @@ export function auditTranscript(authorityKey: Bytes, transcript: Transcript): Au
  * contributions, so use this in a process that must stay responsive.
  */
 export function* auditInSteps(authorityKey: Bytes, transcript: Transcript): Generator<void, AuditedRound, void> {
+  return yield* auditOpening(authorityKey, transcript, { isFirst: false });
+}
+
+/**
+ * Audits the transcript of a first opening, and returns the pairs that the second opening may reveal.
+ * @throws SecaggError if any check fails, or `no_decision` if the round has no first opening.
+ */
+export function* auditPresence(authorityKey: Bytes, transcript: Transcript): Generator<void, VerifiedPresence, void> {
+  const audited = yield* auditOpening(authorityKey, transcript, { isFirst: true });
+  const { round, decision } = audited;
+  const isOpened = audited.kind === 'opened' && hasPairMinimum(round);
+  ensure('presence.audited', isOpened, 'no_decision', 'the round has no first opening', round.at);
+  const [{ size, values }] = audited.sums;
+  return { decisionHash: decision.hash, open: listOpenPairs(round.config, size, values) };
+}
+
+/** Like {@link auditInSteps}, but does not verify the proofs again that {@link auditPresence} has verified. */
+export function* auditAfterPresence(
+  authorityKey: Bytes,
+  transcript: Transcript,
+  presence: VerifiedPresence | undefined,
+): Generator<void, AuditedRound, void> {
+  return yield* auditOpening(authorityKey, transcript, { isFirst: false, presence });
+}
+
+function* auditOpening(
+  authorityKey: Bytes,
+  transcript: Transcript,
+  { isFirst, presence }: { readonly isFirst: boolean; readonly presence?: VerifiedPresence | undefined },
+): Generator<void, AuditedRound, void> {
   checkBytes('authorityKey', authorityKey);
   const view = inPart(
     () => blameFleet(authorityKey, transcript),
@@ -95,22 +137,26 @@ export function* auditInSteps(authorityKey: Bytes, transcript: Transcript): Gene
   inPart('decision', () => checkDecided(round, decision.body, readyBody(round, set, transcript.reports)));
   const decided = new Set(set.groups.flatMap(({ members }) => members.map(({ header }) => header.router)));
   const ciphertexts = new Map<string, Bytes>();
+  // The decision commits to the headers of its set, and each header commits to its ciphertext and proof.
+  const isProven = presence !== undefined && sameBytes(presence.decisionHash, decision.hash);
   yield* inSteps(headers, (entry, i) => {
     const { ciphertext } = transcript.contributions[i];
     const { router: party } = entry.header;
     inPart(`contributions[${i}].ciphertext`, () => {
-      if (ciphertext !== undefined) ciphertexts.set(party, checkedCiphertext(round, entry, ciphertext));
+      if (ciphertext !== undefined)
+        ciphertexts.set(party, checkedCiphertext(round, entry, ciphertext, isProven && decided.has(party)));
       else if (decided.has(party))
         throw new SecaggError('not_found', `the ciphertext from ${party} is missing`, { party });
     });
   });
+  const opening = isFirst ? getOpening(round, decision, undefined) : { hash: decision.hash };
   const answers = yield* inSteps(transcript.answers, (signed, i) =>
-    inPart(`answers[${i}]`, () => checkedAnswer(round, decision, signed)),
+    inPart(`answers[${i}]`, () => checkedAnswer(round, opening, signed)),
   );
   const agreed = agreedHashes(round, answers);
   const sums: OpenedSum[] = [];
   for (const group of set.groups)
-    sums.push(yield* recomputeSum(round, decision, group, ciphertexts, agreed, transcript));
+    sums.push(yield* recomputeSum(round, opening, group, ciphertexts, agreed, transcript));
   const surplus =
     transcript.pieces.length !== set.groups.length * round.epoch.pieces.length ||
     transcript.sums.length !== set.groups.length;
@@ -130,13 +176,13 @@ function* inSteps<T, U>(entries: readonly T[], check: (entry: T, index: number) 
   return checked;
 }
 
-function checkedCiphertext(round: VerifiedRound, entry: CheckedHeader, ciphertext: Bytes): Bytes {
+function checkedCiphertext(round: VerifiedRound, entry: CheckedHeader, ciphertext: Bytes, isProven: boolean): Bytes {
   const { router: party, ciphertext_digest } = entry.header;
   const matches = sameBytes(ciphertext_digest, ciphertextDigest(ciphertext));
   const problem = `the ciphertext from ${party} does not match its signed digest`;
   ensure('header.digests', matches, 'wrong_digest', problem, { party });
   const invalid = `the contribution from ${party} fails its proof of validity`;
-  ensure('input.proof', hasValidProof(round, entry.header, ciphertext), 'bad_proof', invalid, { party });
+  ensure('input.proof', isProven || hasValidProof(round, entry.header, ciphertext), 'bad_proof', invalid, { party });
   return ciphertext;
 }
 
@@ -158,17 +204,18 @@ function agreedHashes(round: VerifiedRound, answers: readonly Answer[]): Map<str
   return agreed;
 }
 
-function checkedAnswer(round: VerifiedRound, decision: VerifiedDecision, signed: Signed): Answer {
-  const answer = openOnDecision('answer.signed', answerMessage, round, decision, signed);
+function checkedAnswer(round: VerifiedRound, opening: Opening, signed: Signed): Answer {
+  const answer = openOnDecision('answer.signed', answerMessage, round, opening, signed);
   const party = round.epoch.body.members[answer.member].id;
   if (answer.hashes.some(({ piece }) => !holds(answer.member, piece)))
     throw new SecaggError('wrong_answer', `${party} answered for a piece it does not hold`, { party });
   return answer;
 }
 
+/** @param opening If it does not list the open pairs, they follow from the presence in the recomputed sum. */
 function* recomputeSum(
   round: VerifiedRound,
-  decision: VerifiedDecision,
+  opening: Opening,
   group: DecidedGroup,
   ciphertexts: ReadonlyMap<string, Bytes>,
   agreed: ReadonlyMap<string, string>,
@@ -185,7 +232,7 @@ function* recomputeSum(
     const index = transcript.pieces.findIndex((entry) => entry.group === group.group && entry.piece === piece);
     if (index < 0) throw new SecaggError('recovery_failed', `piece ${piece} of group ${group.group} is missing`);
     const { words } = transcript.pieces[index];
-    const hash = hex(pieceHash(round, decision.hash, group.group, piece, words));
+    const hash = hex(pieceHash(round, opening.hash, group.group, piece, words));
     const isAgreed = agreed.get(pieceKey(group.group, piece)) === hash;
     const problem =
       `piece ${piece} of group ${group.group} ` + `does not match a hash signed by ${round.epoch.threshold} holders`;
@@ -194,7 +241,30 @@ function* recomputeSum(
     yield;
   }
   const sum = new WordSum(round.dimension, round.config.layout.word_bits);
-  sum.addPacked(cipher.open(ciphertextSum, pads, group.members.length));
+  const size = group.members.length;
+  const words = cipher.open(ciphertextSum, pads, size);
+  sum.addPacked(hasPairMinimum(round) ? checkClosed(round, opening, { size, words }, transcript.pieces) : words);
   checkSum(sum, group.group, transcript.sums);
-  return { group: group.group, size: group.members.length, values: sum.toSigned() };
+  return { group: group.group, size, values: sum.toSigned() };
+}
+
+/**
+ * Checks that no piece reveals a closed pair, and returns the sum without the closed pairs, whose words are still
+ * masked. A round with a minimum has a single group.
+ */
+function checkClosed(
+  round: VerifiedRound,
+  { hash, open }: Opening,
+  { size, words }: { readonly size: number; readonly words: Bytes },
+  pieces: Transcript['pieces'],
+): Bytes {
+  const { layout } = round.config;
+  const opening = { hash, open: open ?? readOpenPairs(round, size, words) };
+  for (const [index, piece] of pieces.entries()) {
+    const part = `pieces[${index}]`;
+    const erased = inPart(part, () => eraseClosed(layout, opening, piece.words, round.cipher().keyBits));
+    const problem = `piece ${piece.piece} reveals a pair that must remain closed`;
+    ensure('presence.closed', sameBytes(erased, piece.words), 'wrong_answer', problem, { part });
+  }
+  return eraseClosed(layout, opening, words, layout.word_bits);
 }

@@ -117,13 +117,16 @@ export class CoordinatorEndpoint {
     const { items } = workMessage.decode(body);
     if (items.length === 0) return undefined;
     const views: Record<string, string> = {};
+    let presence: Record<string, string> | undefined;
     for (const item of items) {
       if (item.kind === 'seat' || item.kind === 'sign-epoch' || item.kind === 'abort') continue;
       const key = roundKey(item.cluster, item.round);
       const index = roundOf(party.state, key).verified.epoch.body.members.findIndex(({ id }) => id === member);
       views[key] ??= toBase64(party.views(key, index as MemberIndex));
+      if (item.kind === 'answer' && item.presence_opened)
+        presence = { ...presence, [key]: toBase64(party.presence(key)) };
     }
-    return { body: toBase64(body), views };
+    return { body: toBase64(body), views, presence };
   }
 
   private receiveStatement({ kind, round, body }: StatementRequest): Response {

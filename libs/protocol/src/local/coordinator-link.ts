@@ -39,6 +39,8 @@ export interface CoordinatorConnection {
   readonly onCommitteeError?: (error: SecaggError) => void;
 }
 
+type ReceivedWork = NonNullable<TransportResponse['work']>;
+
 const RETRY_DELAY_MS = 250;
 /** How long a member retains the secret keys of an expired epoch, so that its last round can finish. */
 const ERASE_GRACE_MS = 86_400_000;
@@ -98,7 +100,7 @@ export class CoordinatorLink {
 
   private async performWork(
     member: LocalMember,
-    { body, views }: NonNullable<TransportResponse['work']>,
+    { body, views, presence }: ReceivedWork,
     abortSignal?: AbortSignal,
   ): Promise<void> {
     const nowMs = this.keys.clock();
@@ -108,7 +110,7 @@ export class CoordinatorLink {
     for (const item of items) {
       const work = workMessage.encode({ items: [item], epoch_certificates });
       try {
-        member.work(createDesk(work, views, statements), nowMs);
+        member.work(createDesk(work, { views, presence }, statements), nowMs);
       } catch (error) {
         if (!(error instanceof SecaggError)) throw error;
         this.reportCommitteeError(error);
@@ -131,12 +133,17 @@ export class CoordinatorLink {
 }
 
 /** Presents work that has already arrived to a member, and collects the member's statements instead of sending them. */
-function createDesk(work: Bytes, views: Record<string, string>, statements: StatementRequest[]): CommitteeDesk {
+function createDesk(
+  work: Bytes,
+  { views, presence }: Omit<ReceivedWork, 'body'>,
+  statements: StatementRequest[],
+): CommitteeDesk {
   const add = (kind: StatementKind, round: string, body: Bytes): void =>
     void statements.push({ type: 'statement', kind, round, body: toBase64(body) });
   return {
     work: () => work,
     views: (key) => readBytes(views[key], 'views'),
+    presence: presence && ((key) => readBytes(presence[key], 'presence')),
     takeSeat: (seat) => add('seat', '', signedMessage.encode(seat)),
     takeEpochSignature: (signature) => add('epoch-signature', '', epochSignatureMessage.encode(signature)),
     takeReport: (key, report) => add('report', key, signedMessage.encode(report)),

@@ -23,12 +23,12 @@ import { ProvenMisbehaviour, verifyEvidence } from '../accountability/evidence/v
 import { evidenceOfDisputes } from '../core/coordinator/disputes';
 import { recordMisbehaviour } from '../core/coordinator/standing';
 import { receiveContribution } from '../core/coordinator/receive-contribution';
-import { storedParts } from '../core/coordinator/round-helpers';
+import { assemblePresence, buildTranscript } from '../core/coordinator/transcripts';
+import { storedCiphertext, storedParts } from '../core/coordinator/round-helpers';
 import { receiveEpochSignature, receiveSeat } from '../core/coordinator/epochs';
 import { coordinatorRole } from '../core/coordinator/role';
 import {
   attestedOutcome,
-  buildTranscript,
   publishRound,
   receiveAnswer,
   receiveOutcome,
@@ -99,7 +99,10 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
       let events: readonly CoordinatorEvent[];
       do {
         events = tickRound(this.state, this.context, key, nowMs);
-        if (events.length === 0) events = publishRound(this.state, key, this.contributions(key));
+        if (events.length === 0)
+          events = publishRound(this.state, key, this.contributions(key)).map((event) =>
+            event.type === 'presence-opened' ? { ...event, atMs: nowMs } : event,
+          );
         this.commit({ events, reply: undefined });
       } while (events.length > 0);
     }
@@ -173,6 +176,12 @@ export class LocalCoordinator extends LocalParty<CoordinatorState, CoordinatorEv
     this.shown.set(key, shown);
     const getShown = (router: PartyId) => shown.get(router) as ShownContribution;
     return encodeMemberViews(round, member, getShown, signClosing(round, this.context));
+  }
+
+  /** Returns the encoded transcript of the first opening of a round with a minimum of routers per pair. */
+  presence(key: string): Bytes {
+    const stored = this.contributions(key);
+    return transcriptMessage.encode(assemblePresence(this.state, key, (router) => storedCiphertext(stored, router)));
   }
 
   takeOutcome(key: string, outcome: Signed): void {

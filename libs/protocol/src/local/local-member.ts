@@ -9,10 +9,11 @@ import {
   roundConfigMessage,
   SecaggError,
   type Signed,
+  transcriptMessage,
   type WorkItem,
   workMessage,
 } from '@secagg/schema';
-import { auditTranscript } from '../auditor/audit-round';
+import { auditAfterPresence, auditPresence, runSteps } from '../auditor/audit-round';
 import { askedToAbort, decidedSet, report, voteAbort, voteReady } from '../core/member/vote';
 import { answer, attestOutcome, takeTransfers, transferSeeds } from '../core/member/answer';
 import { checkClosing, type OpenedViews, openViews, wipeSeeds } from '../core/member/check-views';
@@ -25,6 +26,7 @@ import { type FleetView } from '../core/fleet/fleet-view';
 import { checkFresh } from '../core/fleet/freshness';
 import { authorityOfRecord } from '../core/fleet/update-fleet';
 import { namedView } from '../core/fleet/view-of-round';
+import { type VerifiedPresence } from '../core/round/openings';
 import { roundKey, roundToAbort, type VerifiedRound, verifyAnnouncement } from '../core/round/verified-round';
 import { LocalParty } from './local-party';
 import { type LocalCoordinator } from './local-coordinator';
@@ -33,10 +35,12 @@ import { type LocalCoordinator } from './local-coordinator';
 export type CommitteeDesk = Pick<
   LocalCoordinator,
   'work' | 'views' | 'takeSeat' | 'takeEpochSignature' | 'takeReport' | 'takeVote' | 'takeTransfer' | 'takeAnswer'
->;
+> &
+  Partial<Pick<LocalCoordinator, 'presence'>>;
 
 export class LocalMember extends LocalParty<MemberState, MemberEvent> {
   private readonly opened = new Map<string, OpenedViews>();
+  private readonly presences = new Map<string, VerifiedPresence>();
 
   constructor(
     view: FleetView,
@@ -85,9 +89,20 @@ export class LocalMember extends LocalParty<MemberState, MemberEvent> {
       const missing = opened.headers.some(({ header }, i) => !opened.seeds[i] && wanted.has(header.router));
       // This member cannot answer until other holders have transferred the missing seeds.
       if (missing) return;
-      const body = this.commit(answer(this.state, opened, decided, item.pieces));
+      const presence = item.presence_opened && this.auditPresence(key, coordinator);
+      const body = this.commit(answer(this.state, opened, { ...decided, presence }, item.pieces));
       coordinator.takeAnswer(key, answerBodyMessage.encode(body), nowMs);
     }
+  }
+
+  private auditPresence(key: string, coordinator: CommitteeDesk): VerifiedPresence {
+    const cached = this.presences.get(key);
+    if (cached) return cached;
+    if (!coordinator.presence) throw new SecaggError('not_found', 'the transcript of the first opening is missing');
+    const transcript = transcriptMessage.view(coordinator.presence(key));
+    const presence = runSteps(auditPresence(authorityOfRecord(this.state.view, transcript), transcript));
+    this.presences.set(key, presence);
+    return presence;
   }
 
   /** Audits a published round and attests its sums. */
@@ -95,7 +110,8 @@ export class LocalMember extends LocalParty<MemberState, MemberEvent> {
     const transcript = coordinator.transcript(key);
     const certificate = epochCertificateMessage.encode(transcript.epoch_certificate);
     const { round, member } = this.round(transcript.announcement, [certificate], true, 0);
-    const audited = auditTranscript(authorityOfRecord(this.state.view, transcript), transcript);
+    const authorityKey = authorityOfRecord(this.state.view, transcript);
+    const audited = runSteps(auditAfterPresence(authorityKey, transcript, this.presences.get(key)));
     coordinator.takeOutcome(key, attestOutcome(this.state, round, member, audited, transcript.sums));
   }
 
@@ -139,6 +155,7 @@ export class LocalMember extends LocalParty<MemberState, MemberEvent> {
     const opened = this.opened.get(key);
     if (opened) wipeSeeds(opened);
     this.opened.delete(key);
+    this.presences.delete(key);
   }
 }
 

@@ -36,7 +36,14 @@ export const responseSchema = z.object({
   /** The round that is collecting contributions, unless the node is waiting for an outcome. */
   open: encoded.optional(),
   /** The party's committee work, with its views of the contributions to each round in that work. */
-  work: z.object({ body: encoded, views: z.record(roundKey, encoded) }).optional(),
+  work: z
+    .object({
+      body: encoded,
+      views: z.record(roundKey, encoded),
+      /** The transcript of each first opening that the party must audit. */
+      presence: z.record(roundKey, encoded).optional(),
+    })
+    .optional(),
   /** Present if the requested round has finished. The transcript is absent if the round had no outcome. */
   finished: z.object({ transcript: encoded.optional() }).optional(),
   receipt: encoded.optional(),

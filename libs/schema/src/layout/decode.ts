@@ -13,6 +13,7 @@ import {
   readKnotCounts,
 } from './histogram';
 import { layoutDimension, type RoundLayout } from './layout';
+import { isClosed } from './presence';
 
 /** By default, a count is published only if it is at least this many times its standard error. */
 export const DEFAULT_WITHHOLD_BELOW = 5;
@@ -50,6 +51,7 @@ export interface KeyDetails {
  * A key, or one of its optional means, that was withheld from the signal. The reasons are:
  * - `no_samples`: the count rounds to less than 1.
  * - `noise`: the count is too small relative to its standard error.
+ * - `few_routers`: fewer routers used the pair than the policy's minimum, so it remained encrypted.
  * - `few_groups`: in a robust combination, the count is not usable in a majority of the groups.
  * - `spoiled_groups`: more groups were found to be corrupted than the robust combination tolerates.
  * - `implausible`: honest routers could not have produced a group's sums, and no other groups can outweigh it.
@@ -61,7 +63,7 @@ export interface Withheld {
    * withheld latency remains in its entry as a placeholder.
    */
   readonly measure?: Exclude<Mean, 'success_rate'>;
-  readonly reason: 'no_samples' | 'noise' | 'few_groups' | 'spoiled_groups' | 'implausible';
+  readonly reason: 'no_samples' | 'noise' | 'few_routers' | 'few_groups' | 'spoiled_groups' | 'implausible';
 }
 
 /** Returns true if an entry's value for this measure is a placeholder and not an estimate. */
@@ -281,6 +283,7 @@ export function decodeSums(layout: RoundLayout, sums: Float64Array, options: Dec
   layout.keys.forEach((key, k) => {
     // Such a key has only verdicts, which the format of a signal cannot express.
     if (hasComparisonKeys && isWatchKey(key)) return;
+    if (isClosed(layout, sums, k)) return void withheld.push({ key, reason: 'few_routers' });
     const decoded = decodeKey(key, positions, sums.subarray(k * width, (k + 1) * width), noise, withholdBelow);
     withheld.push(...decoded.withheld);
     if (!decoded.published) return;

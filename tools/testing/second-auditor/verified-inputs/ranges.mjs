@@ -16,7 +16,7 @@ function listInequalities(fields, f) {
   const find = (wanted) => fields.findIndex((spec) => spec.name === wanted);
   const up = (units, g) => [g, ceilDivide(PRECISION * BigInt(units), BigInt(fields[g].scale))];
   const [samples, successes] = [find('samples'), find('successes')];
-  if (f === samples || f !== find(name)) return [];
+  if (f === samples || name === 'presence' || f !== find(name)) return [];
   if (!KNOTS[name] && !name.endsWith('_samples')) {
     const count = f === successes ? samples : find(`${name}_samples`);
     return [
@@ -35,7 +35,8 @@ function listForms(layout, key) {
   const isComparison = isComparisonKey(key, layout.fields);
   const fields = isComparison ? layout.fields.map(rescaleForComparison) : layout.fields;
   const coordinates = fields.map(({ name, bound_units: bound, centre_units: centre }, f) => {
-    const limit = isComparison && !name.startsWith('quality') ? 0n : BigInt(getKeyLimit(layout, key));
+    const rows = name === 'presence' ? layout.pair_minimum.requests : getKeyLimit(layout, key);
+    const limit = isComparison && !name.startsWith('quality') ? 0n : BigInt(rows);
     return { terms: [[f, 1n]], lo: -limit * BigInt(centre), hi: limit * BigInt(bound - centre) };
   });
   const inequalities = fields

@@ -3,6 +3,7 @@ import { generateHashingVectors, generateMerkleVectors, generateMessageHashVecto
 import { generateLatticeVectors } from './lattice';
 import { generateLayoutVectors } from './layouts';
 import { generateEncryptionVectors, generateKeystreamVectors, generatePackingVectors } from './pad';
+import { generatePresenceVectors } from './presence';
 import { generateSealingVectors } from './sealing';
 import { generateSignedPairVectors } from './signed-pairs';
 import { generateVerifiedInputVectors } from './verified-inputs';
@@ -21,6 +22,7 @@ export function generate(): Map<string, string> {
       'encryption.json': generateEncryptionVectors(),
       'lattice.json': generateLatticeVectors(),
       'messages.json': generateMessageHashVectors(),
+      'presence.json': generatePresenceVectors(),
       'sealing.json': generateSealingVectors(),
       'signed-pairs.json': generateSignedPairVectors(),
       'verified-inputs.json': generateVerifiedInputVectors(),

@@ -2,7 +2,13 @@
 import { verifiedWordBits } from '@secagg/crypto';
 import { listRanges } from '@secagg/crypto/internal';
 import { accumulate } from '@secagg/schema';
-import { buildSignedFields, buildWatchKeys, createSignedLayout, sumPairLimits } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  buildWatchKeys,
+  createSignedLayout,
+  type PairMinimum,
+  sumPairLimits,
+} from '@secagg/schema/internal';
 import { CASE_NAMES, caseContext, proveCase } from './verified-inputs';
 
 const LIMIT = 2500;
@@ -13,12 +19,18 @@ const ROWS = [
   { model: '["m","n"]', task: 'secagg.watch', success: true, latency_s: 0, quality: 1 },
 ];
 
-function buildStatement(input: 'requests' | 'signals'): object {
-  const signed = createSignedLayout({ input, pairs: { models: ['m'], maxRequests: LIMIT } });
+function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum): object {
+  const signed = createSignedLayout({ input, pairs: { models: ['m'], maxRequests: LIMIT, minimum } });
   const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
   const total = sumPairLimits(keys, LIMIT);
   const limits = { max_requests_per_router: total, max_requests_per_pair: LIMIT, max_participants: 8 };
-  const shape = { keys, fields: buildSignedFields(signed), input, ...limits };
+  const shape = {
+    keys,
+    fields: buildSignedFields(signed),
+    input,
+    ...limits,
+    ...(minimum && { version: signed.version, pair_minimum: minimum }),
+  };
   const terms = { layout: shape, maxScored: total, variance: { numerator: 2 * STD_DEV ** 2 - 1, denominator: 2 } };
   const layout = { ...shape, word_bits: verifiedWordBits(terms) };
   const { vector } = accumulate(layout, ROWS);
@@ -44,5 +56,9 @@ export const generateSignedPairVectors = (): object => ({
     'forms of each key, whose `terms` are pairs of a field index and a coefficient. `word_bits` is b_min. `cases` ' +
     'have the format of verified-inputs.json',
   ...caseContext,
-  statements: [buildStatement('requests'), buildStatement('signals')],
+  statements: [
+    buildStatement('requests'),
+    buildStatement('signals'),
+    buildStatement('requests', { routers: 3, requests: 1 }),
+  ],
 });

@@ -84,6 +84,7 @@ export function applyRestored(
   for (const round of rounds.values()) {
     round.closedAtMs = event.atMs;
     if (round.decidedAtMs !== undefined) round.decidedAtMs = event.atMs;
+    if (round.presence) round.presence.atMs = event.atMs;
   }
 }
 

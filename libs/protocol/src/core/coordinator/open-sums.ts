@@ -15,7 +15,6 @@ import {
   SecaggError,
   type Signed,
   type SubsetMask,
-  type Transcript,
   transferMessage,
 } from '@secagg/schema';
 import { checkPacked } from '@secagg/crypto/internal';
@@ -23,6 +22,7 @@ import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type Step } from '../role';
 import { type VerifiedDecision } from '../round/decision';
+import { eraseClosed, getOpening, getPresenceHash, hasPairMinimum, readOpenPairs } from '../round/openings';
 import { openOnDecision } from '../round/statements';
 import { agreement, type VerifiedRound } from '../round/verified-round';
 import { pieceHash, pieceKey, sumsHash } from '../wire/bindings';
@@ -74,19 +74,27 @@ export function receiveAnswer(
   const decision = readyDecision(round);
   // The piece sums are only checked here, so do not copy them.
   const body = answerBodyMessage.view(bytes);
-  const answer = openOnDecision('answer.signed', answerMessage, round.verified, decision, body.answer);
+  const isFirst = isFirstAnswer(round, decision, body.answer);
+  const hash = isFirst ? getPresenceHash(decision.hash) : decision.hash;
+  const answer = openOnDecision('answer.signed', answerMessage, round.verified, { hash }, body.answer);
   const { member } = answer;
   const party = getMemberId(round, member);
   checkCoverage(round, answer, party);
+  if (isFirst && round.presence) return noChange;
   const isSame = isRepeated(round, 'two-answers', member, round.answers.get(member)?.body.answer, body.answer);
-  checkWords(round, decision, body, indexHashes(answer), party);
+  checkWords(round, hash, body, indexHashes(answer), party);
   if (round.phase !== 'answering') return noChange;
   // Store only new bytes, so that a member cannot fill the disk by resending its answer.
   const isNew = ({ group, piece, words }: AnswerBody['pieces'][number]) =>
-    !round.pieces.get(pieceKey(group, piece))?.words.has(hashHex(round.verified, decision.hash, group, piece, words));
+    !round.pieces.get(pieceKey(group, piece))?.words.has(hashHex(round.verified, hash, group, piece, words));
   if (isSame && !body.pieces.some(isNew)) return noChange;
   return { events: [{ type: 'answer-received', key, bytes, atMs: nowMs }], reply: undefined };
 }
+
+/** Returns whether an answer must be checked against the first opening, for which it may arrive too late. */
+const isFirstAnswer = ({ verified, presence }: RoundState, decision: VerifiedDecision, { body }: Signed): boolean =>
+  hasPairMinimum(verified) &&
+  (!presence || sameBytes(answerMessage.decode(body).decision_hash, getPresenceHash(decision.hash)));
 
 function checkCoverage(round: RoundState, { member, hashes }: Answer, party: string): void {
   const expected = [...decidedPieces(round)]
@@ -100,7 +108,7 @@ function checkCoverage(round: RoundState, { member, hashes }: Answer, party: str
 
 function checkWords(
   round: RoundState,
-  decision: VerifiedDecision,
+  openingHash: Bytes,
   body: AnswerBody,
   hashes: ReadonlyMap<string, string>,
   party: string,
@@ -113,7 +121,7 @@ function checkWords(
     if (seen.has(key)) throw new SecaggError('invalid', 'the answer contains the same piece twice', at);
     seen.add(key);
     checkEncoding('piece sum', at, () => checkPacked(words, keyDimension, keyBits));
-    const own = hashes.get(key) === hashHex(round.verified, decision.hash, group, piece, words);
+    const own = hashes.get(key) === hashHex(round.verified, openingHash, group, piece, words);
     ensure('answer.words', own, 'wrong_answer', `a piece sum from ${party} does not match its signed hash`, at);
   }
 }
@@ -203,10 +211,13 @@ const hashHex = (round: VerifiedRound, decisionHash: Bytes, group: number, piece
 
 /**
  * Returns the number of answer grace periods since the decision, which selects the holder that is asked for each
- * missing piece.
+ * missing piece. A second opening starts again at zero.
  */
 export const answerTurn = (round: RoundState, context: CoordinatorContext, nowMs: number): number =>
-  Math.floor(Math.abs(nowMs - (round.decidedAtMs ?? nowMs)) / getRoundTimings(round, context).answerGraceMs);
+  Math.floor(
+    Math.abs(nowMs - (round.presence?.atMs ?? round.decidedAtMs ?? nowMs)) /
+      getRoundTimings(round, context).answerGraceMs,
+  );
 
 /** Returns whether a round was decided `ready` and all its piece sums have arrived. */
 export function isOpenable(round: RoundState): boolean {
@@ -224,7 +235,7 @@ export const leftOut = ({ proposal }: RoundState): PartyId[] =>
 
 /**
  * Opens the sums of a round and returns the event that publishes them. Returns no event if the round cannot be opened
- * yet.
+ * yet. After a first opening, the event only records the presence sums.
  * @param stored The contributions of the {@link leftOut} routers, which are subtracted from the sums.
  * @param sums The sum of all accepted ciphertexts in each group. Defaults to the running sums in the state, which exist
  * if contributions are stored in the journal.
@@ -237,12 +248,13 @@ export function publishRound(
 ): readonly CoordinatorEvent[] {
   const round = roundOf(state, key);
   if (!sums || !isOpenable(round)) return [];
-  return [{ type: 'round-published', key, sums: openSums(round, sums, stored) }];
+  const type = hasPairMinimum(round.verified) && !round.presence ? 'presence-opened' : 'round-published';
+  return [{ type, key, sums: openSums(round, sums, stored) }];
 }
 
 /**
  * For each decided group, takes the sum of all accepted ciphertexts and subtracts the ciphertexts that were left out
- * and the keystream sums of all pieces.
+ * and the keystream sums of all pieces. Words that remain masked are set to zero.
  */
 function openSums(
   round: RoundState,
@@ -261,63 +273,22 @@ function openSums(
     }
     const keystreams = cipher.newKeystreamSum();
     for (const piece of round.verified.epoch.pieces) keystreams.addPacked(resolvedWords(round, group, piece) as Bytes);
-    return { group, words: cipher.open(sum, keystreams, members.length) };
+    const { verified, presence } = round;
+    const { layout } = verified.config;
+    const open = presence && readOpenPairs(verified, members.length, presence.parts.sums[0].words);
+    const opening = getOpening(verified, readyDecision(round), open);
+    return {
+      group,
+      words: eraseClosed(layout, opening, cipher.open(sum, keystreams, members.length), layout.word_bits),
+    };
   });
 }
-
-// The rest of this file publishes the transcript and the attested outcome of a finished round (docs/design/protocol.md,
-// "Publishing and auditing" and "Attested outcome").
 
 /** Returns the routers in the decided set. A transcript needs only their ciphertexts. */
 export const decidedRouters = ({ decision, proposal }: RoundState): PartyId[] =>
   decision?.body.kind === 'ready'
     ? (proposal?.set.groups.flatMap(({ members }) => members.map(({ header }) => header.router)) ?? [])
     : [];
-
-/**
- * Builds the transcript of a round that was opened or aborted.
- * @param stored The contributions of the {@link decidedRouters}.
- * @throws SecaggError `no_decision` if the round has not finished.
- */
-export function buildTranscript(state: CoordinatorState, key: string, stored: StoredContributions): Transcript {
-  return assembleTranscript(state, key, (router) => storedCiphertext(stored, router));
-}
-
-/** Like {@link buildTranscript}, but calls `getCiphertext` for each decided router, in the transcript's order. */
-export function assembleTranscript(
-  state: CoordinatorState,
-  key: string,
-  getCiphertext: (router: PartyId) => Bytes,
-): Transcript {
-  const round = roundOf(state, key);
-  const { decision } = round;
-  if (!decision || (round.phase !== 'published' && round.phase !== 'aborted'))
-    throw new SecaggError('no_decision', 'the round has not finished', round.verified.at);
-  const shared = {
-    v: 1 as const,
-    ...round.documents,
-    epoch_certificate: round.verified.epoch.certificate,
-    announcement: round.verified.announcement,
-    decision: decision.decision,
-  };
-  if (decision.body.kind === 'abort')
-    return { ...shared, contributions: [], reports: [], answers: [], pieces: [], sums: [] };
-  const decided = new Set(decidedRouters(round));
-  return {
-    ...shared,
-    contributions: round.headers.map(({ signed, header: { router } }) => ({
-      header: signed,
-      ...(decided.has(router) ? { ciphertext: getCiphertext(router) } : {}),
-    })),
-    reports: round.proposal?.proposal.reports ?? [],
-    answers: [...round.answers.entries()].sort(([a], [b]) => a - b).map(([, entry]) => entry.body.answer),
-    pieces: [...decidedPieces(round)].map(({ group, piece }) => {
-      const words = resolvedWords(round, group, piece) as Uint8Array;
-      return { group, piece, words };
-    }),
-    sums: [...(round.result ?? [])],
-  };
-}
 
 /**
  * Accepts a member's signed attestation of the published sums.

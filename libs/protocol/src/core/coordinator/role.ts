@@ -36,6 +36,7 @@ import { chargeAnnounced, settleDecided } from './ledger';
 import { applyAnnounced, applyRestored } from './numbering';
 import { indexHashes, resolvedHash } from './open-sums';
 import { acceptedContribution, acceptedHeader } from './round-helpers';
+import { applyPresence } from './transcripts';
 
 /**
  * The state that must outlive the journal entries of released rounds: each cluster's highest round number, round
@@ -230,6 +231,9 @@ function evolveRound(state: CoordinatorState, round: RoundState, event: RoundEve
     }
     case 'answer-received':
       applyAnswer(round, event.bytes, event.atMs);
+      return;
+    case 'presence-opened':
+      applyPresence(round, event);
       return;
     case 'round-published':
       moveTo(round, 'published');

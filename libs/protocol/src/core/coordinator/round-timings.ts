@@ -3,14 +3,15 @@ import { type CoordinatorContext, type CoordinatorTimings, type RoundState } fro
 
 /** Returns the timings of a closed round. They exceed the configured timings if the round is large. */
 export function getRoundTimings(
-  { verified, headers }: RoundState,
+  { verified, headers, presence }: RoundState,
   { timings }: CoordinatorContext,
 ): CoordinatorTimings {
   const factor = getWaitFactor(verified.config, headers.length);
-  if (factor === 1) return timings;
+  if (factor === 1 && !presence) return timings;
   return {
     reportGraceMs: factor * timings.reportGraceMs,
-    answerGraceMs: factor * timings.answerGraceMs,
+    // Before its second answer, a member also downloads and audits the first opening.
+    answerGraceMs: (presence ? 2 : 1) * factor * timings.answerGraceMs,
     proposalTimeoutMs: factor * timings.proposalTimeoutMs,
     // The proposal and the votes each have one proposal timeout.
     undecidedTimeoutMs: timings.undecidedTimeoutMs + 2 * (factor - 1) * timings.proposalTimeoutMs,

@@ -22,6 +22,7 @@ import {
   SecaggError,
   type SeedTransfer,
   type Signed,
+  type Transcript,
   type Vote,
   type VoteBody,
 } from '@secagg/schema';
@@ -115,6 +116,16 @@ export interface RoundState {
   readonly pieces: Map<string, PieceState>;
   /** The members that signed a hash contradicted by t others. */
   readonly liars: Set<MemberIndex>;
+  /**
+   * The completed first opening of a round with a minimum of routers per pair. Once it is set, `answers` and `pieces`
+   * belong to the second opening.
+   */
+  presence?: {
+    readonly parts: Pick<Transcript, 'answers' | 'pieces' | 'sums'>;
+    /** The members that answered correctly, in the order of their answers. */
+    readonly answerers: readonly MemberIndex[];
+    atMs: number | undefined;
+  };
   result?: { group: number; words: Bytes }[];
   /** Signed attestations from members that have recomputed the result. */
   readonly outcomes: Map<MemberIndex, Signed>;
@@ -276,6 +287,13 @@ export type CoordinatorEvent =
   | { readonly type: 'vote-received'; readonly key: string; readonly vote: Vote; readonly atMs: number }
   | { readonly type: 'transfer-received'; readonly key: string; readonly transfer: Signed }
   | { readonly type: 'answer-received'; readonly key: string; readonly bytes: Bytes; readonly atMs: number }
+  | {
+      readonly type: 'presence-opened';
+      readonly key: string;
+      /** The time from which members are asked for their second answers. */
+      readonly atMs?: number;
+      readonly sums: readonly { readonly group: number; readonly words: Bytes }[];
+    }
   | {
       readonly type: 'round-published';
       readonly key: string;

@@ -112,7 +112,7 @@ function roundWork(
       const transfers = [...round.transfers.values()]
         .filter(({ transfer }) => transfer.to === member)
         .map(({ signed }) => signed);
-      items.push({ kind: 'answer', ...decided, pieces, transfers });
+      items.push({ kind: 'answer', ...decided, pieces, transfers, ...(round.presence && { presence_opened: true }) });
     }
   }
   if (outcomes && isToAttest(round, member)) items.push({ kind: 'attest', ...at });
@@ -122,11 +122,14 @@ function roundWork(
 /**
  * Returns the first 2t-1 members that voted `ready`, which are known to be online. Any 2t-1 members hold every piece t
  * times, so they are enough to open the round. The other members are asked only if the answer grace period elapses, or
- * if a box was unusable and its member has to wait for seeds.
+ * if a box was unusable and its member has to wait for seeds. A second opening prefers the members that answered the
+ * first.
  */
 function selectFirstAnswerers(round: RoundState): ReadonlySet<MemberIndex> {
   const voters = [...round.votes].flatMap(([member, { body }]) => (body.kind === 'ready' ? [member] : []));
-  return new Set(voters.slice(0, 2 * round.verified.epoch.threshold - 1));
+  const { presence, liars } = round;
+  const online = presence ? new Set([...presence.answerers, ...voters.filter((member) => !liars.has(member))]) : voters;
+  return new Set([...online].slice(0, 2 * round.verified.epoch.threshold - 1));
 }
 
 /** Compares whole bytes, because this runs for every poll. The padding bits of a verified report are zero. */

@@ -34,6 +34,7 @@ import { ensure } from '../checks/check';
 import { type AuditedRound } from '../result/audited-round';
 import { type Step } from '../role';
 import { type ContributionSet, type DecidedGroup, type VerifiedDecision } from '../round/decision';
+import { eraseClosed, getOpening, type VerifiedPresence } from '../round/openings';
 import { openOnDecision } from '../round/statements';
 import { roundBinding, type VerifiedRound } from '../round/verified-round';
 import { commitmentContext, pieceHash, pieceKey, sealingInfo, sumsHash } from '../wire/bindings';
@@ -158,35 +159,44 @@ function readTransferredSeeds(
  * Computes the member's answer: signed hashes of the keystream sums for every decided group and every piece that it
  * holds, plus the requested sums. The answer is deterministic, so it can be recomputed and resent safely. A member
  * answers only one decision per round, even if more than t-1 corrupt members produce a second.
- * @throws SecaggError `recovery_failed`, naming a router whose seeds are still missing, or `already_voted` for a second
- * decision.
+ * @param decided If the round has a minimum of routers per pair, the answer reveals only presence, unless `presence`
+ * holds this member's own audit of the first opening.
+ * @throws SecaggError `recovery_failed`, naming a router whose seeds are still missing, `already_voted` for a second
+ * decision, or `no_decision` if `presence` belongs to another decision.
  */
 export function answer(
   state: MemberState,
   opened: OpenedViews,
-  decided: { set: ContributionSet; decision: VerifiedDecision },
+  decided: { set: ContributionSet; decision: VerifiedDecision; presence?: VerifiedPresence | undefined },
   wanted: readonly { group: number; piece: SubsetMask }[],
 ): Step<MemberEvent, AnswerBody> {
   const { round, member } = opened;
   const before = state.rounds.get(round.key)?.answered;
   const one = before === undefined || sameBytes(before, decided.decision.hash);
   ensureOnce('answer.one_decision', one, 'answered a different decision in this round', round.at);
+  const { decision, presence } = decided;
+  const isAudited = !presence || sameBytes(presence.decisionHash, decision.hash);
+  ensure('presence.audited', isAudited, 'no_decision', 'the first opening belongs to a different decision', round.at);
+  const opening = getOpening(round, decision, presence?.open);
   const index = new Map(opened.headers.map((entry, i) => [entry.header.router, i]));
   const asked = new Set(wanted.map(({ group, piece }) => pieceKey(group, piece)));
   const held = round.epoch.pieces.filter((piece) => holds(member, piece));
   const hashes: Answer['hashes'] = [];
   const pieces: PieceSum[] = [];
   for (const group of decided.set.groups) {
-    for (const [piece, words] of keystreamSums(opened, group, index, held)) {
-      const hash = pieceHash(round, decided.decision.hash, group.group, piece, words);
+    for (const [piece, masks] of keystreamSums(opened, group, index, held)) {
+      // Erase before hashing. A hash of the full sum would let the coordinator test guesses of a closed pair's values.
+      const words = eraseClosed(round.config.layout, opening, masks, round.cipher().keyBits);
+      if (words !== masks) wipe(masks);
+      const hash = pieceHash(round, opening.hash, group.group, piece, words);
       hashes.push({ group: group.group, piece, hash });
       if (asked.has(pieceKey(group.group, piece))) pieces.push({ group: group.group, piece, words });
     }
   }
-  const body: Answer = { ...roundBinding(round), member, decision_hash: decided.decision.hash, hashes };
+  const body: Answer = { ...roundBinding(round), member, decision_hash: opening.hash, hashes };
   const signed = signDocument(answerMessage, round.config.fleet, body, voteSecret(state, round));
   return {
-    events: [{ type: 'answered', key: round.key, epoch: round.config.epoch, decision: decided.decision.hash }],
+    events: [{ type: 'answered', key: round.key, epoch: round.config.epoch, decision: decision.hash }],
     reply: { answer: signed, pieces },
   };
 }

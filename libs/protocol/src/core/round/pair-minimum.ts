@@ -33,8 +33,12 @@ const getMargin = (routers: number, variance: Variance, contributions: number, d
   getSumExcess(variance, { contributions, malicious: Math.max(1, routers - 2), deviations });
 
 /** Returns the largest sum of presence, in units, at which a pair remains closed. */
-const getThreshold = ({ routers, requests }: PairMinimum, scale: number, variance: Variance, size: number): number =>
-  (routers - 1) * requests * scale + getMargin(routers, variance, size, THRESHOLD_DEVIATIONS);
+export const getPresenceThreshold = (
+  { routers, requests }: PairMinimum,
+  scale: number,
+  variance: Variance,
+  size: number,
+): number => (routers - 1) * requests * scale + getMargin(routers, variance, size, THRESHOLD_DEVIATIONS);
 
 /**
  * Returns whether each key is open. Only the presence coordinates of `sums` are read.
@@ -49,7 +53,7 @@ export function listOpenPairs(
   if (!minimum) return keys.map(() => true);
   const offset = findPresence(fields);
   const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
-  const threshold = getThreshold(minimum, fields[offset].scale, variance, size);
+  const threshold = getPresenceThreshold(minimum, fields[offset].scale, variance, size);
   return keys.map((key, k) => isWatchKey(key) || sums[k * fields.length + offset] > threshold);
 }
 
@@ -95,7 +99,7 @@ export function planPairMinimum(cluster: MinimumTerms, routers: number, expected
   const countRequests = (deviations: number): number =>
     Math.ceil(getMargin(routers, variance, size, deviations) / scale);
   const minimum = { routers, requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))) };
-  const neededRequests = Math.ceil(getThreshold(minimum, scale, variance, size) / scale);
+  const neededRequests = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);
   const neededLimit = countRequests(MIN_DEVIATIONS);
   const problem =
     size < routers

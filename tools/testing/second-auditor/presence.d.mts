@@ -1,0 +1,1 @@
+export function deriveThreshold(config: object, size: number): bigint;

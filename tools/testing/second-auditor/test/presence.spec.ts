@@ -1,0 +1,101 @@
+/** Checks that both auditors reach the same verdict on rounds with a minimum of routers per pair. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+  auditTranscript,
+  type OpenedRound,
+  publishedResult,
+  roundOf,
+  signDocument,
+  splitTranscript,
+} from '@secagg/protocol';
+import {
+  accumulate,
+  answerMessage,
+  type RoundConfig,
+  roundConfigMessage,
+  type Transcript,
+  transcriptMessage,
+} from '@secagg/schema';
+import { buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
+import { domainHash } from '../crypto.mjs';
+import { deriveThreshold } from '../presence.mjs';
+import { auditTwice, runRound } from './verified-rounds';
+
+/** The number of requests that each router has for a model. */
+const USAGE = { lone: [0, 100, 0, 0], shared: [40, 0, 100, 40], two: [100, 100, 0, 0] };
+const both = (verdict: string) => ({ first: verdict, second: verdict });
+
+function run(input: 'requests' | 'signals') {
+  const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum: { routers: 3, requests: 40 } };
+  const listRows = (r: number) =>
+    Object.entries(USAGE).flatMap(([model, counts]) =>
+      Array.from({ length: counts[r] }, () => ({ model, task: 'general', success: true, latency_s: 2 })),
+    );
+  const { fleet, round, transcript } = runRound({
+    rho: 1,
+    policy: { protocol_versions: [1, 5] },
+    cluster: { verified_inputs: undefined, layout: createSignedLayout({ input, pairs }) },
+    plan: { keys: buildWatchKeys(['lone', 'two']) },
+    encode: ({ config }, r) => accumulate(config.layout, listRows(r)).vector,
+  });
+  const result = publishedResult(auditTranscript(fleet.authority.publicKey, transcript) as OpenedRound);
+  const audit = (changes: Partial<Transcript> = {}) =>
+    auditTwice(splitTranscript(fleet.authority.publicKey, { ...transcript, ...changes }, result));
+  return { fleet, round, transcript, result, audit };
+}
+
+const { fleet, round, transcript, result, audit } = run('requests');
+
+it('accepts a round in which only the shared pair is open', () => {
+  expect(audit()).toEqual(both('accepted'));
+  expect(Object.keys(result.signal.reward_signals)).toEqual(['shared:general']);
+  expect(result.withheld.filter(({ measure }) => !measure)).toEqual([
+    { key: 'lone:general', reason: 'few_routers' },
+    { key: 'two:general', reason: 'few_routers' },
+  ]);
+});
+
+it('accepts such a round with signals', () => {
+  expect(run('signals').audit()).toEqual(both('accepted'));
+});
+
+it('rejects the first opening as the transcript of the round', () => {
+  expect(audit(transcriptMessage.decode(fleet.coordinator.presence(round.key)))).toEqual(both('no_decision'));
+});
+
+it('rejects a nonzero mask for a closed pair, although every member signed it', () => {
+  const start = 6 * round.config.layout.keys.indexOf('lone:general') * round.config.layout.fields.length;
+  const pieces = transcript.pieces.map((piece) => ({ ...piece, words: piece.words.slice().fill(1, start, start + 1) }));
+  const decisionHash = roundOf(fleet.coordinator.state, round.key).decision?.hash as Uint8Array;
+  const answers = transcript.answers.map(({ body }) => {
+    const answer = answerMessage.decode(body);
+    const hashes = answer.hashes.map(({ group, piece }) => {
+      const words = pieces.find((entry) => entry.piece === piece)?.words as Uint8Array;
+      return { group, piece, hash: domainHash('piece-sum', round.configHash, decisionHash, group, piece, words) };
+    });
+    const secret = fleet.members[answer.member].state.seats.get(round.config.epoch)?.secrets?.voteSecret as Uint8Array;
+    return signDocument(answerMessage, 'local', { ...answer, hashes }, secret);
+  });
+  expect(audit({ pieces, answers })).toEqual(both('wrong_answer'));
+});
+
+it.each<[string, Partial<RoundConfig['layout']>]>([
+  ['fewer routers', { pair_minimum: { routers: 2, requests: 40 } }],
+  ['fewer requests', { pair_minimum: { routers: 3, requests: 39 } }],
+])('rejects an announcement whose minimum has %s than the policy', (_, changes) => {
+  const config = { ...round.config, layout: { ...round.config.layout, ...changes } };
+  const announcement = signDocument(roundConfigMessage, 'local', config, fleet.coordinator.context.identity.secretKey);
+  expect(audit({ announcement })).toEqual(both('policy'));
+});
+
+it('derives the published thresholds and the hash of a first opening', () => {
+  const file = JSON.parse(readFileSync(join(__dirname, '../../../../vectors/presence.json'), 'utf8'));
+  const hash = domainHash('presence-decision', Buffer.from(file.decision_hash, 'hex'));
+  expect(hash.toString('hex')).toBe(file.presence_hash);
+  for (const { pair_minimum, size, variance, threshold } of file.cases) {
+    const layout = { pair_minimum, fields: [{ name: 'presence', scale: file.scale }] };
+    const privacy = { noise_variance_numerator: variance.numerator, noise_variance_denominator: variance.denominator };
+    expect(deriveThreshold({ layout, privacy }, size)).toBe(BigInt(threshold));
+  }
+});

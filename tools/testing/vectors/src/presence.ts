@@ -1,0 +1,28 @@
+/** Generates the test vectors of docs/design/protocol.md, "A minimum of routers per pair". */
+import { getPresenceHash, getPresenceThreshold } from '@secagg/protocol/internal';
+
+const DECISION_HASH = Uint8Array.from({ length: 32 }, (_, i) => i);
+const SCALE = 12_800;
+/** Each row has k, T, the size of the decided set, and the numerator and denominator of the variance. */
+const CASES = [
+  [3, 400, 6, 0, 1],
+  [2, 400, 6, 1_000_000, 1],
+  [3, 400, 6, 1_000_001, 1],
+  [3, 403, 5, 91_539_393_939, 3],
+  [5, 2500, 300, 2 ** 52 - 1, 65_537],
+];
+
+export const generatePresenceVectors = (): object => ({
+  about:
+    'docs/design/protocol.md, "A minimum of routers per pair". A pair is open if its sum of presence exceeds ' +
+    '`threshold`. `size` is the number of contributions in the decided set',
+  decision_hash: Buffer.from(DECISION_HASH).toString('hex'),
+  presence_hash: Buffer.from(getPresenceHash(DECISION_HASH)).toString('hex'),
+  scale: SCALE,
+  cases: CASES.map(([routers, requests, size, numerator, denominator]) => ({
+    pair_minimum: { routers, requests },
+    size,
+    variance: { numerator, denominator },
+    threshold: getPresenceThreshold({ routers, requests }, SCALE, { numerator, denominator }, size),
+  })),
+});
