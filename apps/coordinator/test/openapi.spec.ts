@@ -62,6 +62,7 @@ describe("the coordinator's OpenAPI document", () => {
       'get-freshness',
       'get-page',
       'get-page-file',
+      'get-presence',
     ]);
   });
 

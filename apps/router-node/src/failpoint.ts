@@ -8,8 +8,8 @@
  *   {router,committee,observations}/migration, signal-put, aggregate-observed and check. Some of the three also exist
  *   for purge, secrets-sealed-anew and observations-sealed.
  * - before-send: and after-send:<what> (the response has arrived), for the POST requests below and for fleet,
- *   freshness, open-round, round-status, latest-round, transcript, inclusion, work, views, attested-outcome and
- *   arrivals.
+ *   freshness, open-round, round-status, latest-round, transcript, inclusion, work, views, attested-outcome,
+ *   presence and arrivals.
  * - in-send:<what>, for POST requests: the body has been written to the socket, but there is no response yet.
  * - received:, before-reply: and after-reply:<operation>, for every operation of the node's own API.
  */

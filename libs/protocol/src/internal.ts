@@ -1,8 +1,9 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
+export { auditAfterPresence, auditPresence } from './auditor/audit-round';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
-export { assembleTranscript } from './core/coordinator/transcripts';
+export { assemblePresence, assembleTranscript } from './core/coordinator/transcripts';
 export { BACKDATED_MS, predates } from './core/fleet/enrolment';
 export {
   applyPeriodQuorum,
@@ -19,7 +20,7 @@ export { minCommitteeSize } from './core/epoch/verified-epoch';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
-export { getPresenceHash } from './core/round/openings';
+export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
 export { getPresenceThreshold } from './core/round/pair-minimum';
 export { getWaitFactor } from './core/round/committee-time';
 export { PREPARATION_MS } from './core/round/preparation-time';

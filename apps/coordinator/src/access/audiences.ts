@@ -52,6 +52,7 @@ const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly strin
     'get-current-epoch',
     'get-views',
     'get-arrivals',
+    'get-presence',
     'list-enrolments',
     'list-evidence',
     'get-evidence',

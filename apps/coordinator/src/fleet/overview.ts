@@ -2,7 +2,7 @@
 import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
 import { type CoordinatorState, documentsReport, pastRounds } from '@secagg/protocol';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
-import { MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
+import { LAYOUT_V2_ROUND_VERSION, MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
 import { type Found, type NextFacts } from '../rounds/next-round';
@@ -65,6 +65,9 @@ export async function buildOverview(
     ),
     not_upgraded_for_pairs: listRosterRouters(view).filter(
       (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < PAIRS_ROUND_VERSION,
+    ),
+    not_upgraded_for_layout_v2: listRosterRouters(view).filter(
+      (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < LAYOUT_V2_ROUND_VERSION,
     ),
     committee,
     epoch: epoch && {

@@ -7,6 +7,7 @@ import {
   cbor,
   type Content,
   defineOperation,
+  downloadReply,
   flagParameter,
   integerText,
   memberParameter,
@@ -49,6 +50,7 @@ import {
   seatMessage,
   SecaggError,
   signedMessage,
+  transcriptMessage,
   transferMessage,
   voteMessage,
   workMessage,
@@ -56,10 +58,11 @@ import {
 import { z } from 'zod';
 import { type RuntimeState, pollState } from '../runtime-state';
 import { liveRound } from '../rounds/live-rounds';
+import { streamPresence } from '../store/transcript-parts';
 import { type RouteParts } from './route';
 
 export const committeeRoutes = (
-  { journal, context, changes, now }: RuntimeState,
+  { journal, context, changes, store, now }: RuntimeState,
   { access, memberLiveness, views: source }: RouteParts,
 ): Operation[] => [
   // Any reader may request a member's work, because its secrets are encrypted and polling assigns no work.
@@ -181,6 +184,20 @@ export const committeeRoutes = (
       const { member, from } = call.query;
       const round = liveRound(journal.state, cluster, number);
       return messageReply(memberViewsMessage, await source.arrivals(roundKey(cluster, number), round, member, from));
+    },
+  }),
+  defineOperation({
+    id: 'get-presence',
+    ...ofRound('/presence'),
+    summary: 'Get the transcript of the first opening of a round with a minimum of routers per pair',
+    urgent: true,
+    replies: {
+      200: describeReply(cbor(transcriptMessage), 'The transcript, which reveals only the presence of each pair'),
+      409: 'The round has no completed first opening',
+    },
+    async handle(call) {
+      const { key } = liveRound(journal.state, call.params.cluster, call.params.round).verified;
+      return downloadReply(streamPresence(journal.state, key, (routers) => store.contributions(key, routers)));
     },
   }),
   ...committeePosts({ journal, now }),

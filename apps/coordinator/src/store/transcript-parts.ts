@@ -3,8 +3,9 @@
  * ciphertext empty. CBOR containers count items rather than bytes, so replacing each empty string with the encoded
  * ciphertext yields the canonical encoding of the whole transcript.
  */
-import { acceptedParts, type CoordinatorState } from '@secagg/protocol';
-import { assembleTranscript } from '@secagg/protocol/internal';
+import { type Download } from '@secagg/http';
+import { acceptedParts, type CoordinatorState, roundOf } from '@secagg/protocol';
+import { assemblePresence, assembleTranscript } from '@secagg/protocol/internal';
 import {
   type Bytes,
   decodeCanonical,
@@ -38,9 +39,9 @@ export const getPartBytes = ({ framing, ciphertext }: TranscriptPart): number =>
   framing.length + (ciphertext?.length ?? 0);
 
 /** @throws SecaggError `no_decision` if the round has not finished */
-export function encodeOutline(state: CoordinatorState, key: string): TranscriptOutline {
+export function encodeOutline(state: CoordinatorState, key: string, assemble = assembleTranscript): TranscriptOutline {
   const routers: PartyId[] = [];
-  const outline = assembleTranscript(state, key, (router) => {
+  const outline = assemble(state, key, (router) => {
     routers.push(router);
     return new Uint8Array(0);
   });
@@ -79,6 +80,34 @@ export async function* fillOutline(
     throw new SecaggError('internal', 'an accepted contribution is missing from the store', { party });
   }
   yield* splitFraming(transcript.subarray(from), null);
+}
+
+/**
+ * Streams the transcript of a round's first opening from the stored contributions. It is never stored as a whole,
+ * because members need it only until the round is published.
+ * @throws SecaggError `no_decision` if the round has no completed first opening
+ */
+export function streamPresence(
+  state: CoordinatorState,
+  key: string,
+  load: (routers: readonly PartyId[]) => AsyncIterable<StoredContribution>,
+): Download {
+  const outline = encodeOutline(state, key, assemblePresence);
+  const { transcript, gaps = [] } = outline;
+  const encodedBytes = encodeCanonical(new Uint8Array(roundOf(state, key).verified.cipher().ciphertextBytes)).length;
+  // One contribution per query limits the memory of a download, because all members request it at the same time.
+  async function* loadSingly(routers: readonly PartyId[]): AsyncIterable<StoredContribution> {
+    for (const router of routers) yield* load([router]);
+  }
+  async function* readChunks(): AsyncIterable<Bytes> {
+    for await (const { framing, ciphertext } of fillOutline(outline, loadSingly))
+      yield* ciphertext ? [framing, ciphertext] : [framing];
+  }
+  return {
+    length: transcript.length + gaps.length * (encodedBytes - EMPTY_STRING.length),
+    bufferBytes: transcript.length + 2 * encodedBytes,
+    chunks: readChunks(),
+  };
 }
 
 /** Splits long framing, because the documents and sums before the first ciphertext can take many megabytes. */

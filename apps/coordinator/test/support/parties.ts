@@ -39,6 +39,7 @@ import {
   voteAbort,
   voteReady,
 } from '@secagg/protocol';
+import { auditPresence, type VerifiedPresence } from '@secagg/protocol/internal';
 import {
   accumulate,
   type Bytes,
@@ -52,6 +53,7 @@ import {
   roundConfigMessage,
   SecaggError,
   type Signed,
+  type Transcript,
   type WorkItem,
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
@@ -152,7 +154,7 @@ export class HttpMember {
   /** The unexpected error that ended `serve`, if any. */
   failure: Error | undefined;
   /** The kinds of work that this member silently skips. */
-  readonly ignores = new Set<WorkItem['kind']>();
+  readonly ignores = new Set<WorkItem['kind'] | 'second-answer'>();
 
   constructor(
     view: FleetView,
@@ -181,7 +183,7 @@ export class HttpMember {
         if (reply) {
           for (const item of reply.work.items) await this.handle(client, item, reply.work.epoch_certificates);
           // Send `seen` only if all work was handled, so that skipped work is offered again.
-          const isAllHandled = !reply.work.items.some(({ kind }) => this.ignores.has(kind));
+          const isAllHandled = !reply.work.items.some((item) => this.isIgnored(item));
           seen = isAllHandled ? reply.hash : undefined;
           if (!isAllHandled) await new Promise((resolve) => setTimeout(resolve, 50));
         }
@@ -213,8 +215,12 @@ export class HttpMember {
     if (this.failure !== undefined) throw this.failure;
   }
 
+  private isIgnored(item: WorkItem): boolean {
+    return this.ignores.has(item.kind) || ('presence_opened' in item && this.ignores.has('second-answer'));
+  }
+
   protected async handle(client: CoordinatorClient, item: WorkItem, certificates: readonly Bytes[]): Promise<void> {
-    if (this.ignores.has(item.kind)) return;
+    if (this.isIgnored(item)) return;
     const now = this.unsafeHost.now();
     if (item.kind === 'seat')
       return client.sendSeat(this.commit(takeSeat(this.state, this, item, this.unsafeHost.random, now)));
@@ -236,7 +242,17 @@ export class HttpMember {
     if (item.kind === 'transfer') return undefined;
     if (item.kind === 'attest') return this.attest(client, round, member);
     const decided = decidedSet(opened, item.proposal, item.decision);
-    return client.sendAnswer(cluster, number, this.commit(answer(this.state, opened, decided, item.pieces)));
+    const presence = item.presence_opened && this.auditPresence(await client.presence(cluster, number));
+    const body = this.commit(answer(this.state, opened, { ...decided, presence }, item.pieces));
+    return client.sendAnswer(cluster, number, body);
+  }
+
+  private auditPresence(transcript: Transcript): VerifiedPresence {
+    const steps = auditPresence(this.state.view.authorityKey, transcript);
+    for (;;) {
+      const { done, value } = steps.next();
+      if (done) return value;
+    }
   }
 
   /** Attests the round's outcome, unless its transcript fails verification. */

@@ -19,25 +19,25 @@ import {
   voteAbort,
   voteReady,
 } from '@secagg/protocol';
+import { auditAfterPresence, auditPresence, type VerifiedPresence } from '@secagg/protocol/internal';
 import {
   type EpochCertificate,
   epochCertificateMessage,
-  type MemberIndex,
   roundConfigMessage,
   SecaggError,
   type Signed,
-  type Transcript,
   type Vote,
   type Work,
   type WorkItem,
 } from '@secagg/schema';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
+import { AuditCache } from './audit-cache';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';
 import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
 import { SeenWork } from '../fleet/unsigned-responses';
-import { audit } from '../fleet/audit';
+import { runAudit } from '../fleet/audit';
 import { ANSWER_STEP_MS, getStepMs } from '../connection/step-deadlines';
 
 const MAX_LOGGED_REJECTIONS = 1000;
@@ -146,22 +146,12 @@ export class Committee {
 type RoundItem = Exclude<WorkItem, Item<'seat'> | Item<'sign-epoch'>>;
 
 const MAX_UNVOTED_ROUNDS = 1000;
-const MAX_CACHED_AUDITS = 100;
-/** The delay before fetching a transcript that has failed verification twice. It doubles with each further failure. */
-const REFETCH_DELAY_MS = 60_000;
-
-/** A transcript that failed verification. It is not signed as a whole, so it may have been corrupted in transit. */
-interface FailedAudit {
-  readonly error: SecaggError;
-  readonly times: number;
-  readonly untilMs: number;
-}
 
 export class RoundWork {
   /** Rounds whose vote failed temporarily. The member does not vote to abort these. */
   private readonly unvoted = new Set<string>();
-  /** Caches the outcome of each audit by announcement hash, so that repeated requests cost nothing. */
-  private readonly attested = new Map<string, Signed | FailedAudit>();
+  private readonly attested = new AuditCache<Signed>();
+  private readonly presences = new AuditCache<VerifiedPresence>();
 
   constructor(
     private readonly member: Member,
@@ -258,7 +248,8 @@ export class RoundWork {
     const { wrong } = takeTransfers(memberState(member), opened, decided.decision, item.transfers);
     if (wrong.length > 0)
       member.log.warn({ round: item.round, members: wrong }, 'these members transferred invalid seeds');
-    const reply = member.store.journal.commit((state) => answer(state, opened, decided, item.pieces));
+    const presence = item.presence_opened && (await this.auditPresence(opened.round, signal));
+    const reply = member.store.journal.commit((state) => answer(state, opened, { ...decided, presence }, item.pieces));
     await member.contact.ask('answer', () =>
       member.client.sendAnswer(item.cluster, item.round, reply, { signal, dueInMs: ANSWER_STEP_MS }),
     );
@@ -269,40 +260,36 @@ export class RoundWork {
     const { member } = this;
     const { cluster, round: number } = item;
     const { round, index } = this.rounds.identify(shown);
-    const name = Buffer.from(round.configHash).toString('hex');
-    let outcome = this.attested.get(name);
-    if (!outcome || ('error' in outcome && outcome.untilMs <= performance.now())) {
-      const transcript = await member.contact.ask('transcript', () =>
-        member.client.transcript(cluster, number, getStepOptions(item, signal)),
-      );
-      outcome = await this.auditAndAttest(round, index, transcript, outcome?.times ?? 0, signal);
-      this.attested.set(name, outcome);
-      const [oldest] = this.attested.keys();
-      if (this.attested.size > MAX_CACHED_AUDITS && oldest !== undefined) this.attested.delete(oldest);
-    }
-    if ('error' in outcome) throw outcome.error;
-    const signed = outcome;
+    const presence = this.presences.find(round);
+    const outcome = await this.attested.get(
+      round,
+      () =>
+        member.contact.ask('transcript', () => member.client.transcript(cluster, number, getStepOptions(item, signal))),
+      async (transcript) => {
+        const audited = await runAudit(memberState(member).view, transcript, round.config, signal, (key) =>
+          auditAfterPresence(key, transcript, presence),
+        );
+        return attestOutcome(memberState(member), round, index, audited, transcript.sums);
+      },
+    );
     await member.contact.ask('outcome', () =>
-      member.client.sendOutcome(cluster, number, signed, getStepOptions(item, signal)),
+      member.client.sendOutcome(cluster, number, outcome, getStepOptions(item, signal)),
     );
     member.log.info({ round: number }, 'published sums recomputed and attested');
   }
 
-  private async auditAndAttest(
-    round: VerifiedRound,
-    index: MemberIndex,
-    transcript: Transcript,
-    previousFailures: number,
-    signal: AbortSignal,
-  ): Promise<Signed | FailedAudit> {
-    try {
-      const audited = await audit(memberState(this.member).view, transcript, round.config, signal);
-      return attestOutcome(memberState(this.member), round, index, audited, transcript.sums);
-    } catch (error) {
-      if (!(error instanceof SecaggError)) throw error;
-      const waitMs = previousFailures === 0 ? 0 : REFETCH_DELAY_MS * 2 ** (previousFailures - 1);
-      return { error, times: previousFailures + 1, untilMs: performance.now() + waitMs };
-    }
+  /** Verifies the first opening itself, so that the coordinator cannot choose the pairs that this member opens. */
+  private auditPresence(round: VerifiedRound, signal: AbortSignal): Promise<VerifiedPresence> {
+    const { member } = this;
+    const { cluster, round: number } = round.config;
+    return this.presences.get(
+      round,
+      () =>
+        member.contact.ask('presence', () =>
+          member.client.presence(cluster, number, { signal, dueInMs: ANSWER_STEP_MS }),
+        ),
+      (transcript) => runAudit(memberState(member).view, transcript, round.config, signal, auditPresence),
+    );
   }
 }
 
@@ -329,8 +316,8 @@ function checkNames({ announcement, cluster, round }: RoundItem): void {
 }
 
 /**
- * Returns true if the item is waiting for recovery and will be sent again. For `attest`, the same error code means that
- * the published sums are wrong.
+ * Returns true if the item is waiting for recovery and will be sent again. In an audit, the same error code means that
+ * the sums are wrong.
  */
 const isWaiting = ({ kind }: Pick<WorkItem, 'kind'>, error: SecaggError): boolean =>
-  kind !== 'attest' && error.code === 'recovery_failed';
+  kind !== 'attest' && error.code === 'recovery_failed' && error.details.check === undefined;

@@ -184,7 +184,9 @@ export class OpenedRounds {
     checkLimits(round, member.context.limits);
     member.standing.check(state.view, config.coordinator);
     this.pollTiming.observe(config);
-    this.deadlines.set(config.epoch, Math.max(config.deadline_ms, this.deadlines.get(config.epoch) ?? 0));
+    // A second opening needs the epoch's secrets for longer.
+    const endMs = config.deadline_ms + (config.layout.pair_minimum ? member.config.epochGraceMs / 2 : 0);
+    this.deadlines.set(config.epoch, Math.max(endMs, this.deadlines.get(config.epoch) ?? 0));
     return { round, index: index as MemberIndex };
   }
 

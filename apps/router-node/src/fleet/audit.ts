@@ -1,21 +1,35 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { type AuditedRound, auditInSteps, authorityOfRecord, type FleetView } from '@secagg/protocol';
-import { roundConfigMessage, SecaggError, type Transcript } from '@secagg/schema';
+import { type Bytes, roundConfigMessage, SecaggError, type Transcript } from '@secagg/schema';
+
+interface RoundName {
+  readonly cluster: string;
+  readonly round: number;
+}
 
 /**
  * Audits a round, yielding to the event loop between steps.
  * @throws SecaggError `wrong_config` if the transcript belongs to a different round
  */
-export async function audit(
+export const audit = (
   view: FleetView,
   transcript: Transcript,
-  { cluster, round }: { readonly cluster: string; readonly round: number },
+  name: RoundName,
   signal: AbortSignal,
-): Promise<AuditedRound> {
+): Promise<AuditedRound> => runAudit(view, transcript, name, signal, auditInSteps);
+
+/** Like {@link audit}, with other steps. */
+export async function runAudit<T>(
+  view: FleetView,
+  transcript: Transcript,
+  { cluster, round }: RoundName,
+  signal: AbortSignal,
+  createSteps: (authorityKey: Bytes, transcript: Transcript) => Generator<void, T, void>,
+): Promise<T> {
   const shown = roundConfigMessage.decode(transcript.announcement.body);
   if (shown.cluster !== cluster || shown.round !== round)
     throw new SecaggError('wrong_config', 'the transcript belongs to a different round', { round });
-  const steps = auditInSteps(authorityOfRecord(view, transcript), transcript);
+  const steps = createSteps(authorityOfRecord(view, transcript), transcript);
   for (;;) {
     const { done, value } = steps.next();
     if (done) return value;

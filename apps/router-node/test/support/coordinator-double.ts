@@ -286,6 +286,7 @@ export class CoordinatorDouble {
     if (!local.state.rounds.has(key)) throw new SecaggError('no_round', key);
     if (part === undefined) return this.status(key, waitMs);
     if (part === 'transcript') return { body: local.publish(key) };
+    if (part === 'presence') return { body: local.presence(key) };
     if (part === 'decision') return { body: this.decision(key) };
     if (part === 'outcome') return this.outcome(key, query.get('terms') === 'true', waitMs);
     if (part === 'outcomes') return void local.takeOutcome(key, signedMessage.decode(body));

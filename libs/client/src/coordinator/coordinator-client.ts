@@ -265,6 +265,12 @@ export class CoordinatorClient extends PartyClient {
     return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
   }
 
+  /** Fetches the transcript of the first opening of a round with a minimum of routers per pair, without verifying it. */
+  async presence(cluster: string, round: number, call?: CallOptions): Promise<Transcript> {
+    const path = `${roundPath(cluster, round)}/presence`;
+    return viewTranscript(await this.download(path, transcriptMessage.maxBytes, call));
+  }
+
   /**
    * Fetches a round's decision with a proof that can be checked against the authority's public key. This method does
    * not verify the proof.

@@ -79,6 +79,8 @@ export const overviewSchema = z.looseObject({
   readers: z.string().optional(),
   /** The routers that are not known to support signed pairs. Absent if the coordinator itself does not. */
   not_upgraded_for_pairs: z.array(z.string()).optional(),
+  /** The same for version 2 of the signed layout, which a minimum of routers per pair needs. */
+  not_upgraded_for_layout_v2: z.array(z.string()).optional(),
   /**
    * From the policy: the committee size, the votes needed to decide a round, and the members needed to decrypt a sum.
    */

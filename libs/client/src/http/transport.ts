@@ -3,7 +3,7 @@
  * every request and converts error responses to coded errors.
  */
 import { SecaggError } from '@secagg/schema';
-import { PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
+import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Dispatcher, Pool, ProxyAgent } from 'undici';
 import { version } from '../../package.json';
 import { type Backoff, backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
@@ -273,7 +273,7 @@ export class Transport {
       path: prefix + path + formatQuery(query),
       headers: {
         // Earlier coordinators reject unknown query parameters, so this header reports the highest round version.
-        'user-agent': `secagg/${version} secagg-round/${PAIRS_ROUND_VERSION}`,
+        'user-agent': `secagg/${version} secagg-round/${LAYOUT_V2_ROUND_VERSION}`,
         ...headers,
         authorization,
       },

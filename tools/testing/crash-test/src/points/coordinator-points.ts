@@ -6,7 +6,7 @@ import { around, type CrashPoint, type Need, points, serving } from './crash-poi
  * Events that this test does not trigger. `contributions-listed` is written only by coordinators that share a database
  * (see apps/coordinator/test/replicas.spec.ts), and `restored` only after restoring a backup (see
  * e2e/fleets/backup.spec.ts). `presence-opened` needs a minimum of routers per pair, which would close the pairs that
- * identify each node's batches.
+ * identify each node's batches (see apps/coordinator/test/killed-between-openings.spec.ts).
  */
 type Elsewhere = 'contributions-listed' | 'restored' | 'presence-opened';
 

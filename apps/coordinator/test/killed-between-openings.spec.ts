@@ -1,0 +1,58 @@
+/** Kills the coordinator at each crash point of a first opening, and expects the same round to finish. */
+import { rmSync } from 'node:fs';
+import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { until } from '@secagg/test-support/wait';
+import { CoordinatorFleet } from './support/fleet';
+import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
+import { CoordinatorProcess } from './support/process';
+
+const LATER_POINTS = ['in-durable:presence-opened', 'after-durable:presence-opened', 'before-reply:get-presence'];
+const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum: { routers: 3, requests: 10 } };
+const fleet = new CoordinatorFleet({
+  routers: 3,
+  committee: { size: 3, threshold: 2 },
+  policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success'], pairs }) },
+  fleetPolicy: { protocol_versions: [1, 5] },
+});
+const { cluster } = fleet;
+const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
+let running: CoordinatorProcess;
+let serving: Promise<void>[] = [];
+
+async function start(point?: string): Promise<void> {
+  const environment: Record<string, string> = point ? { SECAGG_UNSAFE_CRASH_AT: point } : {};
+  running = await CoordinatorProcess.start(fleet, fleet.config({}, { keys: ['m1:t1'] }), environment);
+}
+
+afterAll(async () => {
+  for (const member of members) member.stop();
+  await Promise.all(serving);
+  await running.kill();
+  rmSync(fleet.folder, { recursive: true });
+});
+
+it('publishes the round after a crash at every point', async () => {
+  await start('before-durable:presence-opened');
+  serving = members.map((member) => member.serve(() => running.origin));
+  await until(async () => (await running.client.currentEpoch()) !== undefined, 60_000);
+  const request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster });
+  const open = await running.client.startRound(cluster, request);
+  for (const router of fleet.routers.map((identity) => new HttpRouter(fleet.view, identity)))
+    await router.send(running.client, open, router.build(open, 10));
+  expect((await running.ended()).signal).toBe('SIGKILL');
+  for (const point of LATER_POINTS) {
+    // The process may reach its crash point before it listens, which leaves it without an exit code.
+    const ending = await start(point).then(
+      async () => (await running.ended()).signal,
+      (error: Error) => error.message,
+    );
+    expect(ending).toMatch(/^SIGKILL|^exit null/);
+  }
+  await start();
+  await until(async () => (await running.client.roundStatus(cluster, 1))?.phase === 'published', 60_000);
+  const audited = auditTranscript(fleet.authority.publicKey, await running.client.transcript(cluster, 1));
+  expect(publishedResult(audited as OpenedRound).signal.reward_signals).toMatchObject({
+    'm1:t1': { total_samples: 30 },
+  });
+}, 180_000);

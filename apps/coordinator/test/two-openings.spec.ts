@@ -1,0 +1,87 @@
+/** Tests a round with a minimum of routers per pair across restarts, and on two replicas. */
+import { rmSync } from 'node:fs';
+import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
+import { roundConfigMessage } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { until } from '@secagg/test-support/wait';
+import { TestPostgres } from '@secagg/testbed/postgres';
+import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { InProcessCoordinator } from './support/in-process';
+import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
+
+const server = TestPostgres.start();
+afterAll(() => server?.stop());
+
+const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum: { routers: 3, requests: 10 } };
+
+describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] as const)('on %s', (_, replicas) => {
+  let fleet: CoordinatorFleet;
+  let running: InProcessCoordinator[];
+  let members: HttpMember[];
+  let serving: Promise<void>[];
+
+  async function start(): Promise<void> {
+    const config = fleet.config({}, { keys: ['m1:t1'], maxParticipants: 3 });
+    running = await Promise.all(Array.from({ length: replicas }, () => InProcessCoordinator.start(fleet, config)));
+  }
+
+  const stop = () => Promise.all(running.map((each) => each.stop()));
+  const isPresenceOpened = () => running[0].client.presence(fleet.cluster, 1).then(Boolean, () => false);
+
+  beforeAll(async () => {
+    if (replicas > 1) useDatabases(() => (server as TestPostgres).createDatabase());
+    fleet = new CoordinatorFleet({
+      routers: 4,
+      committee: { size: 4, threshold: 2 },
+      policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success'], pairs }) },
+      fleetPolicy: { protocol_versions: [1, 5] },
+    });
+    await start();
+    let turn = 0;
+    members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
+    for (const member of members) member.ignores.add('second-answer');
+    serving = members.map((member) => member.serve(() => running[turn++ % replicas].origin));
+    await running[0].waitForEpoch();
+  });
+  afterAll(async () => {
+    for (const member of members) member.stop();
+    await Promise.all(serving);
+    await stop();
+    rmSync(fleet.folder, { recursive: true });
+  });
+
+  it('serves the first opening once it is complete, but no result', async () => {
+    const [{ client }] = running;
+    const { cluster } = fleet;
+    const open = await client.startRound(
+      cluster,
+      operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster }),
+    );
+    expect(roundConfigMessage.decode(open.announcement.body)).toMatchObject({ v: 5, round: 1 });
+    await expect(client.presence(cluster, 1)).rejects.toMatchObject({ code: 'no_decision' });
+    for (const identity of fleet.routers.slice(0, 3)) {
+      const router = new HttpRouter(fleet.view, identity);
+      await router.send(client, open, router.build(open, 10));
+    }
+    await until(isPresenceOpened);
+    await expect(client.transcript(cluster, 1)).rejects.toMatchObject({ code: 'no_decision' });
+    expect(await client.roundStatus(cluster, 1)).toMatchObject({ phase: 'answering' });
+  });
+
+  it('serves the same first opening after a restart', async () => {
+    const before = await running[0].client.presence(fleet.cluster, 1);
+    await stop();
+    await start();
+    for (const { client } of running) expect(await client.presence(fleet.cluster, 1)).toEqual(before);
+  });
+
+  it('publishes the shared pair although one member gives no second answer', async () => {
+    for (const member of members.slice(1)) member.ignores.clear();
+    const [{ client }] = running;
+    await until(async () => (await client.roundStatus(fleet.cluster, 1))?.phase === 'published');
+    const audited = auditTranscript(fleet.authority.publicKey, await client.transcript(fleet.cluster, 1));
+    const { signal, withheld } = publishedResult(audited as OpenedRound);
+    expect(signal.reward_signals).toMatchObject({ 'm1:t1': { total_samples: 30 } });
+    expect(withheld).toContainEqual({ key: 'm1:general', reason: 'few_routers' });
+  });
+});
