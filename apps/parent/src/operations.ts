@@ -31,6 +31,7 @@ import {
   signedMessage,
   totalMessage,
 } from '@secagg/schema';
+import { findPresence, LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Cohort } from './cohort';
 import { type ParentStore } from './store';
 
@@ -45,6 +46,12 @@ export function createOperations(
   // Include former cohorts whose rounds are still stored.
   const fleets = new Set([...store.fleets(), ...cohorts.map(({ config }) => config.fleet)]);
   const totals = new SignedTotals((totalMs, without) => signTotal(identity, totalMs, store.getSums(totalMs, without)));
+  const presence = new Map<number, boolean>();
+  const hasPresence = (totalMs: number, without: string): boolean => {
+    const result = presence.get(totalMs) ?? findPresence(store.getSums(totalMs, without).fields) >= 0;
+    presence.set(totalMs, result);
+    return result;
+  };
   const operations = [
     defineOperation({
       id: 'get-total',
@@ -57,10 +64,13 @@ export function createOperations(
         without: fleetId.default('').describe("A fleet whose rounds to exclude, normally the caller's own."),
       },
       replies: { 200: describeReply(signedCbor(totalMessage), 'The signed total'), 204: 'No later total exists yet' },
-      async handle({ query: { after, without: fleet } }) {
+      async handle({ headers, query: { after, without: fleet } }) {
         // Callers from outside the cohorts all get the same total, so they share a cache entry.
         const without = fleets.has(fleet) ? fleet : '';
-        const found = store.nextTotal(after, without);
+        let found = store.nextTotal(after, without);
+        // An earlier release cannot decode such a total, and would never advance beyond it.
+        while (found !== undefined && predatesPresence(headers['user-agent']) && hasPresence(found, without))
+          found = store.nextTotal(found, without);
         return found === undefined ? noContent : messageReply(signedMessage, totals.get(found, without));
       },
     }),
@@ -109,6 +119,12 @@ export function createOperations(
     }),
   ];
   return [...operations, getOpenApi('Secagg parent', operations)];
+}
+
+/** Returns whether a client may be a release of Secagg that does not know the field `presence`. */
+function predatesPresence(userAgent: unknown = 'secagg/unknown'): boolean {
+  const match = /^secagg\/\S+(?: secagg-round\/(\d+))?/.exec(String(userAgent));
+  return match !== null && Number(match[1] ?? 0) < LAYOUT_V2_ROUND_VERSION;
 }
 
 export const listProblems = (store: ParentStore, cohorts: readonly Cohort[]): NotReady[] =>

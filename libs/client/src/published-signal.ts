@@ -102,6 +102,8 @@ export const publishedSignalSchema = z.looseObject({
       timestamps: z.array(z.string()).optional(),
       /** Each model's values and latency distribution over all tasks. Absent if the latest round has no sums. */
       models: z.array(modelProfileSchema).optional(),
+      /** The number of rounds in the values of each pair that too few routers used in some of `rounds`. */
+      open_rounds: z.record(z.string(), z.int()).optional(),
     })
     .optional(),
   /** The estimates of the model–task pairs whose values were withheld as mostly noise. */

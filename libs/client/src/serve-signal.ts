@@ -3,6 +3,7 @@ import { type DecodeOptions } from '@secagg/schema';
 import {
   addBounds,
   addRounds,
+  countOpenRounds,
   decodeTotals,
   hasSums,
   type PoolableRound,
@@ -60,6 +61,12 @@ export function serveSignal(
   );
   const used = rounds.map(({ round }) => round);
   const timestamps = rounds.map(({ timeMs }) => new Date(timeMs).toISOString());
-  const pooled = { ...listRounds(recent, used), timestamps, models: profileModels(rounds, header) };
+  const openRounds = countOpenRounds(rounds);
+  const pooled = {
+    ...listRounds(recent, used),
+    timestamps,
+    models: profileModels(rounds, header),
+    ...(Object.keys(openRounds).length > 0 && { open_rounds: openRounds }),
+  };
   return { ...result, withheld: [...result.withheld], pooled };
 }

@@ -6,7 +6,7 @@ export interface ServedSignal {
   /** The time at which the signal's round closed, in milliseconds since 1970. */
   readonly atMs: number;
   /**
-   * The number of model–task pairs that are published, and the number that are withheld because they are mostly noise.
+   * The number of model–task pairs that are published, and the number that are withheld as noise or as closed.
    */
   readonly published: number;
   readonly withheld: number;

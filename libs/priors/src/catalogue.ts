@@ -3,6 +3,7 @@
  * when the evidence changes.
  */
 import { splitSignalKey } from '@secagg/schema';
+import { isClosed } from '@secagg/schema/internal';
 import { type Dips, findBriefDips } from './brief-dips';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
 import { type FleetAgreement, weighFleet } from './fleet-weight';
@@ -144,7 +145,10 @@ function readSuccesses({ source }: RoundEvidence): [string, NoisyRatio][] {
       return cell?.kind === 'measured' && cell.ratios.success ? [[key, cell.ratios.success]] : [];
     });
   const read = createReader(source, 'success');
-  return read ? source.layout.keys.map((key, index) => [key, read(index)]) : [];
+  if (!read) return [];
+  return source.layout.keys.flatMap((key, index) =>
+    isClosed(source.layout, source.sums, index) ? [] : [[key, read(index)]],
+  );
 }
 
 // Predicts each model–task pair from all the others. A pair's success probability is modelled as the sum of three

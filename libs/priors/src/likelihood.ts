@@ -5,7 +5,7 @@
  * multiplied by the probability that the count is not negative.
  */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
-import { getDenominator, isPlaceholder } from '@secagg/schema/internal';
+import { getDenominator, isClosed, isPlaceholder } from '@secagg/schema/internal';
 import {
   type CellEvidence,
   type Measure,
@@ -106,7 +106,7 @@ const getFieldName = (measure: Measure) => (measure === 'success' ? 'successes' 
 
 /**
  * Returns a function that reads one measure from the sums by catalogue index, or undefined if the round lacks the
- * measure.
+ * measure. The caller must skip closed pairs.
  */
 export function createReader(
   { layout: { fields }, sums, own, noiseVariance }: SummedRound,
@@ -145,11 +145,11 @@ function getReaders(round: SummedRound): Readers {
   return readers;
 }
 
-/** Extracts one model–task pair from a round's sums. Returns undefined if the pair is not in the round's catalogue. */
+/** Extracts one model–task pair from a round's sums. Returns undefined if the pair is closed or not in the catalogue. */
 export function readCellFromSums(round: SummedRound, key: string): MeasuredCell | undefined {
   const { layout, sums } = round;
   const index = keyIndex(layout as RoundLayout, key);
-  if (index < 0) return undefined;
+  if (index < 0 || isClosed(layout, sums, index)) return undefined;
   const ratios: Partial<Record<Measure, NoisyRatio>> = {};
   for (const { measure, read } of getReaders(round)) ratios[measure] = read(index);
   // Every layout has a successes field, and its denominator is the sample count.
@@ -214,7 +214,7 @@ export function readCellFromResult(round: ResultRound, key: string): CellEvidenc
     return { kind: 'measured', samples, ratios, isWithheld: false };
   }
   const entry = indexWithheld(withheld).get(key);
-  if (!entry) return undefined;
+  if (!entry || entry.reason === 'few_routers') return undefined;
   if (entry.reason !== 'noise' && entry.reason !== 'no_samples') return { kind: 'unknown' };
   return {
     kind: 'censored',
@@ -279,9 +279,14 @@ function estimateVolume({ source }: RoundEvidence): { mean: number; variance: nu
   const { layout, sums, own, noiseVariance } = source;
   const samples = layout.fields.findIndex(({ name }) => name === 'samples');
   const { scale } = layout.fields[samples];
-  let total = 0;
-  for (let i = samples; i < sums.length; i += layout.fields.length) total += (sums[i] - (own?.[i] ?? 0)) / scale;
-  return volume(total, layout.keys.length, noiseVariance / (scale * scale));
+  let [total, keys] = [0, 0];
+  for (let k = 0; k < layout.keys.length; k++) {
+    if (isClosed(layout, sums, k)) continue;
+    const i = k * layout.fields.length + samples;
+    total += (sums[i] - (own?.[i] ?? 0)) / scale;
+    keys++;
+  }
+  return volume(total, keys, noiseVariance / (scale * scale));
 }
 
 const scaleRatio = (of: NoisyRatio, by: number, variances: number): NoisyRatio => ({

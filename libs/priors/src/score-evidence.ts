@@ -1,5 +1,6 @@
 /** Adds up the quality scores of one model–task pair across rounds and local requests. */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout } from '@secagg/schema';
+import { isClosed } from '@secagg/schema/internal';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
 import { capCohortMass, createReader, isExact, Pool, readCellFromResult, weightAt } from './likelihood';
 import { type PriorOptions } from './prior';
@@ -70,7 +71,7 @@ function createScoreReader({ source }: RoundEvidence): ScoredRound['read'] | und
   if (!read) return undefined;
   return (key) => {
     const index = keyIndex(source.layout as RoundLayout, key);
-    return index < 0 ? undefined : read(index);
+    return index < 0 || isClosed(source.layout, source.sums, index) ? undefined : read(index);
   };
 }
 

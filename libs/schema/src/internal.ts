@@ -86,10 +86,11 @@ export {
   type SignedPairs,
   sumPairLimits,
 } from './layout/signed-pairs';
-export { findPresence, limitPresence } from './layout/presence';
+export { findPresence, isClosed, limitPresence } from './layout/presence';
 export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
 export {
   addRounds,
+  countOpenRounds,
   decodeTotals,
   hasSums,
   MAX_POOLED_ROUNDS,
@@ -100,9 +101,11 @@ export {
 export { type ModelProfile, modelProfileSchema, profileModels } from './layout/model-profiles';
 export {
   COST_NOTE,
+  describeClosedPairs,
   type DisplayedQuantity,
   type DisplayedValue,
   formatRange,
+  listClosedModels,
   LOWER_BOUND_NOTE,
   rateError,
   readDisplayedValue,

@@ -2,7 +2,14 @@
 import { type PublishedSignal } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
 import { type RoundLayout, type Withheld, withholdNoisyValues } from '@secagg/schema';
-import { COST_NOTE, type DisplayedValue, formatRange, LOWER_BOUND_NOTE, ROWS_PER_NODE } from '@secagg/schema/internal';
+import {
+  COST_NOTE,
+  describeClosedPairs,
+  type DisplayedValue,
+  formatRange,
+  LOWER_BOUND_NOTE,
+  ROWS_PER_NODE,
+} from '@secagg/schema/internal';
 import { ROWS_PER_LOCAL_NODE } from '../local-fleet/options';
 import { alignColumns } from '../output';
 import { readCell, RESULT_COLUMNS } from './result-columns';
@@ -27,10 +34,13 @@ export function markNoisyValues(result: Result): Result & { readonly withheld_by
  */
 export function formatResultTable(served: PublishedSignal, layout: Layout): string {
   const skipped = (served.pooled?.skipped ?? []).map(({ round }) => round);
+  const closed = describeClosedPairs(served);
   return [
     formatTitle(served),
     ...formatPairs(served, layout),
     ...describeWithheldPairs(served.withheld),
+    ...(closed ? [closed] : []),
+    ...(served.pooled?.open_rounds ? ["A pair's values cover only the rounds in which enough routers used it."] : []),
     ...(skipped.length > 0
       ? [`Rounds not pooled because of other settings or robust groups: ${skipped.join(', ')}.`]
       : []),
@@ -97,7 +107,7 @@ function describeWithheldPairs(withheld: readonly Withheld[]): string[] {
   const counts = new Map<string, number>();
   for (const { measure, reason } of withheld) {
     const cause = reason === 'noise' || reason === 'no_samples' ? 'too few requests' : reason;
-    if (measure === undefined) counts.set(cause, (counts.get(cause) ?? 0) + 1);
+    if (measure === undefined && reason !== 'few_routers') counts.set(cause, (counts.get(cause) ?? 0) + 1);
   }
   return [...counts].map(
     ([cause, count]) => `${count} model–task ${count === 1 ? 'pair is' : 'pairs are'} withheld: ${cause}.`,

@@ -82,6 +82,7 @@ async function summariseSignal(store: Pick<RoundStore, 'signal'>, key: string): 
   if (signal === undefined) return null;
   const published = JSON.parse(signal) as PublishedSignal;
   const { participant_count: count } = published.signal;
+  const closed = published.withheld.filter(({ reason }) => reason === 'few_routers').length;
   return {
     participants: published.participants?.length ?? count,
     left_out: published.left_out?.length ?? 0,
@@ -90,6 +91,7 @@ async function summariseSignal(store: Pick<RoundStore, 'signal'>, key: string): 
     ...(published.privacy.sampling && { sampling: published.privacy.sampling }),
     keys: countPublished(published),
     withheld: withheldKeys(published),
+    ...(closed > 0 && { closed }),
     implausible: published.implausible !== undefined,
   };
 }
@@ -136,6 +138,12 @@ function roundAdvice(
       reason: 'implausible',
       detail: 'the result was withheld because honest nodes could not have produced these sums',
       action: 'check the suspects, and contact the operators of the gateways in the outlying groups',
+    };
+  if (result?.keys === 0 && result.closed)
+    return {
+      reason: 'all_withheld',
+      detail: 'no model–task pair had enough requests from enough routers to be decrypted',
+      action: 'collect for longer between rounds, list fewer tasks, or lower --min-routers-per-pair',
     };
   if (result?.keys === 0)
     return {

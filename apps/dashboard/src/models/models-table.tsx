@@ -1,6 +1,12 @@
 /** Shows all models in one sortable table. Selecting a model expands its details. */
 import { type PublishedSignal } from '@secagg/client';
-import { COST_NOTE, LOWER_BOUND_NOTE, type RegressionReport } from '@secagg/schema/internal';
+import {
+  COST_NOTE,
+  describeClosedPairs,
+  listClosedModels,
+  LOWER_BOUND_NOTE,
+  type RegressionReport,
+} from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
@@ -86,8 +92,10 @@ function Rows({ report, result, order: chosen, selected, onOrder, onSelect }: Ro
   const isListed = (row: Row): boolean => isWorse(row) || listColumns([row]).length > 0;
   const models = listModelRows(report, result?.pooled?.models);
   const rows = models.filter(isListed);
-  const sparse = models.filter((row) => !isListed(row)).map(({ name }) => name);
-  const sparseNote = sparse.length > 0 ? <p class="note">{describeSparseModels(sparse, report)}</p> : null;
+  const closed = result ? listClosedModels(result) : [];
+  const sparse = models.filter((row) => !isListed(row) && !closed.includes(row.name)).map(({ name }) => name);
+  const notes = [sparse.length > 0 && describeSparseModels(sparse, report), result && describeClosedPairs(result)];
+  const sparseNote = notes.some(Boolean) ? <p class="note">{notes.filter(Boolean).join(' ')}</p> : null;
   if (rows.length === 0) return <>{sparseNote}</>;
 
   const columns = listColumns(rows);

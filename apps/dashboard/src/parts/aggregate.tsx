@@ -1,6 +1,12 @@
 /** Shows the fleet's aggregated results for each model and task, with their uncertainty. */
 import { type PublishedSignal } from '@secagg/client';
-import { COST_NOTE, formatRange, LOWER_BOUND_NOTE, readDisplayedValue } from '@secagg/schema/internal';
+import {
+  COST_NOTE,
+  describeClosedPairs,
+  formatRange,
+  LOWER_BOUND_NOTE,
+  readDisplayedValue,
+} from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
 import { type Estimate, formatEstimate, isKnown, LIMIT_NOTE, RATE_LIMIT } from './format';
 import { getBounds, MEASURE_LABELS, type Quantity, readEstimate, splitPair } from './measures';
@@ -56,16 +62,18 @@ const OTHER_MEASURES = Object.entries(MEASURE_LABELS).filter(([name]) => name !=
 
 function Models({ signal }: { signal: PublishedSignal }) {
   const rows = listRows(signal);
+  const closed = describeClosedPairs(signal);
+  const withheld = signal.withheld.filter(({ measure, reason }) => !measure && reason !== 'few_routers').length;
   if (rows.length === 0)
     return (
       <Empty title="Every model–task pair was withheld">
-        Each pair had too few requests for the noise of one round. The requests still count in the table of models.
+        {closed ??
+          'Each pair had too few requests for the noise of one round. The requests still count in the table of models.'}
       </Empty>
     );
   const known = rows.map(({ success }) => success).filter((rate) => isKnown(rate, RATE_LIMIT));
   const lowest = Math.max(0, Math.min(0.9, ...known.map(({ value, error }) => value - 2 * error)));
   const scale = { from: Math.floor(10 * lowest) / 10, to: 1 };
-  const withheld = signal.withheld.filter(({ measure }) => measure === undefined).length;
   const axis = (
     <span class="axis" aria-hidden="true">
       <span>{scale.from}</span>
@@ -100,6 +108,7 @@ function Models({ signal }: { signal: PublishedSignal }) {
           ? ` ${withheld} model–task ${withheld === 1 ? 'pair was' : 'pairs were'} withheld ` +
             'because of too few requests relative to the noise.'
           : ''}
+        {closed ? ` ${closed}` : ''}
       </p>
     </>
   );

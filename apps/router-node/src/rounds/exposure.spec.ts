@@ -6,6 +6,7 @@ import {
   type Rows,
   sumRows,
 } from '@secagg/sandbox/regressions/noisy-round';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { Exposure } from './exposure';
 import { readRequestCounts } from '../worker/observations/request-counts';
 
@@ -39,6 +40,15 @@ describe.each([
     const bare = { ...request, quality: undefined, cost_usd: undefined };
     expect(describeRound([bare, 2000], 9000)).toEqual(['a:x without quality, a:x without cost']);
   });
+});
+
+it('does not name a pair that remained closed', () => {
+  const pairs = { models: ['a'], maxRequests: 2500, minimum: { routers: 3, requests: 400 } };
+  const layout = createSignedRoundLayout(['a:x'], createSignedLayout({ pairs }));
+  const [exposure, random] = [create(), unsafeSeededRandom('closed')];
+  exposure.recordContribution(1, readRequestCounts(layout, sumRows(layout, [[request, 2000]], 0, random).sums));
+  exposure.recordResult({ round: 1 as never, round_time_ms: START_MS, layout }, true, sumRows(layout, [], 0, random));
+  expect(exposure.listProblems()).toEqual([]);
 });
 
 it.each([

@@ -4,6 +4,7 @@
  */
 import { type Problem } from '@secagg/node-feature/warning';
 import { type RoundConfig } from '@secagg/schema';
+import { isClosed } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { readRequestCounts, type RequestCounts } from '../worker/observations/request-counts';
 
@@ -42,7 +43,9 @@ export class Exposure {
     const names = readRequestCounts(config.layout, total.sums).flatMap(({ without, counts, unitError }, kind) => {
       const visible = Math.max(0.5, VISIBLE_ERRORS * unitError * Math.sqrt(total.noiseVariance));
       return config.layout.keys
-        .filter((_, k) => own[kind].counts[k] > Math.max(visible, counts[k] / 2))
+        .filter(
+          (_, k) => own[kind].counts[k] > Math.max(visible, counts[k] / 2) && !isClosed(config.layout, total.sums, k),
+        )
         .map((key) => (without ? `${key} without ${without}` : key));
     });
     if (names.length > 0 && this.dominated.names.length === 0)

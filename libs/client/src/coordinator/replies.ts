@@ -30,6 +30,8 @@ const listedRoundSchema = z.looseObject({
       sampling: samplingSchema.optional(),
       keys: z.int().min(0),
       withheld: z.int().min(0),
+      /** The withheld pairs that too few routers used. Absent if there are none. */
+      closed: z.int().min(1).optional(),
       /** True if honest routers could not have produced this result. */
       implausible: z.boolean(),
     })

@@ -20,8 +20,9 @@ export function readKnotPoints(rounds: readonly { column: KnotColumn; index: num
   let variance = 0;
   for (let window = 1; window <= rounds.length; window++) {
     const { column, index } = rounds[rounds.length - window];
-    if (index >= 0) {
-      for (let i = 0; i < pooled.length; i++) pooled[i] += column.knotCounts[index][i];
+    const counts = index < 0 ? null : column.knotCounts[index];
+    if (counts) {
+      for (let i = 0; i < pooled.length; i++) pooled[i] += counts[i];
       variance += column.countVariance;
     }
     if (WINDOWS.includes(window) || window === rounds.length)
@@ -33,9 +34,10 @@ export function readKnotPoints(rounds: readonly { column: KnotColumn; index: num
   const nextKnot = 2 * (FRACTIONS[selected.lastIndexOf(true)] ?? 0);
   const hiddenSum = nextKnot * SELECTION_MARGIN * Math.sqrt(variance);
   const points = rounds.map(({ column, index }) => {
-    if (index < 0) return undefined;
-    const point: Totals = sumKnots(FRACTIONS, column.knotCounts[index], column.countVariance, selected);
-    point.knotCounts = column.knotCounts[index].map((count, i) => (selected[i] ? count : 0));
+    const counts = index < 0 ? null : column.knotCounts[index];
+    if (!counts) return undefined;
+    const point: Totals = sumKnots(FRACTIONS, counts, column.countVariance, selected);
+    point.knotCounts = counts.map((count, i) => (selected[i] ? count : 0));
     return point;
   });
   // Each round's share of the hidden requests follows its traffic, because an empty round hides none.

@@ -3,6 +3,7 @@ import { type FieldSpec, type KeyDetails, type RoundLayout } from '@secagg/schem
 import {
   findHistogram,
   getDenominator,
+  isClosed,
   isPlaceholder,
   isWatchKey,
   omitsFailedLatencies,
@@ -26,7 +27,7 @@ export interface Column {
   readonly centre: number;
   /** The sums of `value - centre`, whose noise is independent of the noise on the counts. */
   readonly sums: readonly number[];
-  /** Noise can make a count negative. Null if a robust round withheld the value. */
+  /** Noise can make a count negative. Null if the pair was closed, or if a robust round withheld the value. */
   readonly counts: readonly (number | null)[];
   readonly sumVariance: number | readonly number[];
   readonly countVariance: number;
@@ -35,7 +36,8 @@ type Values = Pick<Column, 'sums' | 'counts' | 'sumVariance' | 'countVariance'>;
 
 /** The latency histogram of every key. Its knots are selected later, because that depends on the other rounds. */
 export interface KnotColumn extends Pick<Column, 'settings' | 'bound' | 'countVariance'> {
-  readonly knotCounts: readonly (readonly number[])[];
+  /** Null if the pair was closed. */
+  readonly knotCounts: readonly (readonly number[] | null)[];
 }
 
 export interface RoundTime {
@@ -73,7 +75,9 @@ function readSums({ keys, fields }: Layout, { sums, noiseVariance }: Sums, field
   const { scale } = fields[countOffset];
   return {
     sums: keys.map((_, k) => shorten(sums[k * fields.length + sumOffset] / field.bound_units)),
-    counts: keys.map((_, k) => shorten(sums[k * fields.length + countOffset] / scale)),
+    counts: keys.map((_, k) =>
+      isClosed({ keys, fields }, sums, k) ? null : shorten(sums[k * fields.length + countOffset] / scale),
+    ),
     sumVariance: noiseVariance / field.bound_units ** 2,
     countVariance: noiseVariance / scale ** 2,
   };
@@ -119,7 +123,11 @@ function readLatencyKnots({ layout: { keys, fields }, source }: Evidence): KnotC
     settings: omitsFailedLatencies(fields) ? 'knots,successes' : 'knots',
     bound: Math.max(...histogram.knots),
     countVariance: source.noiseVariance / histogram.scale ** 2,
-    knotCounts: keys.map((_, k) => readKnotCounts(histogram, source.sums, k * fields.length).map(shorten)),
+    knotCounts: keys.map((_, k) =>
+      isClosed({ keys, fields }, source.sums, k)
+        ? null
+        : readKnotCounts(histogram, source.sums, k * fields.length).map(shorten),
+    ),
   };
 }
 

@@ -94,3 +94,29 @@ export function formatRange({ value, low, high }: DisplayedValue): string {
   if (high === Infinity) return `at least ${from}`;
   return `${formatTwoDigits(value, Math.round)} (${from}–${formatTwoDigits(high, Math.ceil)})`;
 }
+
+const MAX_CLOSED_NAMES = 10;
+
+const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
+
+/** Returns the models whose pairs all remained encrypted because too few routers used them. */
+export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal' | 'withheld'>): string[] {
+  const closed = new Set(withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? getModel(key) : [])));
+  for (const key of Object.keys(signal.reward_signals)) closed.delete(getModel(key));
+  for (const { key, reason } of withheld) if (reason !== 'few_routers') closed.delete(getModel(key));
+  return [...closed];
+}
+
+/** Names the closed models, and counts the closed pairs of other models. Returns undefined if no pair is closed. */
+export function describeClosedPairs(result: Pick<DecodedSums, 'signal' | 'withheld'>): string | undefined {
+  const models = listClosedModels(result);
+  const { length: others } = result.withheld.filter(
+    ({ key, reason }) => reason === 'few_routers' && !models.includes(getModel(key)),
+  );
+  const parts = [
+    ...models.slice(0, MAX_CLOSED_NAMES),
+    ...(models.length > MAX_CLOSED_NAMES ? [`${models.length - MAX_CLOSED_NAMES} more`] : []),
+    ...(others > 0 ? [`${others} ${others === 1 ? 'task' : 'tasks'} of the open models`] : []),
+  ];
+  return parts.length > 0 ? `Not decrypted, because too few routers used them: ${parts.join(', ')}.` : undefined;
+}

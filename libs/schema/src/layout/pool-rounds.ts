@@ -7,6 +7,7 @@ import { isWatchKey } from '../signal/watch-keys';
 import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
 import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
+import { isClosed } from './presence';
 
 /** A sum has at most 46 bits, so the total of this many rounds is still an exact integer. */
 export const MAX_POOLED_ROUNDS = 100;
@@ -50,7 +51,8 @@ export function selectCompatible(rounds: readonly StoredRound[]): PoolableRound[
 }
 
 /**
- * Adds compatible rounds for each model–task pair in the first round's catalogue, except for watched pairs.
+ * Adds compatible rounds for each model–task pair in the first round's catalogue, except for watched pairs. A
+ * round in which a pair was closed adds neither sums nor noise to it.
  * @param getGroup Pairs with the same group are also added to each other.
  */
 export function addRounds(
@@ -70,11 +72,22 @@ export function addRounds(
   for (const round of rounds)
     round.layout.keys.forEach((key, k) => {
       const total = byKey.get(key);
-      if (!total) return;
+      if (!total || isClosed(round.layout, round.source.sums, k)) return;
       total.noiseVariance += round.source.noiseVariance;
       for (let i = 0; i < width; i++) total.sums[i] += round.source.sums[k * width + i];
     });
   return groups;
+}
+
+/** Returns, for each pair that was closed in some of the rounds and open in others, the number of the latter. */
+export function countOpenRounds(rounds: readonly PoolableRound[]): Record<string, number> {
+  const counts = new Map(rounds[0].layout.keys.map((key) => [key, { open: 0, closed: 0 }]));
+  for (const { layout, source } of rounds)
+    for (const [k, key] of layout.keys.entries()) {
+      const count = counts.get(key);
+      if (count) count[isClosed(layout, source.sums, k) ? 'closed' : 'open']++;
+    }
+  return Object.fromEntries([...counts].flatMap(([key, { open, closed }]) => (open && closed ? [[key, open]] : [])));
 }
 
 /** Decodes each total separately, because a pair that was added to the catalogue later has less noise. */

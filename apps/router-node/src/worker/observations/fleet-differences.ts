@@ -12,6 +12,7 @@ import {
   findHistogram,
   findMeasureBound,
   getDenominator,
+  isClosed,
   KNOTS,
   readKnotCounts,
 } from '@secagg/schema/internal';
@@ -97,7 +98,7 @@ function comparePair(
   { index, units }: ContributedPair,
   name: Measure['name'],
 ): Difference | undefined {
-  if (source.kind !== 'sums') return undefined;
+  if (source.kind !== 'sums' || isClosed({ keys, fields }, source.sums, index)) return undefined;
   // The remainder still contains the noise of every router, including this one.
   const remainder = units.map((value, f) => source.sums[index * fields.length + f] - value);
   const own = estimateMean(fields, name, units, 0)?.mean;

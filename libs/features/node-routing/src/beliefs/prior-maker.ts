@@ -209,8 +209,9 @@ type CellSummary = Pick<RoundHistoryPage['rounds'][number], 'state' | 'requests'
  */
 function describeCell(round: RoundEvidence, key: string): CellSummary {
   const cell = cellOf(round, key);
-  if (!cell) return { state: 'not_in_catalogue', requests: null, means: {} };
-  if (cell.kind !== 'measured' || cell.isWithheld) return { state: 'withheld', requests: null, means: {} };
+  const isListed = cell !== undefined || (round.source.kind === 'sums' && round.source.layout.keys.includes(key));
+  if (!isListed) return { state: 'not_in_catalogue', requests: null, means: {} };
+  if (cell?.kind !== 'measured' || cell.isWithheld) return { state: 'withheld', requests: null, means: {} };
   const { value, variance } = cell.samples;
   const means = MEASURES.flatMap((measure) => {
     const ratio = cell.ratios[measure];

@@ -1,0 +1,53 @@
+import { decodeSums } from './decode';
+import { describeClosedPairs } from './displayed-values';
+import { type RoundLayout } from './layout';
+import { profileModels } from './model-profiles';
+import { addRounds, countOpenRounds, decodeTotals, type PoolableRound } from './pool-rounds';
+import { buildSignedFields, createSignedLayout } from './signed-layout';
+
+const pairs = { models: ['a'], maxRequests: 2500, minimum: { routers: 3, requests: 400 } };
+const fields = buildSignedFields(createSignedLayout({ measures: ['success'], pairs }));
+const layout = { keys: ['a:general', 'a:rare', 'b:general', 'b:rare'], fields };
+const header = { aggregation_round: 1, cluster_hash: 'ab'.repeat(16), timestamp: '', participant_count: 5 };
+const [{ scale }] = fields;
+
+/** A count of zero leaves the pair closed, with only its presence. */
+function createRound(counts: number[]): PoolableRound {
+  const sums = counts.flatMap((count) => [count * scale, 0, 400 * scale]);
+  return {
+    round: 1,
+    timeMs: 0,
+    participants: 5,
+    layout,
+    source: { kind: 'sums', sums, noiseVariance: (30 * scale) ** 2 },
+  };
+}
+
+const rounds = [createRound([2000, 0, 0, 0]), createRound([2000, 1500, 0, 0])];
+const first = decodeSums(layout as RoundLayout, Float64Array.from(rounds[0].source.sums), { noiseVariance: 1, header });
+
+it('lists a closed pair with its own reason', () => {
+  const withheld = first.withheld.filter(({ measure }) => !measure);
+  expect(withheld).toEqual(layout.keys.slice(1).map((key) => ({ key, reason: 'few_routers' })));
+});
+
+it('pools only the rounds in which a pair was open', () => {
+  const { details, withheld } = decodeTotals(layout, addRounds(rounds), header);
+  expect(details['a:rare']).toMatchObject({
+    unclamped: { total_samples: 1500 },
+    standard_errors: { total_samples: 30 },
+  });
+  expect(withheld).toContainEqual({ key: 'b:general', reason: 'few_routers' });
+  expect(countOpenRounds(rounds)).toEqual({ 'a:rare': 1 });
+});
+
+it('profiles only the open models', () => {
+  expect(profileModels(rounds, header)).toMatchObject([{ model: 'a', total_samples: 5500 }]);
+});
+
+it('names the closed models in one line', () => {
+  expect(describeClosedPairs(first)).toBe(
+    'Not decrypted, because too few routers used them: b, 1 task of the open models.',
+  );
+  expect(describeClosedPairs({ ...first, withheld: [] })).toBeUndefined();
+});
