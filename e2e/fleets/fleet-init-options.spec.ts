@@ -37,7 +37,7 @@ it('covers every option of fleet init', async () => {
   // --dry-run and --help create no fleet, and other specs cover the rest.
   const others = [
     '--dry-run --help --vector-length --l2-bound --max-participants --round-s --every-s --max-examples --rounds',
-    '--sampled --decay --watch --judge --routers --owners --requests-per-pair',
+    '--sampled --decay --watch --judge --routers --owners --requests-per-pair --min-routers-per-pair',
     '--input --measures --max-latency-s --max-usd-per-million-tokens --periods --nodes --dev',
     // members-only.spec.ts tests this option.
     '--readers',

@@ -13,6 +13,7 @@ export {
   type Owners,
   recommendCommittee,
   recommendQuorum,
+  recommendRoutersPerPair,
   recommendTerms,
 } from './core/fleet/recommended-terms';
 export { type ReaderKeys, signRead } from './core/fleet/signed-read';
@@ -21,7 +22,7 @@ export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
 export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
-export { getPresenceThreshold } from './core/round/pair-minimum';
+export { getPresenceThreshold, planPairMinimum } from './core/round/pair-minimum';
 export { getWaitFactor } from './core/round/committee-time';
 export { PREPARATION_MS } from './core/round/preparation-time';
 export { getSampling, PPM } from './core/round/privacy';

@@ -80,6 +80,7 @@ export {
   getPairLimit,
   listSignedKeys,
   MAX_REQUESTS_PER_PAIR,
+  MAX_ROUTERS_PER_PAIR,
   type PairMinimum,
   REQUESTS_PER_PAIR,
   ROWS_PER_NODE,

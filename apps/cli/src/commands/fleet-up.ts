@@ -42,10 +42,10 @@ export function fleetUpCommand(): Command {
       if (options.local || isLocalFleet(directory)) return startLocalFleet(name, options, terminal);
       if (directory.isInitialised()) checkSameOptions(name, options, lastValues, output);
       else {
-        const { warnings = [], readers, disk, recommendation } = await initFleet(name, options, true);
+        const { warnings = [], readers, minimum, disk, recommendation } = await initFleet(name, options, true);
         for (const line of [...warnings, recommendation]) if (line) output.err(line);
         if (readers && !directory.policy().readers) output.err(readers);
-        if (disk) output.out(disk);
+        for (const line of [minimum, disk]) if (line) output.out(line);
       }
       checkAuthority(directory);
       const { shown } = parseServiceUrl(coordinatorUrl(undefined, directory));

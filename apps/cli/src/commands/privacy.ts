@@ -119,4 +119,10 @@ const planOptions = () =>
       oneOf('requests', 'signals'),
     )
     .option('--measures <names>', 'with --input, the measures to publish (default: all four)', list)
+    .option(
+      '--min-routers-per-pair <n>',
+      'with --input, decrypt a pair only if this many routers used it',
+      positiveCount,
+      1,
+    )
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);

@@ -12,7 +12,7 @@ import {
 } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
 import { positive } from '../parse';
-import { REMAINING_EXPOSURE } from '../authority/policy/signed-terms/describe';
+import { describeExposure } from '../authority/policy/signed-terms/describe';
 import { type NodeSettings } from '../node/node-directory';
 import { pluralise } from '../output';
 
@@ -102,7 +102,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
       ? 'The policy does not allow sampled rounds, which have a higher epsilon for a request that is known to be drawn.'
       : `The policy allows sampled rounds, with an epsilon of up to ${drawn} against a caller, provider or judge that ` +
         'knows that a request was drawn. The budget does not limit this value.';
-  return [...lines, `${sampling} ${describeOwnLimit(settings)}`, REMAINING_EXPOSURE];
+  return [...lines, `${sampling} ${describeOwnLimit(settings)}`, describeExposure(policy)];
 }
 
 /** Shortens {@link describeGuarantee} for a terminal. */
@@ -124,9 +124,12 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     lines.push(
       `In sampled rounds, a request that is known to be drawn has an epsilon of up to ${drawn}, which the budget does not limit.`,
     );
+  const minimum = policy.layout?.pairs?.minimum;
   return [
     ...lines,
-    "Sums can still reveal your router's averages, for example if it alone uses a model or the coordinator isolates it.",
+    minimum
+      ? `A model–task pair is decrypted only if about ${minimum.routers} routers used it. It can still reveal your router's averages, for example if your router dominates it or alone scores it.`
+      : "Sums can still reveal your router's averages, for example if it alone uses a model or the coordinator isolates it.",
     ...(policy.periods ? [] : ["The fleet has no periods, so an extra round can publish your router's own totals."]),
     'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ];

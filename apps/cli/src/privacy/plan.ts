@@ -12,7 +12,7 @@ import {
   unitsToRho,
 } from '@secagg/dp-noise';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { HONEST_BY_DEFAULT } from '@secagg/protocol/internal';
+import { HONEST_BY_DEFAULT, planPairMinimum } from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
 import {
   getChangedRequestFactor,
@@ -22,6 +22,9 @@ import {
   toRecord,
   buildSignedFields,
   createSignedLayout,
+  MAX_REQUESTS_PER_PAIR,
+  type SignedLayout,
+  type SignedPairs,
 } from '@secagg/schema/internal';
 import { UsageError, pluralise } from '../output';
 
@@ -49,15 +52,44 @@ interface PlanOptions {
   readonly fleetFields?: boolean;
   readonly input?: 'requests' | 'signals';
   readonly measures?: string[];
+  readonly minRoutersPerPair?: number;
   readonly scores?: number;
+}
+
+/** The names and limits of the pairs do not affect the noise. */
+function createLayout({ input, measures, latencyBound, minRoutersPerPair: routers = 1 }: PlanOptions): SignedLayout {
+  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum: { routers, requests: 1 } };
+  return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, ...(routers > 1 && { pairs }) });
+}
+
+/** Returns the traffic with which a pair is decrypted, or undefined if there is no minimum. */
+function planTraffic(
+  options: PlanOptions,
+  units: number,
+  { routers, participants, colluders }: Readonly<Record<'routers' | 'participants' | 'colluders', number>>,
+): object | undefined {
+  const { minRoutersPerPair = 1 } = options;
+  if (minRoutersPerPair === 1) return undefined;
+  const layout = createLayout(options);
+  const cluster = {
+    layout: { ...layout, pairs: layout.pairs as SignedPairs },
+    min_participants_per_group: participants,
+    min_assumed_colluders: colluders,
+    max_round_rho_units: units,
+    budget_rho_units: units,
+  };
+  const { minimum, neededRequests, problem } = planPairMinimum(cluster, minRoutersPerPair, { routers });
+  if (problem) throw new UsageError(problem);
+  return { closed_below_requests: neededRequests, counted_requests_per_router: minimum.requests };
 }
 
 function chooseFields(options: PlanOptions): ReturnType<typeof defaultFields> {
   const { input, measures, latencyBound: latencyBoundSeconds, fleetFields, cost, quality = false } = options;
   if (input && (fleetFields || !cost || quality))
     throw new UsageError('--input replaces --fleet-fields, --no-cost and --quality; use --measures');
-  if (input) return buildSignedFields(createSignedLayout({ input, measures, latencyBoundSeconds }));
+  if (input) return buildSignedFields(createLayout(options));
   if (measures) throw new UsageError('--measures requires --input');
+  if ((options.minRoutersPerPair ?? 1) > 1) throw new UsageError('--min-routers-per-pair requires --input');
   return defaultFields({
     latencyBoundSeconds,
     ...(fleetFields ? { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true } : { cost, quality }),
@@ -127,6 +159,7 @@ export function planPrivacy(options: PlanOptions) {
       histograms: 'the errors of latency and cost depend on their distribution, so each result states them',
     }),
     ...errorsPerKey(fields, Math.sqrt(groups * routers * variance), requests, scores),
+    ...planTraffic(options, units, { routers, participants: minParticipants, colluders: assumedColluders }),
   };
 }
 

@@ -36,6 +36,7 @@ import { LOCAL_DEFAULTS, type InitOptions, listGivenOptions } from './init-optio
 
 export interface InitialisedFleet extends WithWarnings {
   readonly disk?: string;
+  readonly minimum?: string;
   readonly readers?: string;
   readonly recommendation?: string;
 }
@@ -55,7 +56,8 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
   const authority = createAuthority(name, systemRandom);
   // Validate the policy first, so that nothing is written if it is rejected.
-  const next = preparePolicy(authority, { clusters: {}, routers: nodes ?? [] }, undefined, {
+  const fleet = { clusters: {}, routers: nodes ?? [], privacy: decay ? { allocation: {} } : undefined };
+  const next = preparePolicy(authority, fleet, undefined, {
     ...(isMaintained && chooseSignedDefaults({ ...options, unit })),
     ...options,
     ...('models' in content && { models: content.models }),

@@ -10,6 +10,7 @@ import { type FleetDirectory, type FleetRecord } from '../directory/fleet-direct
 import { completeRoster } from '../maintainer/renewals';
 import { addWarnings, CommandError, UsageError } from '../../output';
 import { describePairs } from './owners/describe';
+import { derivePairMinimum, type ExpectedRounds, planMinimum, reviewPairMinimum } from './owners/pair-minimum';
 import { checkFleetTerms, reviewPairTerms } from './owners/review';
 import { checkPlanFits, findLocalPlan, readConfiguredBounds } from './signed-terms/configured-terms';
 import { describeLayout, describePeriods, warnAboutNewTerms } from './signed-terms/describe';
@@ -44,7 +45,7 @@ export function applyPolicyOptions(
   } = options;
   const bounds = !earlier?.layout && hasOptions(options) && options.input !== 'requests' && readConfiguredBounds(plan);
   const routers = listCountedRouters(directory);
-  const next = preparePolicy(directory.authority(), { ...record, routers }, before, {
+  const next = preparePolicy(directory.authority(), { ...record, routers, privacy: plan?.privacy }, before, {
     ...bounds,
     ...options,
     everyS,
@@ -77,7 +78,7 @@ export function applyPolicyOptions(
 
 export function preparePolicy(
   authority: Authority,
-  fleet: Pick<FleetRecord, 'clusters' | 'chosen_minimums'> & { readonly routers: readonly string[] },
+  fleet: Pick<FleetRecord, 'clusters' | 'chosen_minimums'> & ExpectedRounds,
   before: PolicyTerms | undefined,
   options: Options,
 ) {
@@ -95,13 +96,20 @@ export function preparePolicy(
       options.minParticipants ?? minimums[selected.cluster] ?? selected.min_participants_per_group;
   else if (options.minParticipants === 'all')
     throw new UsageError('--min-participants all requires a --cluster with --periods');
+  const expected = { routers, privacy: fleet.privacy };
+  const clusters = applyMinimums(chosen.clusters, routers, minimums).map((entry) => {
+    if (entry.cluster !== cluster?.hash) return entry;
+    const problem = options.minRoutersPerPair && planMinimum(entry, expected)?.problem;
+    if (problem) throw new UsageError(`${problem}; lower --min-routers-per-pair, or change those terms`);
+    return derivePairMinimum(entry, expected);
+  });
   const next = {
     ...chosen,
-    clusters: applyMinimums(chosen.clusters, routers, minimums),
+    clusters,
     ...((options.readers ?? before?.readers) === 'members' && { readers: 'members' as const }),
   };
   const terms = options.sampled ? { ...next, protocol_versions: chooseVersions(next, true) } : next;
-  return { policy: signPolicy(authority, terms), terms, cluster, minimums, owners: options.owners };
+  return { policy: signPolicy(authority, terms), terms, cluster, minimums, expected, owners: options.owners };
 }
 export type NextPolicy = ReturnType<typeof preparePolicy>;
 
@@ -127,10 +135,11 @@ function rejectAmbiguousCluster(
 }
 
 /** Summarises the policy's fault tolerance and collusion assumptions. */
-export function describePolicy({ terms, cluster }: NextPolicy): object {
+export function describePolicy({ terms, cluster, expected }: NextPolicy): object {
   const { size, threshold } = terms.committee;
-  const warnings = policyWarnings(terms, cluster?.hash);
   const meant = terms.clusters.find((entry) => entry.cluster === cluster?.hash);
+  const minimum = meant && reviewPairMinimum(terms.committee, meant, expected);
+  const warnings = [...policyWarnings(terms, cluster?.hash), ...(minimum?.warnings ?? [])];
   return {
     version: terms.version,
     cluster: cluster?.hash,
@@ -139,6 +148,7 @@ export function describePolicy({ terms, cluster }: NextPolicy): object {
     routers: meant && describeMinimum(meant.min_participants_per_group),
     measures: meant && describeLayout(meant),
     pairs: meant?.layout?.pairs && describePairs(meant.layout.pairs),
+    ...(minimum?.traffic && { minimum: minimum.traffic }),
     periods: meant && describePeriods(meant),
     readers: describeReaders(terms),
     sampling: meant && describeSampledRounds(terms, meant),

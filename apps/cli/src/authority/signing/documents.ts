@@ -21,6 +21,8 @@ import {
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
+import { derivePairMinimum } from '../policy/owners/pair-minimum';
+import { readLocalPlan } from '../directory/local-plan';
 import { applyMinimums, listCountedRouters } from './period-minimum';
 
 export const HOUR_MS = 3_600_000;
@@ -124,11 +126,16 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
 function updateMinimums(directory: FleetDirectory): void {
   const before = directory.document('policy') ? directory.policy().clusters : [];
   if (!before.some(({ periods }) => periods)) return;
-  const clusters = applyMinimums(before, listCountedRouters(directory), directory.record().chosen_minimums);
+  const routers = listCountedRouters(directory);
+  const clusters = applyMinimums(before, routers, directory.record().chosen_minimums);
   const hasChanged = clusters.some(
     (cluster, i) => cluster.min_participants_per_group !== before[i].min_participants_per_group,
   );
-  if (hasChanged) changePolicy(directory, directory.authority(), { clusters });
+  if (!hasChanged) return;
+  const derived = clusters.map((cluster) =>
+    derivePairMinimum(cluster, { routers, privacy: readLocalPlan(directory, cluster.cluster)?.privacy }),
+  );
+  changePolicy(directory, directory.authority(), { clusters: derived });
 }
 
 /** Returns when the policy's lifetime began. Signing it again with the same expiry does not shorten that lifetime. */

@@ -1,4 +1,4 @@
-import { recommendCommittee, recommendTerms } from './recommended-terms';
+import { recommendCommittee, recommendRoutersPerPair, recommendTerms } from './recommended-terms';
 
 describe('recommendTerms', () => {
   it.each([
@@ -42,4 +42,15 @@ describe('recommendCommittee', () => {
     expect(recommendCommittee({ owners: 'one', nodes: 20, candidates: 6 })).toEqual({ size: 4, threshold: 2 });
     expect(recommendCommittee({ owners: 'one', nodes: 20, committeeSize: 5 })).toEqual({ size: 5, threshold: 2 });
   });
+});
+
+it.each([
+  [{ nodes: 3 }, 3],
+  [{ nodes: 20 }, 4],
+  [{ nodes: 6, threshold: 1 }, 3],
+  [{ nodes: 2 }, undefined],
+  [{ nodes: 6, proofs: false }, undefined],
+  [{ nodes: 6, owners: 'one' as const }, undefined],
+])('recommends a minimum of routers per pair for %j', (choices, expected) => {
+  expect(recommendRoutersPerPair({ owners: 'several', ...choices })).toBe(expected);
 });

@@ -16,6 +16,8 @@ export const HONEST_BY_DEFAULT = 3;
 export const MIN_HONEST = 2;
 
 const DEFAULT_THRESHOLD = 2;
+/** With two routers per pair, each could subtract its own values to learn the other's. */
+const MIN_ROUTERS_PER_PAIR = 3;
 /** A fleet with at least this many nodes and seats tolerates a second corrupt committee member. */
 const LARGE_FLEET = { nodes: 20, seats: 7, threshold: 3 };
 const BUDGET = { epsilon: 8, days: 30 };
@@ -93,6 +95,16 @@ export const applyPeriodQuorum = (chosen: number | 'all', routers: number, collu
   chosen === 'all'
     ? Math.max(routers, colluders + MIN_HONEST)
     : Math.max(chosen, getPeriodQuorum(routers), colluders + 1);
+
+/**
+ * Returns the minimum of routers per pair that tolerates the corrupt committee members, which are routers too. Returns
+ * undefined if the fleet needs no minimum or cannot have one. {@link recommendTerms} does not select it.
+ */
+export function recommendRoutersPerPair(choices: FleetChoices): number | undefined {
+  const { owners, nodes, proofs = true } = choices;
+  const routers = Math.max(MIN_ROUTERS_PER_PAIR, recommendCommittee(choices).threshold + 1);
+  return owners === 'several' && proofs && nodes >= routers ? routers : undefined;
+}
 
 /** Returns the terms that `owners` selects. */
 export function recommendTerms(choices: FleetChoices & { readonly owners: Owners }): RecommendedTerms {

@@ -4,9 +4,12 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';
 
-export const describePairs = ({ models, tasks, max_requests: limit, proofs }: SignedPairs): string =>
+export const describePairs = ({ models, tasks, max_requests: limit, proofs, minimum }: SignedPairs): string =>
   `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router may count up to ${limit} requests per pair in a round, ` +
-  (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit');
+  (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit') +
+  (minimum
+    ? `; a pair is decrypted only if about ${minimum.routers} routers have ${minimum.requests} requests each, or more routers have as many in total`
+    : '');
 
 export const formatRoundEpsilon = (units: number): string =>
   String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3)));
@@ -20,6 +23,9 @@ function listTerms(cluster: ClusterPolicy): Record<string, string> {
     models: pairs?.models.join(', ') ?? 'unsigned',
     tasks: pairs?.tasks.join(', ') ?? 'unsigned',
     'limit on requests': pairs ? `${pairs.max_requests} per pair` : 'per router',
+    'routers per pair': pairs?.minimum
+      ? `${pairs.minimum.routers} with ${pairs.minimum.requests} requests each`
+      : 'no minimum',
     proofs: pairs?.proofs ? 'on' : otherProofs,
     latency: pairs && layout.input === 'requests' ? 'successful requests' : 'all requests',
     'maximum epsilon': formatRoundEpsilon(units),

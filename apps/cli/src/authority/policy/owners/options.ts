@@ -1,8 +1,8 @@
 /** The option `--owners`, which selects the recommended fleet (docs/reference/fleet.md, "The recommended fleet"). */
 import { type Owners } from '@secagg/protocol/internal';
-import { MAX_REQUESTS_PER_PAIR, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { groupedCount } from '../../../compare/options';
-import { oneOf, rejectValue } from '../../../parse';
+import { oneOf, positiveCount, rejectValue } from '../../../parse';
 
 export const ownersOption = [
   '--owners <number>',
@@ -17,6 +17,15 @@ export const requestsPerPairOption = [
   (text: string): number => {
     const limit = groupedCount(text);
     return limit <= MAX_REQUESTS_PER_PAIR ? limit : rejectValue(`at most ${MAX_REQUESTS_PER_PAIR}`);
+  },
+] as const;
+
+export const minRoutersPerPairOption = [
+  '--min-routers-per-pair <n>',
+  'with --owners, decrypt a model–task pair only if this many routers used it (initially 1, which decrypts every pair)',
+  (text: string): number => {
+    const routers = positiveCount(text);
+    return routers <= MAX_ROUTERS_PER_PAIR ? routers : rejectValue(`at most ${MAX_ROUTERS_PER_PAIR}`);
   },
 ] as const;
 

@@ -1,18 +1,12 @@
 /** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
-import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_TASKS, splitSignalKey } from '@secagg/schema';
+import { getPlannedUnits } from '../../directory/local-plan';
 import { type Plan } from '../signed-terms/configured-terms';
 import { formatRoundEpsilon } from './describe';
 import { type CatalogueNames } from './signed-names';
 
 interface ServedTerms extends CatalogueNames {
   readonly maxRoundUnits: number;
-}
-
-/** Returns the cost of a round, or Infinity if the plan has no fixed cost. */
-function getPlannedUnits({ privacy: { epsilon, rho, deltaInverse = 1e6 } = {} }: Plan): number {
-  if (typeof epsilon === 'number') return rhoToBudgetUnits(epsilonToRho(epsilon, 1 / deltaInverse));
-  return typeof rho === 'number' ? rhoToBudgetUnits(rho) : Infinity;
 }
 
 function listPlannedNames({ keys, models, tasks }: Plan): CatalogueNames {
@@ -43,7 +37,7 @@ export function warnAboutServedTerms(served: ServedTerms, plan: Plan | undefined
         `models ${served.models.join(', ')}, the tasks ${served.tasks.join(', ')} and epsilon ${epsilon}; ${remedy}`,
     ];
   const planned = listPlannedNames(plan);
-  const plannedEpsilon = formatRoundEpsilon(Math.min(getPlannedUnits(plan), signedUnits));
+  const plannedEpsilon = formatRoundEpsilon(Math.min(getPlannedUnits(plan.privacy), signedUnits));
   const differences = [
     ...compareNames('models', served.models, planned.models),
     ...compareNames('tasks', served.tasks, planned.tasks),

@@ -16,14 +16,22 @@ import { rejectConflicts } from '../signed-terms/conflicts';
 import { warnAboutServedTerms } from './plan-differences';
 import { type CatalogueNames, fetchCatalogue } from './signed-names';
 
+/** The field of the overview that lists the nodes before each release. */
+const OLD_NODES = {
+  '0.6.0': 'not_upgraded',
+  '0.7.0': 'not_upgraded_for_pairs',
+  '0.8.0': 'not_upgraded_for_layout_v2',
+} as const;
+
 /**
  * Names the nodes that may reject the new policy, if there are any.
  * @throws CommandError if the coordinator would reject it
  */
-export async function describeOldNodes(client: CoordinatorClient, needsPairs: boolean): Promise<string | undefined> {
-  const overview = await client.overview();
-  const old = needsPairs ? overview.not_upgraded_for_pairs : overview.not_upgraded;
-  const release = needsPairs ? '0.7.0' : '0.6.0';
+export async function describeOldNodes(
+  client: CoordinatorClient,
+  release: keyof typeof OLD_NODES,
+): Promise<string | undefined> {
+  const old = (await client.overview())[OLD_NODES[release]];
   if (!old) throw new CommandError(`the coordinator is too old; upgrade it to ${release} or later first`);
   if (old.length === 0) return undefined;
   return `these nodes are older than ${release}, or have not connected since the coordinator started: ${old.join(', ')}`;

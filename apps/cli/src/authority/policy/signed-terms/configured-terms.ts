@@ -1,17 +1,15 @@
 /** Compares a coordinator's configuration with the terms that the policy signs. */
-import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy, DEFAULT_TASKS, type FieldOptions } from '@secagg/schema';
 import { findConflict, getModes, listSignedKeys, type SignedPairs } from '@secagg/schema/internal';
-import { readJson } from '../../../files';
 import { type FleetDirectory } from '../../directory/fleet-directory';
 import { clusterName } from '../../directory/fleet-lookup';
+import { type LocalPlan, readLocalPlan } from '../../directory/local-plan';
 import { CommandError } from '../../../output';
 import { type WatchSettings } from '../fleet-watch';
 
-export interface Plan {
-  readonly cluster: string;
+export interface Plan extends LocalPlan {
   readonly keys?: readonly string[];
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
@@ -20,22 +18,13 @@ export interface Plan {
   readonly sampled?: boolean;
   readonly maxParticipants?: number;
   readonly maxRequestsPerRouter?: number;
-  readonly privacy?: {
-    readonly allocation?: object;
-    readonly epsilon?: number;
-    readonly rho?: number | 'unsafe-none';
-    readonly deltaInverse?: number;
-  };
   readonly combination?: string;
   readonly trigger?: { readonly everyMs?: number };
 }
 
 /** Returns the cluster's plan, if the fleet directory has a copy of the coordinator's configuration. */
-export function findLocalPlan(directory: FleetDirectory, hash: string | undefined): Plan | undefined {
-  const path = directory.at('parties', 'coordinator', 'coordinator.json');
-  const config = existsSync(path) ? (readJson(path) as { clusters?: Plan[] }) : {};
-  return config.clusters?.find(({ cluster }) => cluster === hash);
-}
+export const findLocalPlan = (directory: FleetDirectory, hash: string | undefined): Plan | undefined =>
+  readLocalPlan(directory, hash);
 
 export const findSignedCluster = (directory: FleetDirectory, hash: string): ClusterPolicy | undefined =>
   directory.document('policy') && directory.policy().clusters.find(({ cluster }) => cluster === hash);

@@ -18,6 +18,7 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   signals: '--input signals',
   pairs: '--owners',
   proofs: 'the proofs of --owners',
+  minimum: '--min-routers-per-pair',
   verified: '--verified-inputs <requests>,<scored>',
   watch: '--watch',
   xwing: '--sealing xwing',

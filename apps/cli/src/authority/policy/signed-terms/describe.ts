@@ -3,9 +3,18 @@ import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, ROWS_PER_NODE } from '@secagg/schema/internal';
 
-export const REMAINING_EXPOSURE =
+const LONE_EXPOSURE =
   'A sum can still reveal a router that alone uses a model or task, alone omits quality or cost, or alone occupies a ' +
-  "range of latency or price. A coordinator that keeps excluding a router can learn that router's long-run averages. " +
+  'range of latency or price.';
+
+const MINIMUM_EXPOSURE =
+  'A pair that too few routers used remains encrypted, but every member learns a noisy, capped count of its requests. ' +
+  'An open pair can still reveal a router that sends most of its requests, alone reports or omits quality or cost, or ' +
+  'alone occupies a range of latency or price. Watched pairs have no minimum, and a later policy can remove it.';
+
+export const describeExposure = ({ layout }: ClusterPolicy): string =>
+  `${layout?.pairs?.minimum ? MINIMUM_EXPOSURE : LONE_EXPOSURE} ` +
+  "A coordinator that keeps excluding a router can learn that router's long-run averages. " +
   "Even with periods, it can isolate a router's shared comparisons, or its totals if the other routers send only one " +
   'signal per period or have full stores.';
 
@@ -39,6 +48,10 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
     );
   else if (after.layout && !before?.layout)
     warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
+  if (after.layout?.version && !before?.layout?.version)
+    warnings.push('nodes, committee members, auditors and parents before 0.8.0 reject this policy');
+  if (before?.layout && Boolean(before.layout.pairs?.minimum) !== Boolean(after.layout?.pairs?.minimum))
+    warnings.push('the fields of a round change, so results from before and after this policy cannot be pooled');
   if (after.layout?.pairs && before?.verified_inputs)
     warnings.push(
       `the limit of ${before.verified_inputs.max_scored_per_router} scores per router no longer applies, so a malicious ` +

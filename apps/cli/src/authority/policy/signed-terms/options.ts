@@ -10,12 +10,13 @@ import {
   SAMPLED_ROUND_VERSION,
   getModes,
   GENERAL_TASK,
+  LAYOUT_V2_ROUND_VERSION,
   PAIRS_ROUND_VERSION,
   REQUESTS_PER_PAIR,
   type SignedPairs,
 } from '@secagg/schema/internal';
 import { UsageError, type Command } from '../../../output';
-import { requestsPerPairOption } from '../owners/options';
+import { minRoutersPerPairOption, requestsPerPairOption } from '../owners/options';
 import { list, oneOf, positive } from '../../../parse';
 import { listDetectable } from './configured-terms';
 import { rejectConflicts } from './conflicts';
@@ -29,6 +30,7 @@ export const addSignedTermOptions = <Arguments extends unknown[], Options>(comma
     )
     .option('--measures <names>', 'measures to publish (initially success,latency,quality,cost)', list)
     .option(...requestsPerPairOption)
+    .option(...minRoutersPerPairOption)
     .option('--max-latency-s <s>', 'with --input signals, the longest latency of a request (initially 60)', positive)
     .option(
       '--max-usd-per-million-tokens <usd>',
@@ -57,7 +59,8 @@ const hasBounds = (options: SignedTermOptions): boolean =>
   (options.maxLatencyS ?? options.maxUsdPerMillionTokens) !== undefined;
 export const hasOptions = (options: SignedTermOptions): boolean =>
   hasBounds(options) ||
-  (options.input ?? options.measures ?? options.periods ?? options.owners ?? options.requestsPerPair) !== undefined;
+  (options.input ?? options.measures ?? options.periods ?? options.owners ?? options.requestsPerPair) !== undefined ||
+  (options.minRoutersPerPair ?? 1) > 1;
 
 /** Applies the options to one cluster of a policy, and enables the round version that its terms need. */
 export function applySignedTerms(
@@ -65,7 +68,8 @@ export function applySignedTerms(
   hash: ClusterHash | undefined,
   options: SignedTermOptions,
 ): PolicyTerms {
-  if (hash === undefined && hasOptions(options)) throw new UsageError('cluster options require --cluster <id>');
+  if (hash === undefined && (hasOptions(options) || options.minRoutersPerPair))
+    throw new UsageError('cluster options require --cluster <id>');
   const isSampled = terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
   const clusters = terms.clusters.map((cluster) => {
     const given = cluster.cluster === hash ? options : {};
@@ -79,6 +83,7 @@ export function applySignedTerms(
   const versions = [
     SIGNED_ROUND_VERSION,
     ...(clusters.some(({ layout }) => layout?.pairs) ? [PAIRS_ROUND_VERSION] : []),
+    ...(clusters.some(({ layout }) => layout?.version) ? [LAYOUT_V2_ROUND_VERSION] : []),
   ];
   return {
     ...terms,
@@ -87,9 +92,10 @@ export function applySignedTerms(
   };
 }
 
-function rejectPairOptions({ requestsPerPair, verifiedInputs }: SignedTermOptions): void {
+function rejectPairOptions({ requestsPerPair, minRoutersPerPair = 1, verifiedInputs }: SignedTermOptions): void {
   const remedy = 'requires --owners, which secagg fleet init and secagg fleet upgrade accept';
   if (requestsPerPair !== undefined) throw new UsageError(`--requests-per-pair ${remedy}`);
+  if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
   if (verifiedInputs === 'on')
     throw new UsageError(`--verified-inputs on ${remedy}; other fleets need the limits <requests>,<scored>`);
 }
@@ -100,12 +106,16 @@ function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions
   const { owners, models = before?.models ?? [], tasks = before?.tasks, verifiedInputs } = options;
   const { requestsPerPair: maxRequests = owners ? REQUESTS_PER_PAIR[owners] : before?.max_requests } = options;
   if (maxRequests === undefined) return undefined;
-  return {
-    models,
-    tasks,
-    maxRequests,
-    proofs: verifiedInputs === undefined ? before?.proofs : verifiedInputs !== 'off',
-  };
+  const proofs = verifiedInputs === undefined ? before?.proofs : verifiedInputs !== 'off';
+  const { minRoutersPerPair: routers = before?.minimum?.routers ?? 1 } = options;
+  if (routers === 1) return { models, tasks, maxRequests, proofs };
+  if (proofs === false)
+    throw new UsageError(
+      'a minimum of routers per pair requires proofs; pass --verified-inputs on, or --min-routers-per-pair 1',
+    );
+  // `derivePairMinimum` adapts the number of requests once the other terms are known.
+  const requests = Math.min(before?.minimum?.requests ?? maxRequests, maxRequests);
+  return { models, tasks, maxRequests, proofs, minimum: { routers, requests } };
 }
 
 function updateLayout(

@@ -1,0 +1,57 @@
+/** Derives and describes a cluster's minimum of routers per pair (docs/reference/fleet.md, "A minimum per pair"). */
+import { isClusterMember, type PolicyTerms } from '@secagg/protocol';
+import { planPairMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import { pluralise } from '../../../output';
+import { getPlannedUnits, type PlannedPrivacy } from '../../directory/local-plan';
+
+export interface ExpectedRounds {
+  /** The routers of the fleet. */
+  readonly routers: readonly string[];
+  /** The cost in the coordinator's plan. By default, a round costs the most that the policy allows. */
+  readonly privacy?: PlannedPrivacy | undefined;
+}
+
+/** Returns undefined if the cluster has no minimum. */
+export function planMinimum(
+  cluster: ClusterPolicy,
+  { routers, privacy }: ExpectedRounds,
+): ReturnType<typeof planPairMinimum> | undefined {
+  const { layout } = cluster;
+  if (!layout?.pairs?.minimum) return undefined;
+  return planPairMinimum({ ...cluster, layout: { ...layout, pairs: layout.pairs } }, layout.pairs.minimum.routers, {
+    routers: routers.filter((id) => isClusterMember(cluster, id)).length,
+    costUnits: getPlannedUnits(privacy),
+  });
+}
+
+/** Adapts the requests with which a router counts in full to the noise that the cluster's other terms imply. */
+export function derivePairMinimum(cluster: ClusterPolicy, expected: ExpectedRounds): ClusterPolicy {
+  const [{ layout }, planned] = [cluster, planMinimum(cluster, expected)];
+  if (!layout?.pairs || !planned) return cluster;
+  return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: planned.minimum } } };
+}
+
+/** States the traffic that a pair needs, and the reasons why the minimum may not work as intended. */
+export function reviewPairMinimum(
+  { threshold }: PolicyTerms['committee'],
+  cluster: ClusterPolicy,
+  expected: ExpectedRounds,
+): { readonly traffic?: string; readonly warnings: string[] } {
+  const planned = planMinimum(cluster, expected);
+  if (!planned) return { warnings: [] };
+  const { minimum, neededRequests, problem } = planned;
+  const warnings = problem ? [problem] : [];
+  const recommended = recommendRoutersPerPair({ owners: 'several', nodes: Infinity, threshold }) ?? 0;
+  if (minimum.routers < recommended)
+    warnings.push(
+      `${pluralise(minimum.routers - 1, 'dishonest router')} can open the pair of a single router; this committee ` +
+        `needs --min-routers-per-pair ${recommended}`,
+    );
+  if (expected.privacy?.allocation)
+    warnings.push('rounds that cost less than the limit have more noise, so their pairs need more routers');
+  const traffic =
+    `a pair is decrypted if it has more than about ${neededRequests} requests in a round, of which each router ` +
+    `supplies at most ${minimum.requests}; the requests of a closed pair are lost`;
+  return { traffic, warnings };
+}
