@@ -2,22 +2,20 @@
  * Five nodes compare two models through a real LiteLLM, with the default noise, until one model degrades. A sixth
  * member, which is on the committee, runs the last release and reports ordinary requests.
  *
- * Unlike a default fleet, the nodes draw every request, and the test starts the rounds and sets their delays.
+ * Unlike a default fleet, the nodes draw every request, and the test starts the rounds.
  *
  * The noise is at most 21.5 on a round's count of comparisons and 8.1 on its sum, which falls by 150. The rule missed
  * this fall in 1 of 500,000 simulated runs. It tests nothing before the last round, so no earlier alarm can interfere.
  */
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json as readJson } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { RouterNodeClient } from '@secagg/client';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { type RouterNodeClient } from '@secagg/client';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
-import { freePort, listen } from '@secagg/test-support/ports';
+import { listen } from '@secagg/test-support/ports';
 import { eventually, forEachConcurrently } from '@secagg/test-support/wait';
 import { extractRelease } from '@secagg/testbed/last-release';
 import {
@@ -27,7 +25,7 @@ import {
   type MockGateway,
   startMockGateway,
 } from '@secagg/test-support/mock-gateway';
-import { Services } from '../support/services';
+import { Fleet } from '../support/fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 const NODES = 5;
@@ -35,19 +33,17 @@ const COMPARISONS = { healthy: 160, degraded: 300 };
 /** Small batches keep LiteLLM's queue short, even on a busy machine. */
 const BATCH = 40;
 const WAIT_MS = 300_000;
-const NODE_SETTINGS = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '5000', SECAGG_SEND_SPREAD_MS: '0' };
 
 jest.setTimeout(1_200_000);
 
 (litellmProgram ? describe : describe.skip)('after a watched model has degraded', () => {
-  const services = new Services();
+  let fleet: Fleet;
   const nodes: { url: string; token: string; client: RouterNodeClient }[] = [];
   let root: string;
   let findReleased: ReturnType<typeof extractRelease>;
   let provider: MockGateway;
   let litellm: Litellm;
-  let released: { process: ServiceProcess; client: RouterNodeClient };
-  let coordinator: { url: string; cluster: string };
+  let released: { url: string; client: RouterNodeClient };
   let questions = 0;
 
   const run = (line: string) => json(...line.split(' '));
@@ -94,34 +90,21 @@ jest.setTimeout(1_200_000);
   }
 
   async function startFleet(): Promise<void> {
-    const url = `http://127.0.0.1:${await freePort()}`;
-    const fleet = await run(`fleet init f --cluster eu --coordinator ${url} --watch usual,better --judge judge`);
-    coordinator = { url, cluster: String(fleet.cluster) };
-    const config = JSON.parse(readFileSync(String(fleet.coordinator), 'utf8')) as {
-      clusters: { trigger?: object; fields: { latencySamples: boolean } }[];
-    };
-    delete config.clusters[0].trigger;
+    const created = await fleet.initialise({ policy: '--cluster eu --watch usual,better --judge judge' });
     // The last release cannot read this field (docs/reference/upgrading.md).
-    config.clusters[0].fields.latencySamples = false;
-    writeFileSync(String(fleet.coordinator), JSON.stringify(config));
-    await services.start('coordinator', String(fleet.coordinator));
-    const optIn = ` --watch usual,better --gateway ${litellm.url} --judge judge --traffic all --daily-requests 500 --daily-comparisons 500`;
-    const files: string[] = [];
-    for (let i = 0; i <= NODES; i++) {
-      const { invitations } = await run(`routers invite router-${i}`);
-      const invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1);
-      const command = `join ${url} ${invitation} --dir ${root}/${i}`;
-      await (i === 0 ? runReleased(command) : run(command + optIn));
-      files.push(`${root}/${i}/router-node.json`);
-    }
-    await run('routers approve --all');
-    const environment = { ...NODE_SETTINGS, SECAGG_CONFIG: files[0] };
-    const process = new ServiceProcess({ name: 'router-node', script: findReleased('router-node'), environment });
-    released = { process, client: new RouterNodeClient({ url: await process.url }) };
-    for (const file of files.slice(1)) {
-      const token = readFileSync(join(file, '../token.key'), 'utf8').trim();
-      const node = { url: await services.start('router-node', file, NODE_SETTINGS), token };
-      nodes.push({ ...node, client: new RouterNodeClient(node) });
+    const file = String(created.coordinator);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('"latencySamples":true', '"latencySamples":false'));
+    await fleet.startCoordinator();
+    const optIn = `--watch usual,better --gateway ${litellm.url} --judge judge --traffic all --daily-requests 500 --daily-comparisons 500`;
+    const [oldest, ...others] = fleet.ids;
+    await runReleased((await fleet.invite(oldest)).join(' '));
+    await fleet.enrol(others, optIn);
+    await fleet.startNode(oldest, {}, findReleased);
+    await fleet.startNodes();
+    released = fleet.node(oldest);
+    for (const id of others) {
+      const { url, client } = fleet.node(id);
+      nodes.push({ url, client, token: readFileSync(fleet.at(id, 'token.key'), 'utf8').trim() });
     }
     for (const { client } of [released, ...nodes])
       await eventually('a ready node', async () => !(await client.status()).not_ready?.length, WAIT_MS);
@@ -146,15 +129,8 @@ jest.setTimeout(1_200_000);
     if (count > BATCH) await sendRequests(count - BATCH);
   }
 
-  /** A round aborts if a busy machine delays a node. Its rows then enter the next attempt. */
-  async function publishRound(attempts = 10): Promise<void> {
-    if (attempts === 0) throw new Error('every attempt at a round was aborted');
-    let out = '';
-    const start = `round start --min-participants ${NODES + 1} --max-participants ${NODES + 1}`.split(' ');
-    await eventually('a round to start', async () => ({ out } = await secagg(...start)).status === 0, WAIT_MS);
-    const { round } = JSON.parse(out) as { round: number };
-    if ((await secagg('round', 'result', '--round', String(round), '--wait-s', '300')).status !== 0)
-      return publishRound(attempts - 1);
+  async function publishRound(): Promise<void> {
+    const round = await fleet.runRound(fleet.ids, `--min-participants ${NODES + 1}`);
     for (const { client } of nodes)
       await eventually('the result', async () => (await client.regressions()).latest?.round === round, WAIT_MS);
     for (const { client } of [released, nodes[0]])
@@ -166,7 +142,8 @@ jest.setTimeout(1_200_000);
   }
 
   beforeAll(async () => {
-    root = mkdtempSync(join(tmpdir(), 'secagg-watch-litellm-'));
+    fleet = new Fleet(Array.from({ length: NODES + 1 }, (_, i) => `router-${i}`));
+    ({ root } = fleet);
     Object.assign(process.env, { SECAGG_FLEET_DIR: join(root, 'fleet'), SECAGG_GATEWAY_KEY: MOCK_KEY });
     findReleased = extractRelease('5fcc3919');
     await startGateway();
@@ -189,11 +166,10 @@ jest.setTimeout(1_200_000);
   afterAll(async () => {
     delete process.env.SECAGG_FLEET_DIR;
     delete process.env.SECAGG_GATEWAY_KEY;
-    await Promise.all([litellm?.process.kill(), released?.process.kill(), released?.client.close()]);
-    await Promise.all([...nodes.map(({ client }) => client.close()), services.close()]);
+    await litellm?.process.kill();
     relay.close().closeAllConnections();
     provider.close();
-    rmSync(root, { recursive: true, force: true });
+    await fleet.close();
   });
 
   it('every upgraded node names the model', async () => {
@@ -210,7 +186,7 @@ jest.setTimeout(1_200_000);
   it('no signal, prior or name presents the pair as a model', async () => {
     const [{ client }] = nodes;
     const get = async (path: string): Promise<unknown> =>
-      (await fetch(`${coordinator.url}/v1/clusters/${coordinator.cluster}/${path}`)).json();
+      (await fetch(`${fleet.url}/v1/clusters/${fleet.cluster}/${path}`)).json();
     const views = [client.signal(), client.priors(), client.priors({ kind: 'published' }), client.names()];
     for (const view of await Promise.all([...views, get('signal'), run('round result')])) {
       expect(JSON.stringify(view)).toContain('usual');
@@ -231,9 +207,9 @@ jest.setTimeout(1_200_000);
 
   it('the packs of both releases verify', async () => {
     const file = join(root, 'pack.json');
-    for (const source of [[await released.process.url], [nodes[0].url, '--token-file', join(root, '1/token.key')]]) {
+    for (const source of [[released.url], [nodes[0].url, '--token-file', join(root, 'router-1/token.key')]]) {
       writeFileSync(file, (await secagg('priors', 'export', ...source)).out);
-      expect(await secagg('priors', 'verify', file, '--coordinator', coordinator.url)).toMatchObject({
+      expect(await secagg('priors', 'verify', file, '--coordinator', fleet.url)).toMatchObject({
         status: 0,
         err: '',
       });

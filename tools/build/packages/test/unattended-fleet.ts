@@ -1,10 +1,15 @@
 /** A fleet that the installed package starts with `fleet up` and `join --start`, on a clock that the test can shift. */
 import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Overview } from '@secagg/client';
+import { type Overview, type RouterNodeStatus } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
+import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+
+/** Short steps cannot overshoot the deadline by enough to expire the timeouts of the next phase. */
+const SKIP_MS = 15_000;
 
 export class UnattendedFleet {
   readonly nodes = new Map<string, ServiceProcess>();
@@ -23,6 +28,8 @@ export class UnattendedFleet {
   }
 
   advance(ms: number): void {
+    // A node cannot settle a round that the clock skips until its slot has passed.
+    this.clock.releaseSlots();
     this.clock.advance(ms);
   }
 
@@ -35,10 +42,10 @@ export class UnattendedFleet {
       { SECAGG_LOGINS_FILE: join(this.project, 'logins') },
     );
     await this.coordinator.url;
+    await this.lengthenRounds();
     for (const name of names) {
       const line = `join ${url} @fleet/invitations/${name}.txt --start --port ${await freePort()} ${joinOptions}`;
-      // After one node has failed, a round needs all the others, so give a busy machine more time to contribute.
-      this.nodes.set(name, this.spawn(line, { SECAGG_LOG_LEVEL: 'info', SECAGG_PREPARE_MS: '4000' }));
+      this.nodes.set(name, this.spawn(line, { SECAGG_LOG_LEVEL: 'info', ...HELD_SLOT }));
     }
     await Promise.all([...this.nodes.values()].map((node) => node.url));
   }
@@ -57,8 +64,32 @@ export class UnattendedFleet {
     return (await fetch(`${await this.coordinator.url}/v1/overview`, { headers })).json() as Promise<Overview>;
   }
 
+  /**
+   * Lets the nodes contribute to a held round, and skips the rest of its duration. Does nothing until every node has
+   * joined or rejected the round. A node may reject a round that was announced while the clock was skipping days.
+   */
+  async closeRound(round: number): Promise<void> {
+    const senders: string[] = [];
+    for (const node of this.nodes.values()) {
+      const status = (await (await fetch(`${await node.url}/v1/status`)).json()) as RouterNodeStatus;
+      if (status.participations.some((participation) => participation.round === round)) senders.push(await node.url);
+      else if (status.last_refusal?.round !== round) return;
+    }
+    await sendContributions(this.clock, senders, round);
+    this.clock.advance(SKIP_MS);
+  }
+
   async stop(): Promise<void> {
     await Promise.all([this.coordinator, ...this.nodes.values()].map((service) => service?.kill()));
+  }
+
+  private async lengthenRounds(): Promise<void> {
+    const file = join(this.project, 'fleet/parties/coordinator/coordinator.json');
+    const { clusters } = JSON.parse(readFileSync(file, 'utf8')) as { clusters: object[] };
+    const held = { clusters: [{ ...clusters[0], durationMs: HELD_ROUND_MS }] };
+    writeFileSync(join(this.project, 'held.json'), JSON.stringify(held));
+    const { status, output } = await this.run('cluster apply held.json');
+    if (status !== 0) throw new Error(output);
   }
 
   private spawn(line: string, environment: Record<string, string> = {}): ServiceProcess {

@@ -67,7 +67,7 @@ const finishRounds = (): Promise<void> =>
   waitFor('the rounds to finish', async () => {
     const { epoch, routers, clusters } = await fleet.overview();
     const [{ latest, next }] = clusters;
-    if (latest?.phase === 'collecting' && latest.contributions === fleet.nodes.size) fleet.advance(2000);
+    if (latest?.phase === 'collecting') await fleet.closeRound(latest.round);
     if (epoch === null || routers < NODES.length || latest?.finished_at === null) return false;
     const dueInMs = Date.parse(next ?? '') - fleet.nowMs;
     if (dueInMs > 0 && dueInMs <= 60_000 && fleet.nodes.size < NODES.length) fleet.advance(dueInMs);
@@ -90,10 +90,8 @@ async function expectResultAfter(days: number): Promise<void> {
     return results.every(({ signal }) => Date.parse(signal?.timestamp ?? '') >= startMs);
   });
   for (const { signal } of results) {
-    // On an overloaded machine, one of six nodes can miss its send time. The others must still count in full.
-    const participants = signal?.participant_count ?? 0;
-    expect([NODES.length - 1, fleet.nodes.size]).toContain(participants);
-    const requests = participants * WORKER_SUCCESS_RATES.length * REQUESTS_PER_WORKER;
+    expect(signal?.participant_count).toBe(fleet.nodes.size);
+    const requests = fleet.nodes.size * WORKER_SUCCESS_RATES.length * REQUESTS_PER_WORKER;
     const { total_samples: count = 0, success_rate: rate } = signal?.reward_signals['a:chat'] ?? {};
     // The tolerance is about seven standard errors, and less than one worker's requests.
     expect(Math.abs(count - requests)).toBeLessThan(250);
