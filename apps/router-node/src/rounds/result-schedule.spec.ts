@@ -106,3 +106,33 @@ describe('if the coordinator reports a deferral', () => {
     expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: new Date(at(6)).toISOString() });
   });
 });
+
+describe("if the coordinator's interval is much longer than the period", () => {
+  const announce = (round: number, nextHours: number, seenHours: number, verifiedRound?: number): void =>
+    schedule.recordHint({ round, phase: 'published', next: { at_ms: at(nextHours) } }, at(seenHours), {
+      periodMs: 6 * HOUR_MS,
+      verifiedRound,
+    });
+
+  it('waits for the scheduled round', () => {
+    announce(3, 48, 1, 3);
+    expect(findOverdueHour()).toBe(55);
+    expect(describeAt(40).summary).toMatch(/The next round is due at 2026-01-03 00:00 UTC\.$/);
+  });
+
+  it('waits for one round if the node has no result', () => {
+    announce(3, 48, 1);
+    announce(4, 96, 49);
+    expect(findOverdueHour({ served: undefined, verifiedAtMs: undefined, joinedAtMs: at(0) })).toBe(55);
+  });
+
+  it('does not wait longer after a round that it cannot verify', () => {
+    announce(4, 96, 49, 3);
+    expect(findOverdueHour()).toBe(31);
+  });
+
+  it('does not wait for a late round that keeps moving', () => {
+    announce(3, 59, 53, 3);
+    expect(findOverdueHour()).toBe(31);
+  });
+});
