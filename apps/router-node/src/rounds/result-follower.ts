@@ -17,6 +17,7 @@ import { certificateMessage, type DecisionProof, rosterMessage, roundConfigMessa
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
+import { readScheduleFacts } from './result-schedule';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
 import { type Router, getRouterState } from './router';
 
@@ -134,7 +135,7 @@ export class ResultFollower {
         client.latestRound(config.cluster, { signal, attempts: 1 }),
       );
       this.latest = latest?.round ?? 0;
-      this.router.schedule.recordHint(latest, this.router.now());
+      this.router.schedule.recordHint(latest, this.router.now(), readScheduleFacts(this.router));
       await this.reminder.remind(latest?.round ?? 0, isDue, signal);
       if (!latest || this.isKnown(latest.round) || this.watched.has(latest.round)) return false;
       const reported = await pollRoundStatus(this.router, config.cluster, latest.round, signal);

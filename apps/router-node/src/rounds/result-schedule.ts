@@ -47,18 +47,36 @@ export interface ScheduleFacts {
   readonly nowMs: number;
 }
 
+/** What the node needs to judge a hint about the regular schedule. */
+interface HintFacts extends Pick<ScheduleFacts, 'periodMs'> {
+  readonly verifiedRound: number | undefined;
+}
+
+type Hint = Partial<Pick<LatestRound, 'round' | 'phase' | 'next' | 'manual'>>;
+
 export class ResultSchedule {
   private isManual = false;
   private nextAtMs: number | undefined;
   /** Outlives its hint, because the deferred round still has to finish. */
-  private deferral: { readonly purpose: string; readonly untilMs: number; readonly seenAtMs: number } | undefined;
+  private deferral: { readonly purpose?: string; readonly untilMs: number; readonly seenAtMs: number } | undefined;
 
-  recordHint(latest: Pick<LatestRound, 'next' | 'manual'> | undefined, nowMs: number): void {
+  recordHint(latest: Hint | undefined, nowMs: number, facts?: HintFacts): void {
     const next = latest?.next && Math.abs(latest.next.at_ms - nowMs) <= MAX_HINT_DISTANCE_MS ? latest.next : undefined;
     this.isManual = latest?.manual === true;
     this.nextAtMs = next?.at_ms;
     const purpose = DEFERRALS.get(next?.put_off?.reason ?? '');
     if (next && purpose) this.deferral = { purpose, untilMs: next.at_ms, seenAtMs: nowMs };
+    else if (next && !next.put_off && latest && facts && this.isLongInterval(latest, next.at_ms - nowMs, facts))
+      this.deferral = { untilMs: next.at_ms, seenAtMs: nowMs };
+  }
+
+  /**
+   * The policy signs only the shortest period, so a working fleet may wait much longer. A late round is never due more
+   * than a period ahead. Rounds that this node cannot verify must not keep postponing the alert.
+   */
+  private isLongInterval({ round, phase }: Hint, waitMs: number, { periodMs, verifiedRound }: HintFacts): boolean {
+    if (phase !== 'published' || periodMs === undefined || waitMs <= periodMs + MIN_ROUND_ALLOWANCE_MS) return false;
+    return verifiedRound === undefined ? this.deferral === undefined : round === verifiedRound;
   }
 
   describe(facts: ScheduleFacts): Results {
@@ -87,7 +105,8 @@ export class ResultSchedule {
   private describeNext(nextAtMs: number | undefined, nowMs: number): string[] {
     if (this.isManual) return ["The fleet's operator starts each round."];
     if (nextAtMs === undefined) return [];
-    const cause = this.deferral?.untilMs === nextAtMs ? `, because the fleet waits ${this.deferral.purpose}` : '';
+    const purpose = this.deferral?.untilMs === nextAtMs ? this.deferral.purpose : undefined;
+    const cause = purpose ? `, because the fleet waits ${purpose}` : '';
     return [`The next round ${nextAtMs < nowMs - 60_000 ? 'was' : 'is'} due at ${formatMinute(nextAtMs)}${cause}.`];
   }
 }
@@ -113,21 +132,24 @@ interface Sources extends Pick<Node, 'config' | 'now'> {
 }
 
 /** Returns undefined for a standalone node. */
-export function describeResults({ config, store, periods, schedule, now }: Sources): Results | undefined {
-  if (config.standalone) return undefined;
+export const describeResults = (sources: Sources): Results | undefined =>
+  sources.config.standalone ? undefined : sources.schedule.describe(readScheduleFacts(sources));
+
+export function readScheduleFacts({ config, store, periods, now }: Sources): ScheduleFacts & HintFacts {
   const view = store.journal.hasBegun ? store.journal.state.view : undefined;
   const minMs = periods.terms?.minMs;
   const certifiedAtMs = view?.certificates.get(config.id)?.not_before_ms;
   const served = store.aggregates.findLatestTime(config.cluster);
   const verified = store.history.findLatestTime(config.cluster);
-  return schedule.describe({
+  return {
     periodMs: minMs && view && allowsSampledRounds(view) ? Math.max(minMs, SAMPLED_ROUND_INTERVAL_MS) : minMs,
     joinedAtMs: certifiedAtMs === undefined ? undefined : Math.max(certifiedAtMs, periods.findCreationTime()),
     served,
     // The history dates a round by its deadline instead of its announcement.
     verifiedAtMs: (verified && verified.round !== served?.round ? verified : served)?.timeMs,
+    verifiedRound: (verified ?? served)?.round,
     nowMs: now(),
-  });
+  };
 }
 
 export function checkResults({ results }: Pick<RouterNodeStatus, 'results'>): Problem[] {
