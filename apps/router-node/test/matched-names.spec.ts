@@ -84,6 +84,12 @@ describe.each([
     },
   );
 
+  it('applies a new alias to a round that directly follows the restart', async () => {
+    await call('fast', 'unlisted');
+    await store.restart(SETTINGS, parseAliases({ models: { fast: 'gpt-4o' } }));
+    expect(await runRound()).toEqual([0, 1]);
+  });
+
   it.each([
     [{ 'gpt-4o-mini-20*': 'gpt-4o-mini' }, [0, 2]],
     [{ 'gpt-4o-mini-20*': 'other', 'gpt-4o': 'gpt-4o-mini' }, [2, 0]],
