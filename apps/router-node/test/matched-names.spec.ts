@@ -172,6 +172,35 @@ describe.each([
     });
   });
 
+  describe('with a call to Ollama', () => {
+    const request = { 'gen_ai.provider.name': 'ollama_chat', 'gen_ai.request.model': 'gpt-4o' };
+
+    it('excludes an untagged name in a span without a requested model', async () => {
+      await sendSpan({ 'llm.provider': 'ollama', 'llm.model_name': 'gpt-4o' });
+      expect(await runRound()).toEqual([0, 0]);
+    });
+
+    it('excludes an untagged name in a LiteLLM row without a group', async () => {
+      await call('', 'gpt-4o', { custom_llm_provider: 'ollama' });
+      expect(await runRound()).toEqual([0, 0]);
+    });
+
+    it("counts LiteLLM's span under its tagged deployment", async () => {
+      const group = { ...request, 'gen_ai.request.model': 'gpt-4o-mini' };
+      await sendSpan({ ...group, 'litellm.provider.model': 'ollama_chat/gpt-4o:mini' });
+      await sendSpan({ ...group, 'litellm.provider.model': 'ollama_chat/gpt-4o' });
+      expect(await runRound()).toEqual([1, 0]);
+    });
+
+    it('applies a later alias to successes with another answering name', async () => {
+      await sendSpan({ ...request, 'gen_ai.response.model': 'ollama_chat/gpt-4o' });
+      await sendSpan(request, false);
+      await store.restart(SETTINGS, parseAliases({ models: { 'gpt-4o': 'gpt-4o-mini' } }));
+      await store.service.status();
+      expect(await runRound()).toEqual([2, 0]);
+    });
+  });
+
   it("warns about a routed group with another model's name", async () => {
     await call('gpt-4o', '', { deployment_model: 'gpt-4o-mini', secagg: { ranking_id: 'private' } });
     expect((await store.service.status()).warnings).toMatchObject([{ code: 'model_label_differs' }]);
