@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { PairMatcher } from './pair-matcher';
 
@@ -55,6 +56,12 @@ describe('a name with the tag latest, or an Ollama name without a tag', () => {
     'does not match as %s',
     (model) => expect(local.matchModel(model)).toBeUndefined(),
   );
+
+  it('is recognised in linear time', () => {
+    // A quadratic search would take many minutes, and only `vm` can interrupt synchronous code.
+    const match = () => local.matchModel(`${'ollama/'.repeat(500_000)}qwen3:8b`);
+    expect(runInNewContext('match()', { match }, { timeout: 10_000 })).toBe('qwen3-8b');
+  });
 
   it('matches only itself if the fleet lists it', () => {
     expect(['llama3:latest', 'llama3'].map((model) => local.matchModel(model))).toEqual(['llama3:latest', undefined]);
