@@ -25,6 +25,7 @@ describe('a span with structured attributes', () => {
   });
   const tokens = (output: number) => ({ 'gen_ai.usage.input_tokens': 100, 'gen_ai.usage.output_tokens': output });
   const finish = (...reasons: string[]) => ({ 'gen_ai.response.finish_reasons': reasons });
+  const choices = (...reasons: string[]) => ({ ...finish(...reasons), 'gen_ai.request.choice.count': reasons.length });
 
   it.each<[string, Record<string, unknown>, unknown]>([
     ['text is a success', answer('hi'), true],
@@ -32,6 +33,9 @@ describe('a span with structured attributes', () => {
     ['a message that ends in an error is a failure', answer('hi', 'error'), false],
     ['an error finish reason is a failure', finish('error'), false],
     ['finish reasons in a JSON string are read', { 'gen_ai.response.finish_reasons': '["error"]' }, false],
+    ['one usable choice of two is a success', { ...choices('stop', 'malformed_function_call'), ...tokens(20) }, true],
+    ['two failed choices are a failure', choices('error', 'malformed_function_call'), false],
+    ['a failed last step is a failure', finish('stop', 'malformed_function_call'), false],
     ['no finish reason and no usage is an abort', finish(), { skip: 'client_gone' }],
     ['no finish reason with usage is a success', { ...finish(), ...tokens(20) }, true],
     ['a stop without output tokens is a failure', { ...finish('stop'), ...tokens(0) }, false],
