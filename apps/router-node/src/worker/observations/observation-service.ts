@@ -99,9 +99,6 @@ export class ObservationService {
       },
       tables.features,
     );
-    const renaming = tables.renaming(options.aliases);
-    // Renaming gives rows new ids, which would move them out of a claim that is not marked yet.
-    void this.repeat('other', () => tables.claims.markSome() && renaming.step()).catch(ignore);
   }
 
   /** @throws HostFault if the database is sealed under another key or is unusable */
@@ -110,7 +107,13 @@ export class ObservationService {
     openFeatures?: OpenFeatures,
     now = Date.now,
   ): Promise<ObservationService> {
-    return new ObservationService(openTables(options, now), options, now, openFeatures);
+    const tables = openTables(options, now);
+    const service = new ObservationService(tables, options, now, openFeatures);
+    // A round must neither select rows by their old names nor wait for the renaming, so the store opens afterwards.
+    const renaming = tables.renaming(options.aliases);
+    // Renaming gives rows new ids, which would move them out of a claim that is not marked yet.
+    await service.repeat('other', () => tables.claims.markSome() && renaming.step()).catch(ignore);
+    return service;
   }
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
