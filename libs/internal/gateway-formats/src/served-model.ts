@@ -2,13 +2,18 @@
 import { type Aliases } from './aliases';
 import { asObject, asText, type JsonObject } from './fields';
 import { isAmbiguousModel } from './normalise-name';
+import { NAMES } from './otlp/conventions';
 import { type Attributes, findScalar, readStructure } from './otlp/format';
 import { type ObservationRow } from './rows';
 
 /** Returns the model of a LiteLLM call's deployment, or undefined if the call counts under its group. */
 export function readServedModel(payload: JsonObject, aliases: Aliases): string | undefined {
   const group = asText(payload.model_group);
-  if (group === undefined || aliases.hasModel(group)) return undefined;
+  if (group === undefined) {
+    const label = asText(payload.model);
+    return label && nameModel(label, payload.custom_llm_provider, aliases);
+  }
+  if (aliases.hasModel(group)) return undefined;
   const baseModel = asText(payload.base_model);
   if (baseModel !== undefined) return aliases.model(baseModel);
   const model = readDeploymentModel(payload);
@@ -21,16 +26,24 @@ export function readSpanModels(
   aliases: Aliases,
 ): Pick<ObservationRow, 'servedModel' | 'answeringModel'> {
   const provider = findScalar(attributes, ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system']);
-  const [servedModel, answeringModel] = [readRequestedModel(attributes), readAnsweringModel(attributes)].map(
-    (model) => model && nameModel(model, provider, aliases),
-  );
-  return { servedModel, answeringModel };
+  const name = (model: string | undefined) => model && nameModel(model, provider, aliases);
+  const label = asText(findScalar(attributes, NAMES.model));
+  const requested = readRequestedModel(attributes) ?? label;
+  const answeringModel = name(readAnsweringModel(attributes));
+  if (requested === undefined || !lacksOllamaTag(requested, provider, aliases))
+    return { servedModel: name(requested), answeringModel };
+  // LiteLLM's span can name the group as the requested model, and a group needs no tag.
+  const servedModel = name(asText(attributes.get('litellm.provider.model')) ?? requested);
+  // With an answering model, the store would mistake the label for an answer, and a later alias would move only failures.
+  return label === requested ? { servedModel } : { servedModel, answeringModel };
 }
+
+const lacksOllamaTag = (model: string, provider: unknown, aliases: Aliases): boolean =>
+  /^ollama/i.test(asText(provider) ?? '') && !model.includes(':') && !aliases.hasModel(model);
 
 /** Applies the aliases. An Ollama model without a tag or an alias gets a prefix, which marks its name as ambiguous. */
 function nameModel(model: string, provider: unknown, aliases: Aliases): string {
-  const isUntagged = /^ollama/i.test(asText(provider) ?? '') && !model.includes(':');
-  const needsPrefix = isUntagged && !isAmbiguousModel(model) && !aliases.hasModel(model);
+  const needsPrefix = lacksOllamaTag(model, provider, aliases) && !isAmbiguousModel(model);
   return aliases.model(needsPrefix ? `ollama/${model}` : model);
 }
 

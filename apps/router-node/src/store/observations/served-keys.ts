@@ -25,8 +25,7 @@ export interface ServedColumns {
 
 export function readServedColumns(row: ObservationRow): ServedColumns {
   const servedKey = findServedKey(row);
-  const hasOtherAnswer = row.answeringModel !== undefined && row.answeringModel !== row.servedModel;
-  return { servedKey, keyIsAnswer: servedKey !== null && hasOtherAnswer ? 1 : 0 };
+  return { servedKey, keyIsAnswer: servedKey !== null && row.answeringModel !== undefined ? 1 : 0 };
 }
 
 /** Returns null if the report names no other model than its label, or one that cannot form a key. */
