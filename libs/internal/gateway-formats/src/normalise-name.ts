@@ -6,13 +6,14 @@ const BEDROCK_ID =
 const HOST_PREFIX = /^(?:anthropic|databricks|openai)-/;
 const SNAPSHOT = /[-@:]?(?:(20\d\d-?\d\d-?\d\d)|latest|@default)$/;
 
-const UNTAGGED_OLLAMA_NAME = /(?:^|\/)ollama(?:_chat)?\/[^:]*$/i;
+const OLLAMA_PREFIX = /(?:^|\/)ollama(?:_chat)?\//i;
 
 /**
  * Returns true for a name with the tag `latest`, which Ollama also assumes if a name has no tag. That tag selects one
  * size of a family, so `deepseek-r1:latest` is a small distilled model and not DeepSeek-R1.
  */
-export const isAmbiguousModel = (id: string): boolean => /:latest\s*$/i.test(id) || UNTAGGED_OLLAMA_NAME.test(id);
+export const isAmbiguousModel = (id: string): boolean =>
+  /:latest\s*$/i.test(id) || OLLAMA_PREFIX.test(id.slice(id.lastIndexOf(':') + 1));
 
 /** Removes case and punctuation. Numbers remain separate, because `1.5b` is not `15b`. */
 export const foldName = (name: string): string =>
