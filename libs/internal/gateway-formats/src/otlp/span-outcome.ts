@@ -3,7 +3,7 @@ import { classifyError, type ReportedError } from '../error-kinds';
 import { isCutByRequest, isUseless, listFinishReasons } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
-import { findFinishStatus, judgeFinishReasons } from '../provider-codes';
+import { findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
 import { type SkipReason } from '../rows';
 import { type FormatSettings } from '../settings';
 import { listUnknownReasons } from '../unknown-reasons';
@@ -51,11 +51,18 @@ const isCacheHit = (attributes: Attributes): boolean =>
   asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key) !== undefined;
 
 function isUsable(reasons: readonly unknown[], answer: unknown, attributes: Attributes, usage: Usage): boolean {
-  const verdict = judgeFinishReasons(reasons);
+  const verdict = judgeFinishReasons(omitFailedChoices(reasons, attributes));
   if (verdict === 'failed' || isBrokenAiStream(reasons, attributes, usage)) return false;
   if (answer === undefined) return verdict !== 'stop' || !hasNoOutput(attributes, usage);
   const expected = { ...readRequestExpectations(attributes), mayBeShortened: true };
   return isCutByRequest(verdict, expected) || isPlaceholder(answer, attributes, usage) || !isUseless(answer, expected);
+}
+
+/** One usable choice is enough. If the caller requested only one, several reasons belong to the steps of one answer. */
+function omitFailedChoices(reasons: readonly unknown[], attributes: Attributes): readonly unknown[] {
+  const hasChoices = (asNumber(attributes.get('gen_ai.request.choice.count')) ?? 1) > 1;
+  const others = reasons.filter((reason) => findFinishVerdict(reason) !== 'failed');
+  return hasChoices && others.length > 0 ? others : reasons;
 }
 
 /** `ai` 6 reports `other` both for a stream that ends early and for an unknown reason. Only the latter has usage. */
