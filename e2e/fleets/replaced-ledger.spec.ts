@@ -1,6 +1,7 @@
 /** Tests that the ledger, and no other file, decides whether a node under a new key pays for its predecessor. */
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
+import { setUpStandalone } from '../../apps/cli/src/joining/standalone';
 import { withRouterNode } from '../../apps/cli/src/services';
 import { Services } from '../support/services';
 import { MaintainedFleet } from '../support/maintained-fleet';
@@ -9,9 +10,10 @@ jest.setTimeout(120_000);
 
 const fleet = new MaintainedFleet();
 beforeAll(async () => {
-  await fleet.init('--nodes a,b,c,d --owners one');
+  // With public documents, even a node that the fleet does not know begins a ledger.
+  await fleet.init('--nodes a,b,c,d,e,f,g --owners one --readers anyone');
   await fleet.startCoordinator();
-  await fleet.admit('a', 'b', 'c');
+  await fleet.admit('a', 'b', 'c', 'd', 'e', 'f', 'g');
 });
 afterAll(() => fleet.close());
 
@@ -28,11 +30,15 @@ async function runNode(name: string): Promise<number | undefined> {
   }
 }
 
-/** Returns the output of `join`. */
-async function replaceNode(name: string): Promise<string> {
+async function inviteAgain(name: string): Promise<void> {
   await fleet.json(`routers revoke ${name}`);
   await fleet.json(`routers invite ${name} --preapprove`);
-  const { out } = await fleet.join(name);
+}
+
+/** Returns the output of `join`. */
+async function replaceNode(name: string, ...options: string[]): Promise<string> {
+  await inviteAgain(name);
+  const { out } = await fleet.join(name, ...options);
   expect(await fleet.maintain()).toContain(`approved ${name}`);
   return out;
 }
@@ -43,6 +49,11 @@ function removeUntracked(name: string): void {
     if (/\.key($|\.)|^data$/.test(file)) rmSync(fleet.at(name, file), { recursive: true });
 }
 
+function createEmptyDatabase(name: string): void {
+  mkdirSync(fleet.at(name, 'data'), { recursive: true, mode: 0o700 });
+  writeFileSync(fleet.at(name, 'data', 'router.db'), '', { mode: 0o600 });
+}
+
 it('charges a copy from version control', async () => {
   removeUntracked('a');
   expect(await replaceNode('a')).toContain('this node replaces another');
@@ -51,8 +62,7 @@ it('charges a copy from version control', async () => {
 
 it('charges a node whose database has no ledger', async () => {
   removeUntracked('b');
-  mkdirSync(fleet.at('b', 'data'), { mode: 0o700 });
-  writeFileSync(fleet.at('b', 'data', 'router.db'), '', { mode: 0o600 });
+  createEmptyDatabase('b');
   await replaceNode('b');
   expect(await runNode('b')).toBeGreaterThan(0);
 });
@@ -61,4 +71,44 @@ it('does not charge a node that retains its ledger', async () => {
   await runNode('c');
   expect(await replaceNode('c')).not.toContain('this node replaces another');
   expect(await runNode('c')).toBe(0);
+});
+
+describe("when the directory's ledger lacks the predecessor's spending", () => {
+  const rejection = { status: 1, err: expect.stringContaining('choose an empty directory') };
+
+  it('rejects a copy that ran before its replacement', async () => {
+    removeUntracked('d');
+    // This fails because the name is in use, but it generates a key with which the node can start.
+    await fleet.join('d');
+    await runNode('d');
+    await inviteAgain('d');
+    expect(await fleet.join('d')).toMatchObject(rejection);
+  });
+
+  it('rejects the directory of an earlier node of that name', async () => {
+    await runNode('e');
+    cpSync(fleet.at('e'), fleet.at('earlier'), { recursive: true });
+    rmSync(fleet.at('e'), { recursive: true });
+    await replaceNode('e');
+    await inviteAgain('e');
+    expect(await fleet.join('earlier')).toMatchObject(rejection);
+  });
+});
+
+describe('with --assume-spent-rho', () => {
+  it('charges that amount if the database has no ledger', async () => {
+    createEmptyDatabase('f');
+    await replaceNode('f', '--assume-spent-rho', '0.25');
+    expect(await runNode('f')).toBeCloseTo(0.25, 3);
+  });
+
+  it('charges a standalone node nothing if join is repeated', async () => {
+    rmSync(fleet.at('g'), { recursive: true });
+    await setUpStandalone(fleet.at('g'), undefined, {});
+    createEmptyDatabase('g');
+    await inviteAgain('g');
+    expect(await fleet.join('g', '--assume-spent-rho', '0')).toMatchObject({ status: 0 });
+    expect(await fleet.join('g', '--assume-spent-rho', '0')).toMatchObject({ status: 0 });
+    expect(await runNode('g')).toBe(0);
+  });
 });
