@@ -87,11 +87,16 @@ function readMemberId(directory: string): string | undefined {
   return typeof settings?.id === 'string' && !isStandalone(settings) ? settings.id : undefined;
 }
 
+/** Returns the invitation with which the node's stored certificate request was made. */
+export function readUsedInvitation(directory: string): InvitationToken['invitation'] | undefined {
+  const path = join(directory, 'enrolment.cbor');
+  if (!existsSync(path)) return undefined;
+  return unlessRefused(() => enrolmentRequestMessage.decode(new Uint8Array(readFileSync(path))))?.invitation;
+}
+
 /** Returns true if the node's stored certificate request was made with this invitation. */
 export function hasUsed(directory: string, { invitation }: InvitationToken): boolean {
-  const path = join(directory, 'enrolment.cbor');
-  if (!existsSync(path)) return false;
-  const used = unlessRefused(() => enrolmentRequestMessage.decode(new Uint8Array(readFileSync(path))))?.invitation;
+  const used = readUsedInvitation(directory);
   return used !== undefined && sameDocument(used, invitation);
 }
 

@@ -33,7 +33,7 @@ import {
   writeNodeSettings,
 } from '../node/node-directory';
 import { describeGuarantee, recordConsent, summariseGuarantee, chooseRowLimit } from './privacy-consent';
-import { checkNameIsFree, chooseEnrolmentKey } from './rejoin';
+import { checkNameIsFree, chooseEnrolmentKey, isSuperseded } from './rejoin';
 import { describeSignalTerms, pickDeclarations, declareMeasures, warnAboutSignals } from './signal-declarations';
 import { isOutcomeUnknown } from '../failure';
 import { ignoreSecretsInGit, makeDirectory, replaceFile, withFileLock } from '../files';
@@ -172,7 +172,14 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const hasPredecessor = !isAdmitted && (present.certificates.has(id) || token.predecessor !== undefined);
     const isMember = before !== undefined && !wasStandalone;
     // Mark the ledger first, because the roster no longer shows the predecessor once the request is approved.
-    const replacement = hasPredecessor ? { isMember, predecessor: token.predecessor } : undefined;
+    const replacement = hasPredecessor
+      ? {
+          isMember,
+          isSuperseded: isMember && isSuperseded(directory, id, present),
+          isRepeated: hasUsed(directory, token),
+          predecessor: token.predecessor,
+        }
+      : undefined;
     const warnings = markLostLedger(directory, options.assumeSpentRho, replacement);
     // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
     if (!isAdmitted) await client.enrol(request);

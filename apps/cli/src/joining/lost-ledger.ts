@@ -18,6 +18,10 @@ export const assumeSpentOption = [
 interface Replacement {
   /** Whether the directory was configured for a fleet before. If it has a ledger, the node continues with it. */
   readonly isMember: boolean;
+  /** Whether the predecessor ran under a key that this directory lacks. */
+  readonly isSuperseded: boolean;
+  /** Whether an earlier command has already used this invitation in the directory. */
+  readonly isRepeated: boolean;
   readonly predecessor: Predecessor | undefined;
 }
 
@@ -32,14 +36,19 @@ export function markLostLedger(directory: string, assumedRho: number | undefined
   const dataDir = setUp?.dataDir ?? join(directory, NEW_NODE_SETTINGS.dataDir);
   const keyFile = setUp?.identityKeyFile ?? join(directory, NEW_NODE_SETTINGS.identityKeyFile);
   if (existsSync(join(dataDir, 'router.db'))) {
-    if (replacement?.isMember === false && assumedRho !== 0)
+    const marker = replacement && readLedgerMarker(keyFile);
+    // A ledger that began under another key leaves a marker. A backup that was restored without its keys does not.
+    const isForeign = replacement?.isMember === false || (replacement?.isSuperseded && marker && !marker.predecessor);
+    if (isForeign && assumedRho !== 0)
       throw new CommandError(
         `this node replaces another, whose spending the ledger in ${dataDir} lacks; choose an empty directory with ` +
           '--dir, or pass --assume-spent-rho 0 if the other node spent nothing',
       );
     // The database may be empty, for example if the node was started before it could reach the fleet.
-    if (replacement?.isMember && !readLedgerMarker(keyFile)) writeMarker(keyFile, predecessor);
+    const needsMarker = replacement && !isForeign && (marker ? assumedRho !== undefined : !replacement.isRepeated);
+    if (needsMarker) writeMarker(keyFile, assumedRho ?? predecessor);
     if (assumedRho === undefined) return [];
+    if (needsMarker) return ['--assume-spent-rho applies only if the node has no ledger yet'];
     return ['--assume-spent-rho charged nothing, because the node already has a ledger; remove the option'];
   }
   // A repeated command retains the bound that an earlier one was given.

@@ -3,9 +3,18 @@ import { join } from 'node:path';
 import { generateIdentityKey, identityPublicKey, sealIdentityKey } from '@secagg/crypto';
 import { promoteNextIdentity, readIdentityFile, readStoreKey, systemRandom, writeNextIdentity } from '@secagg/host';
 import { type FleetView, sameBytes } from '@secagg/protocol';
-import { type Invitation, type PartyId, SecaggError } from '@secagg/schema';
+import { type Certificate, type Invitation, invitationMessage, type PartyId, SecaggError } from '@secagg/schema';
 import { predates } from '@secagg/protocol/internal';
 import { partyKey } from '../node/party-key';
+import { readUsedInvitation } from './join-source';
+
+function readKeys(directory: string, { id, public_key: publicKey }: Certificate) {
+  const file = join(directory, 'identity.key');
+  const { sealing } = readStoreKey('store.key', join(directory, 'store.key'));
+  const { secretKey, nextKey } = readIdentityFile('identity.key', file, id, sealing);
+  const certified = [secretKey, nextKey].find((key) => key && sameBytes(identityPublicKey(key), publicKey));
+  return { file, sealing, nextKey, certified };
+}
 
 /**
  * Returns the key to request a certificate for. A revoked key may have been stolen, so it is never certified again. The
@@ -15,16 +24,21 @@ export async function chooseEnrolmentKey(directory: string, id: PartyId, view: F
   const current = await partyKey(directory, id);
   const certificate = view.certificates.get(id);
   if (!certificate) return current;
-  const file = join(directory, 'identity.key');
-  const { sealing } = readStoreKey('store.key', join(directory, 'store.key'));
-  const { nextKey } = readIdentityFile('identity.key', file, id, sealing);
-  const certified = [current, nextKey].find((key) => key && sameBytes(identityPublicKey(key), certificate.public_key));
+  const { file, sealing, nextKey, certified } = readKeys(directory, certificate);
   if (!certified || !view.revoked.has(certificate.serial)) return certified ?? current;
   if (nextKey === certified) promoteNextIdentity(file);
   else if (nextKey) return nextKey;
   const { secretKey } = generateIdentityKey(systemRandom);
   writeNextIdentity(file, sealIdentityKey(sealing, secretKey, id));
   return secretKey;
+}
+
+/** Returns true if a key that the directory lacks was certified after the directory's own invitation was issued. */
+export function isSuperseded(directory: string, id: PartyId, view: FleetView): boolean {
+  const certificate = view.certificates.get(id);
+  const used = readUsedInvitation(directory);
+  if (!certificate || !used || !predates(invitationMessage.decode(used.body), certificate)) return false;
+  return readKeys(directory, certificate).certified === undefined;
 }
 
 /**
