@@ -3,11 +3,13 @@
  * alerts and that every Grafana query returns data.
  */
 import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
+import { ServiceProcess } from '@secagg/sandbox/processes';
 import { operatorRequestMessage, type PartyId, signedMessage } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
@@ -165,5 +167,65 @@ const killService = ({ pid }: Service): void => {
     killService(findServices('coordinator')[0]);
     await waitForAlert('SecaggCoordinatorDown');
     await waitForAlert('SecaggNotReady');
+  });
+});
+
+(program === undefined ? describe.skip : describe)('a node with a monitor token', () => {
+  let node: ServiceProcess;
+  const at = (name: string): string => join(directory, name);
+  const listJobs = async (query: string) => (await prometheus.query(query)).map(({ metric }) => metric.job).sort();
+  const waitForJobs = (query: string, jobs: string[]) =>
+    eventually(`${query} has the jobs ${jobs.join()}`, async () => (await listJobs(query)).join() === jobs.join());
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'secagg-prometheus-'));
+    writeFileSync(at('rules.yml'), readDeployText('prometheus/rules.yml'));
+    writeFileSync(at('monitor.key'), 'the-first-monitor-token\n', { mode: 0o600 });
+    writeFileSync(at('second.key'), 'the-second-monitor-token\n');
+    writeFileSync(at('identity.key'), randomBytes(32), { mode: 0o600 });
+    const port = await freePort();
+    node = new ServiceProcess({
+      name: 'router-node',
+      script: join(workspace, 'dist/apps/router-node/main.js'),
+      environment: {
+        SECAGG_ID: 'gateway',
+        SECAGG_STANDALONE: 'true',
+        SECAGG_IDENTITY_KEY_FILE: at('identity.key'),
+        SECAGG_DATA_DIR: at('data'),
+        SECAGG_PORT: '0',
+        SECAGG_MONITOR_HOST: '127.0.0.1',
+        SECAGG_MONITOR_PORT: String(port),
+        SECAGG_MONITOR_TOKEN_FILE: at('monitor.key'),
+      },
+    });
+    const client = new RouterNodeClient({ url: await node.url });
+    await client.rank({ task: 'chat', candidates: ['m'] });
+    await client.close();
+    // A connection to 0.0.0.0 uses loopback, but its Host header makes the node treat the caller as remote.
+    const remote = [`0.0.0.0:${port}`];
+    const jobs = { local: [`127.0.0.1:${port}`], anonymous: remote, first: remote, second: remote };
+    const tokenFiles = { first: at('first.key'), second: at('second.key') };
+    writeFileSync(tokenFiles.first, 'the-first-monitor-token\n');
+    prometheus = await Prometheus.start(program as string, directory, await freePort(), jobs, tokenFiles);
+  });
+  afterAll(async () => {
+    await prometheus?.stop();
+    await node?.kill();
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  it('shows models only to a local job and the token', async () => {
+    await waitForJobs('up == 1', ['anonymous', 'first', 'local']);
+    await waitForJobs('max by (job) (router_routed_requests_total)', ['first', 'local']);
+  });
+
+  it('accepts only the new token after a rotation', async () => {
+    writeFileSync(at('monitor.key'), 'the-second-monitor-token\n');
+    await waitForJobs('up == 1', ['anonymous', 'local', 'second']);
+  });
+
+  it('rejects every token while its file is empty', async () => {
+    writeFileSync(at('monitor.key'), '');
+    await waitForJobs('up == 1', ['anonymous', 'local']);
   });
 });

@@ -21,18 +21,21 @@ export class Prometheus {
   /**
    * @param directory The directory that contains rules.yml. All other files are written there too.
    * @param jobs Scrape targets by job name.
+   * @param tokenFiles Files with a bearer token by job name.
    */
   static async start(
     program: string,
     directory: string,
     port: number,
     jobs: Readonly<Record<string, readonly string[]>>,
+    tokenFiles: Readonly<Record<string, string>> = {},
   ): Promise<Prometheus> {
     const config = {
       global: { scrape_interval: '1s', evaluation_interval: '1s' },
       rule_files: ['rules.yml'],
       scrape_configs: Object.entries(jobs).map(([name, targets]) => ({
         job_name: name,
+        ...(name in tokenFiles && { authorization: { credentials_file: tokenFiles[name] } }),
         static_configs: [{ targets }],
       })),
     };
