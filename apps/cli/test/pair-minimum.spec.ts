@@ -1,5 +1,5 @@
 /** Tests the option `--min-routers-per-pair` without a running coordinator. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FleetDirectory } from '../src/authority/directory/fleet-directory';
@@ -63,4 +63,14 @@ it('warns if one dishonest router can open a lone pair', async () => {
     ...toArguments('two', `${INIT} --owners several --min-routers-per-pair 2 --dry-run --json`),
   );
   expect(warnings).toContainEqual(expect.stringContaining('1 dishonest router can open the pair of a single router'));
+});
+
+it.each([1, 3])('revokes a router despite an unreadable plan, with a minimum of %i', async (routers) => {
+  const name = `unreadable-${routers}`;
+  const option = routers > 1 ? ` --min-routers-per-pair ${routers}` : '';
+  await json(...toArguments(name, `${INIT},g --owners several${option} --json`));
+  const { layout, min_participants_per_group: before } = readCluster(name);
+  writeFileSync(join(root, name, 'parties', 'coordinator', 'coordinator.json'), '{');
+  await json(...toArguments(name, 'fleet roster --revoke g --json'));
+  expect(readCluster(name)).toMatchObject({ layout, min_participants_per_group: before - 1 });
 });
