@@ -132,9 +132,15 @@ function updateMinimums(directory: FleetDirectory): void {
     (cluster, i) => cluster.min_participants_per_group !== before[i].min_participants_per_group,
   );
   if (!hasChanged) return;
-  const derived = clusters.map((cluster) =>
-    derivePairMinimum(cluster, { routers, privacy: readLocalPlan(directory, cluster.cluster)?.privacy }),
-  );
+  const derived = clusters.map((cluster) => {
+    try {
+      return derivePairMinimum(cluster, { routers, privacy: readLocalPlan(directory, cluster.cluster)?.privacy });
+    } catch {
+      // An unreadable configuration must not block a revocation. The earlier cap is safe, because the threshold
+      // follows each round's own noise.
+      return cluster;
+    }
+  });
   changePolicy(directory, directory.authority(), { clusters: derived });
 }
 
