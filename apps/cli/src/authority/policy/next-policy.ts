@@ -7,10 +7,17 @@ import { type ClusterHash, createClusterHash, policyMessage } from '@secagg/sche
 import { refreshStatement } from '../signing/documents';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
+import { clusterName } from '../directory/fleet-lookup';
 import { completeRoster } from '../maintainer/renewals';
 import { addWarnings, CommandError, UsageError } from '../../output';
 import { describePairs } from './owners/describe';
-import { derivePairMinimum, type ExpectedRounds, planMinimum, reviewPairMinimum } from './owners/pair-minimum';
+import {
+  derivePairMinimum,
+  type ExpectedRounds,
+  planMinimum,
+  reviewPairMinimum,
+  warnAboutLiars,
+} from './owners/pair-minimum';
 import { checkFleetTerms, reviewPairTerms } from './owners/review';
 import { checkPlanFits, findLocalPlan, readConfiguredBounds } from './signed-terms/configured-terms';
 import { describeLayout, describePeriods, warnAboutNewTerms } from './signed-terms/describe';
@@ -59,6 +66,11 @@ export function applyPolicyOptions(
   const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
   const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
   if (changed) warnings.push(...warnAboutNewTerms(earlier, changed));
+  // The threshold applies to every cluster, but `describePolicy` reviews only the selected one.
+  if (threshold !== undefined)
+    for (const other of next.terms.clusters.filter(({ cluster }) => cluster !== next.cluster?.hash))
+      for (const warning of warnAboutLiars(next.terms.committee, other))
+        warnings.push(`in cluster ${clusterName(other.cluster, directory)}, ${warning}`);
   if (record.owners && before && next.terms.clusters.length > before.clusters.length)
     warnings.push(
       'a new cluster does not inherit --owners; once the coordinator has its plan, run secagg fleet upgrade ' +

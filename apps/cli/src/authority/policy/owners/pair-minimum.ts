@@ -32,22 +32,27 @@ export function derivePairMinimum(cluster: ClusterPolicy, expected: ExpectedRoun
   return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: planned.minimum } } };
 }
 
+/** Warns if the committee tolerates more corrupt members than the minimum tolerates lying routers. */
+export function warnAboutLiars({ threshold }: PolicyTerms['committee'], { layout }: ClusterPolicy): string[] {
+  const routers = layout?.pairs?.minimum?.routers;
+  const recommended = recommendRoutersPerPair({ owners: 'several', nodes: Infinity, threshold }) ?? 0;
+  if (routers === undefined || routers >= recommended) return [];
+  return [
+    `${pluralise(routers - 1, 'dishonest router')} can open the pair of a single router; this committee ` +
+      `needs --min-routers-per-pair ${recommended}`,
+  ];
+}
+
 /** States the traffic that a pair needs, and the reasons why the minimum may not work as intended. */
 export function reviewPairMinimum(
-  { threshold }: PolicyTerms['committee'],
+  committee: PolicyTerms['committee'],
   cluster: ClusterPolicy,
   expected: ExpectedRounds,
 ): { readonly traffic?: string; readonly warnings: string[] } {
   const planned = planMinimum(cluster, expected);
   if (!planned) return { warnings: [] };
   const { minimum, neededRequests, problem } = planned;
-  const warnings = problem ? [problem] : [];
-  const recommended = recommendRoutersPerPair({ owners: 'several', nodes: Infinity, threshold }) ?? 0;
-  if (minimum.routers < recommended)
-    warnings.push(
-      `${pluralise(minimum.routers - 1, 'dishonest router')} can open the pair of a single router; this committee ` +
-        `needs --min-routers-per-pair ${recommended}`,
-    );
+  const warnings = [...(problem ? [problem] : []), ...warnAboutLiars(committee, cluster)];
   if (expected.privacy?.allocation)
     warnings.push('rounds that cost less than the limit have more noise, so their pairs need more routers');
   const traffic =
