@@ -43,6 +43,10 @@ describe.each<[string, (reason: string, content: string) => Row]>([
     (reason, content) => toSpanRow({ [REASONS]: reason, 'gen_ai.output.messages': JSON.stringify([{ content }]) }),
   ],
   [
+    "a span's recorded answer",
+    (reason, content) => toSpanRow({ 'gen_ai.output.messages': JSON.stringify([{ content, finish_reason: reason }]) }),
+  ],
+  [
     "LiteLLM's log",
     (reason, content) => toLitellmRow({ provider_specific_fields: { native_finish_reason: reason } }, content),
   ],

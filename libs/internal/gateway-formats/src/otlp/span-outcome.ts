@@ -34,15 +34,20 @@ export function judgeSpan(
   const internal = classifyLogin(attributes.get('llm.request.type'), (name) => attributes.get(`metadata.${name}`));
   if (internal) return { skip: internal };
   if (isCacheHit(attributes)) return { skip: 'cache_hit' };
-  if (hasError(span, attributes)) {
-    const { skip } = classifyError(readFailure(span, attributes), settings);
-    return skip ? { skip } : { success: false };
-  }
+  if (hasError(span, attributes)) return judgeError(readFailure(span, attributes), settings);
   const reasons = readFinishReasons(attributes) ?? [];
   if (reasons.length === 0 && isStopped(span, attributes, usage)) return { skip: 'client_gone' };
   const answer = readAnswer(attributes);
-  const unknownReasons = listUnknownReasons(reasons.length > 0 ? reasons : listFinishReasons(answer));
-  return { success: isUsable(reasons, answer, attributes, usage), unknownReasons };
+  // Some instrumentations record the finish reason only inside the answer.
+  const recorded = reasons.length > 0 ? reasons : listFinishReasons(answer);
+  const status = findFinishStatus(recorded);
+  if (status !== undefined) return judgeError({ codes: [status], message: undefined }, settings);
+  return { success: isUsable(reasons, answer, attributes, usage), unknownReasons: listUnknownReasons(recorded) };
+}
+
+function judgeError(error: ReportedError, settings: Pick<FormatSettings, 'countRateLimits'>): SpanOutcome {
+  const { skip } = classifyError(error, settings);
+  return skip ? { skip } : { success: false };
 }
 
 /** LiteLLM's two span formats mark a cached response differently. */
