@@ -32,11 +32,13 @@ import { LocalParty } from './local-party';
 import { type LocalCoordinator } from './local-coordinator';
 
 /** The coordinator operations that a committee member calls. */
-export type CommitteeDesk = Pick<
+export interface CommitteeDesk extends Pick<
   LocalCoordinator,
   'work' | 'views' | 'takeSeat' | 'takeEpochSignature' | 'takeReport' | 'takeVote' | 'takeTransfer' | 'takeAnswer'
-> &
-  Partial<Pick<LocalCoordinator, 'presence'>>;
+> {
+  /** Needed only for rounds with a minimum of routers per pair. */
+  presence?: LocalCoordinator['presence'];
+}
 
 export class LocalMember extends LocalParty<MemberState, MemberEvent> {
   private readonly opened = new Map<string, OpenedViews>();
