@@ -280,7 +280,7 @@ it("excludes the caller's own rounds, even for a former cohort", async () => {
   const identity = { id: 'parent' as PartyId, secretKey };
   const operations = createOperations(identity, store, [], createParentMetrics());
   const getTotal = operations.find(({ id }) => id === 'get-total');
-  const reply = await getTotal?.handle({ query: { after: 0, without: 'east' } } as never);
+  const reply = await getTotal?.handle({ query: { after: 0, without: 'east' }, headers: {} } as never);
   const total = openTotal(publicKey, signedMessage.decode(reply?.body as Uint8Array));
   expect(total.rounds.map(({ fleet }) => fleet)).toEqual(['west']);
 });
