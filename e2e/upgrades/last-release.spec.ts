@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { bundled } from '@secagg/testbed/bundles';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { TestPostgres } from '@secagg/testbed/postgres';
+import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
 import { type Running } from '../support/services';
 import { TrialFleet } from '../support/trial-fleet';
@@ -79,7 +80,13 @@ const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed, so its data from earlier releases is NOT tested');
 afterAll(() => server?.stop());
 
-const fleets = releases.flatMap((release) => ['SQLite', 'PostgreSQL'].map((database) => ({ ...release, database })));
+/** Both databases have the same migrations, so the releases in between need PostgreSQL only in the scheduled tier. */
+const fleets = [
+  ...releases.map((release) => ({ ...release, database: 'SQLite' })),
+  ...selectVersions(releases).map((release) => ({ ...release, database: 'PostgreSQL' })),
+];
+/** The database of these releases needs no migration, so their replicas continue to serve during an upgrade. */
+const WITH_CURRENT_SCHEMA: readonly string[] = ['f8a6cc4a'];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database }) => {
   const fleet = new TrialFleet(ids);
@@ -128,7 +135,8 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
     await start();
     if (database === 'SQLite') return;
     for (const path of ['/readyz', `/v1/clusters/${fleet.cluster}/rounds/1/transcript`])
-      await expect(read(earlier, path)).rejects.toThrow(`${path}: 503`);
+      if (WITH_CURRENT_SCHEMA.includes(release)) await expect(read(earlier, path)).resolves.toBeDefined();
+      else await expect(read(earlier, path)).rejects.toThrow(`${path}: 503`);
     await earlier.process.stop();
   };
   const playRound = async (round: number): Promise<void> => {
