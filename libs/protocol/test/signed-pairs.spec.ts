@@ -79,6 +79,18 @@ describe.each(['requests', 'signals'] as const)('with proofs, periods and the in
     expect(scenario.convictions).toEqual(['invalid-input router-5']);
   });
 
+  it("adds every router's announced noise", () => {
+    const scenario = start({ input, models: input === 'signals' ? 160 : 50, ...noisy });
+    const noise = Float64Array.from(scenario.contribute().finish().audit().sums[0].values);
+    for (const router of scenario.fleet.routers)
+      scenario.createVector(router).forEach((value, i) => (noise[i] -= value));
+    const { noise_variance_numerator: numerator, noise_variance_denominator: denominator } = scenario.config.privacy;
+    const variance = noise.reduce((sum, value) => sum + value ** 2, 0) / noise.length;
+    // The tolerance is six standard errors, and less than a quarter of the variance.
+    expect(noise.length).toBeGreaterThan(1200);
+    expect(Math.abs(variance / ((6 * numerator) / denominator) - 1)).toBeLessThan(6 * Math.sqrt(2 / noise.length));
+  });
+
   it('adds the truncation of the noise to delta', () => {
     const { cost } = start({ input, ...noisy })
       .contribute()

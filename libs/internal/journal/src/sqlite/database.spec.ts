@@ -28,6 +28,13 @@ describe('Database', () => {
     database.close();
   });
 
+  it('syncs the log at every commit', () => {
+    const database = Database.open(path(), [one]);
+    const FULL = 2;
+    expect(Number(database.get('PRAGMA synchronous')?.[0])).toBe(FULL);
+    database.close();
+  });
+
   it('rolls back a failed migration', () => {
     expect(() =>
       Database.open(path(), [one, { number: 2, sql: 'CREATE TABLE b (id INTEGER); CREATE TABLE a (id INTEGER)' }]),
