@@ -47,7 +47,7 @@ export interface ScheduleFacts {
   readonly nowMs: number;
 }
 
-/** What the node needs to judge a hint about the regular schedule. */
+/** The facts with which the node judges a hint about the regular schedule. */
 interface HintFacts extends Pick<ScheduleFacts, 'periodMs'> {
   readonly verifiedRound: number | undefined;
 }

@@ -128,7 +128,7 @@ export class HeldRound {
     this.sent = nodes.length;
   }
 
-  /** Moves the clock to the deadline. A full round closes by itself, and a skip would expire its later timeouts. */
+  /** Moves the clock to the deadline, unless the round is full, because a skip would expire its later timeouts. */
   async close(): Promise<void> {
     const { cluster, round, max_participants, deadline_ms } = this.config;
     const status = await this.coordinator.roundStatus(cluster, round);

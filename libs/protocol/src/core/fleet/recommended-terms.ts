@@ -22,7 +22,7 @@ const MIN_ROUTERS_PER_PAIR = 3;
 const LARGE_FLEET = { nodes: 20, seats: 7, threshold: 3 };
 const BUDGET = { epsilon: 8, days: 30 };
 
-/** What the operator has chosen. Every omitted value gets its recommendation. */
+/** The operator's explicit choices. Every omitted value gets its recommendation. */
 export interface FleetChoices {
   /** Without owners, the committee and the quorum are those of a fleet without signed pairs. */
   readonly owners?: Owners;
