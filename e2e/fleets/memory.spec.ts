@@ -4,18 +4,19 @@
  */
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { eventually, pollUntil } from '@secagg/test-support/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { TestFleet } from '../../apps/router-node/test/support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */
-const TELL_HEAP = `data:text/javascript,
+const REPORT_HEAP = `data:text/javascript,
   import { threadId } from 'node:worker_threads';
   setInterval(() => {
     gc();
     process.stdout.write('heap ' + threadId + ' ' + process.memoryUsage().heapUsed + '\\n');
   }, 500).unref();`;
 
-const MAX_HEAP_MB = { coordinator: 18.6, node: 34.5 };
+const SAMPLES = 4;
+const MAX_HEAP_MB = { coordinator: 20.1, node: 36.1 };
 
 let fleet: TestFleet;
 const services: ServiceProcess[] = [];
@@ -28,24 +29,27 @@ afterEach(async () => {
   fleet.remove();
 });
 
-/** Starts a service. The returned function sums each thread's minimum heap size since start-up, in MB. */
-async function start(app: string, environment: Record<string, string>, threads: number): Promise<() => number> {
-  const least = new Map<string, number>();
+/** Starts a service. `measure` waits for new samples from every thread, and returns the heap's size in MB. */
+async function start(app: string, environment: Record<string, string>, threads: number) {
+  const samples = new Map<string, number[]>();
   const service = new ServiceProcess({
     name: app,
     script: join(__dirname, `../../dist/apps/${app}/main.js`),
     environment,
-    nodeOptions: ['--expose-gc', '--import', TELL_HEAP],
+    nodeOptions: ['--expose-gc', '--import', REPORT_HEAP],
     onLine: (line) => {
       const [, thread, bytes] = /^heap (\d+) (\d+)$/.exec(line) ?? [];
-      if (thread) least.set(thread, Math.min(Number(bytes) / 2 ** 20, least.get(thread) ?? Infinity));
+      if (thread) samples.set(thread, [...(samples.get(thread) ?? []), Number(bytes) / 2 ** 20]);
     },
   });
   services.push(service);
-  await service.url;
-  least.clear();
-  await eventually('each thread to report its heap', () => least.size === threads);
-  return () => [...least.values()].reduce((sum, each) => sum + each);
+  const measure = async () => {
+    samples.clear();
+    const isComplete = () => [...samples.values()].filter((sizes) => sizes.length >= SAMPLES).length === threads;
+    await eventually('each thread to report its heap', isComplete);
+    return [...samples.values()].reduce((sum, sizes) => sum + Math.min(...sizes), 0);
+  };
+  return { url: await service.url, measure };
 }
 
 it('stays within the idle heap limits', async () => {
@@ -55,10 +59,13 @@ it('stays within the idle heap limits', async () => {
     clusters: [],
   };
   const coordinator = await start('coordinator', { SECAGG_CONFIG: fleet.configureCoordinator(settings) }, 1);
-  const port = Number(new URL(await services[0].url).port);
-  const node = await start('router-node', fleet.environment('router-0', port), 2);
-  // The first measurements may include start-up work that is still in progress.
-  await pollUntil(() => coordinator() < MAX_HEAP_MB.coordinator && node() < MAX_HEAP_MB.node, 5000);
-  expect(coordinator()).toBeLessThan(MAX_HEAP_MB.coordinator);
-  expect(node()).toBeLessThan(MAX_HEAP_MB.node);
+  const node = await start('router-node', fleet.environment('router-0', Number(new URL(coordinator.url).port)), 2);
+  // Both services load about 1 MB of code for their first request.
+  await eventually('the node to reach the coordinator', async () => {
+    const metrics = await (await fetch(`${coordinator.url}/metrics`)).text();
+    return /^http_request_duration_seconds_count\{operation="(?!get-metrics)/m.test(metrics);
+  });
+  const [coordinatorMb, nodeMb] = await Promise.all([coordinator.measure(), node.measure()]);
+  expect(coordinatorMb).toBeLessThan(MAX_HEAP_MB.coordinator);
+  expect(nodeMb).toBeLessThan(MAX_HEAP_MB.node);
 });
