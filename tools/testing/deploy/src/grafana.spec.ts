@@ -7,8 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findExecutable, run, readDeployText } from './files';
 
-interface Dashboard {
-  readonly panels: readonly { readonly title: string; readonly targets?: readonly { readonly expr: string }[] }[];
+interface Panel {
+  readonly type: string;
+  readonly title: string;
+  readonly targets?: readonly { readonly expr: string; readonly instant?: boolean }[];
+  readonly options?: { readonly textMode?: string };
 }
 type Sample = readonly [labels: string, value: number];
 
@@ -63,8 +66,10 @@ const series: Readonly<Record<string, string>> = {
   [`secure_agg_failures_total{${router('r')}, reason="expired"}`]: perMinute(1),
   [`secure_agg_failures_total{${router('s')}, reason="expired"}`]: perMinute(2),
   [`secure_agg_failures_total{${router('s')}, reason="duplicate"}`]: always(7),
-  ...histogram('http_request_duration_seconds', 'instance="a", operation="get-signal"', { 0.5: 60, 1: 60 }),
-  ...histogram('http_request_duration_seconds', 'instance="b", operation="get-signal"', { 0.5: 0, 1: 60 }),
+  ...histogram('http_request_duration_seconds', `${coordinator('a')}, operation="get-signal"`, { 0.5: 60, 1: 60 }),
+  ...histogram('http_request_duration_seconds', `${router('r')}, operation="get-signal"`, { 0.5: 0, 1: 60 }),
+  // Another application has a metric with the same name.
+  ...histogram('http_request_duration_seconds', 'job="shop", operation="checkout"', { 0.5: 0, 1: 600 }),
   [`process_resident_memory_bytes{${router('r')}}`]: always(1e8),
   'process_resident_memory_bytes{job="node", instance="r"}': always(1e9),
   [`router_observations_waiting{${router('r')}, catalogue="1"}`]: always(10),
@@ -177,30 +182,24 @@ function histogram(name: string, labels: string, counts: Readonly<Record<string,
   ]) as Record<string, string>;
 }
 
-const { panels } = JSON.parse(readDeployText('grafana/secagg.json')) as Dashboard;
+const { panels } = JSON.parse(readDeployText('grafana/secagg.json')) as { panels: readonly Panel[] };
 const queryPanels = panels.filter(({ targets = [] }) => targets.length > 0);
+const healthPanels = panels.filter(({ type }) => type === 'stat');
 const promtool = findExecutable('promtool');
 
-it('has an expected result for every dashboard query', () => {
-  expect(queryPanels.map(({ title, targets = [] }) => [title, targets.length]).sort()).toEqual(
-    Object.entries(expected)
-      .map(([title, results]) => [title, results.length])
-      .sort(),
-  );
-});
-
-(promtool === undefined ? it.skip : it)('returns the expected result for every dashboard query', () => {
+/** Evaluates the panels' queries with promtool, and compares them with `results`. */
+function expectResults(checked: readonly Panel[], minute: number, results: typeof expected): void {
   const directory = mkdtempSync(join(tmpdir(), 'secagg-board-'));
   const tests = {
     tests: [
       {
         interval: '1m',
         input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
-        promql_expr_test: queryPanels.flatMap(({ title, targets = [] }) =>
+        promql_expr_test: checked.flatMap(({ title, targets = [] }) =>
           targets.map(({ expr }, i) => ({
             expr: expr.replaceAll('$cluster', '.*'),
-            eval_time: `${MINUTES}m`,
-            exp_samples: expected[title][i].map(([labels, value]) => ({ labels, value })),
+            eval_time: `${minute}m`,
+            exp_samples: results[title][i].map(([labels, value]) => ({ labels, value })),
           })),
         ),
       },
@@ -212,4 +211,32 @@ it('has an expected result for every dashboard query', () => {
     output: expect.stringContaining('SUCCESS') as string,
   });
   rmSync(directory, { recursive: true });
+}
+
+it('has an expected result for every dashboard query', () => {
+  expect(queryPanels.map(({ title, targets = [] }) => [title, targets.length]).sort()).toEqual(
+    Object.entries(expected)
+      .map(([title, results]) => [title, results.length])
+      .sort(),
+  );
+});
+
+// With a range query, Grafana would show the last value of the whole day.
+it.each(healthPanels)('queries only the present in $title', ({ targets }) =>
+  expect(targets).toMatchObject([{ instant: true }]),
+);
+
+it('shows the name of the reason that rounds wait for', () =>
+  expect(healthPanels.find(({ title }) => title === 'Rounds waiting for')?.options?.textMode).toBe('name'));
+
+(promtool === undefined ? describe.skip : describe)('with promtool', () => {
+  it('returns the expected result for every dashboard query', () => expectResults(queryPanels, MINUTES, expected));
+
+  it('shows no earlier health after the series have ended', () =>
+    expectResults(healthPanels, MINUTES + 10, {
+      'Age of latest result': [[]],
+      'Rounds waiting for': [[['{reason="No data"}', 0]]],
+      'Committee members online': [[]],
+      Alerts: [[['{}', 0]]],
+    }));
 });
