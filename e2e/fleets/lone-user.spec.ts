@@ -1,4 +1,4 @@
-/** Upgrades three real nodes to a minimum of routers per pair. Only one of them uses the model `lone`. */
+/** Runs three real nodes with the defaults of `--owners several`. Only one of them uses the model `lone`. */
 import { writeFileSync } from 'node:fs';
 import { unpack } from '@secagg/crypto';
 import { auditTranscript, type OpenedRound, type PublishedResult } from '@secagg/protocol';
@@ -35,6 +35,10 @@ async function startFleet(): Promise<void> {
   for (const name of NODES)
     await fleet.json(`join ${fleet.url} @${fleet.directory.at('invitations', `${name}.txt`)}`, name);
   await fleet.maintain();
+  const environment = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '3000' };
+  urls = await Promise.all(
+    NODES.map((name) => fleet.services.start('router-node', fleet.at(name, 'router-node.json'), environment)),
+  );
 }
 
 beforeAll(async () => {
@@ -44,16 +48,6 @@ beforeAll(async () => {
 afterAll(async () => {
   delete process.env.SECAGG_FLEET_DIR;
   await fleet.close();
-});
-
-it('upgrades only after every node has shown that it is recent enough', async () => {
-  const upgrade = () => fleet.run('fleet upgrade --min-routers-per-pair 3');
-  expect((await upgrade()).err).toMatch(/older than 0\.8\.0.*: a, b, c/);
-  const environment = { SECAGG_PORT: '0', SECAGG_PREPARE_MS: '3000' };
-  urls = await Promise.all(
-    NODES.map((name) => fleet.services.start('router-node', fleet.at(name, 'router-node.json'), environment)),
-  );
-  await eventually('the upgrade', async () => (await upgrade()).status === 0, 60_000);
 });
 
 it('publishes the shared model, and names the lone one', async () => {

@@ -169,7 +169,7 @@ describe('with several owners', () => {
     for (const directory of ['first', 'second']) {
       const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
       expect(String(privacy)).toMatch(
-        /2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.09\./,
+        /2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.05\./,
       );
       expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', maxRequestsPerRound: 100_000 });
       expect(await fleet.maintain()).toContain('approved f');
@@ -205,7 +205,7 @@ describe('with several owners', () => {
   });
 
   it('changes only the given terms in a later policy', async () => {
-    await fleet.json('fleet policy --cluster default --verified-inputs off');
+    await fleet.json('fleet policy --cluster default --verified-inputs off --min-routers-per-pair 1');
     const { changes } = await fleet.json('fleet policy --cluster default --requests-per-pair 900');
     expect(changes).toEqual(['limit on requests: 900 per pair (was: 2500 per pair)']);
     expect((await fleet.run('fleet show')).out).toContain('900 requests per pair in a round, but no proof');
@@ -310,6 +310,23 @@ describe('a later command', () => {
     fleet.directory.writeRecord({ ...fleet.directory.record(), owners: 'several' });
     await fleet.json('fleet upgrade --owners several');
     expect(readCluster().layout?.pairs?.max_requests).toBe(2500);
+  });
+
+  it('only recommends a minimum per pair if --owners is repeated', async () => {
+    await start('--owners several --min-routers-per-pair 1');
+    const { changes, recommendation } = await fleet.json('fleet upgrade --owners several');
+    expect([changes, recommendation]).toEqual([[], expect.stringContaining('--min-routers-per-pair')]);
+    const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('a')}`, 'a');
+    expect(String(privacy)).toContain('no minimum of routers per pair');
+  });
+
+  it('adds a minimum per pair only after naming the nodes of an unknown release', async () => {
+    await start('--owners several --min-routers-per-pair 1');
+    await fleet.json(`join ${fleet.url} @${locateFile('a')}`, 'a');
+    await fleet.maintain();
+    expect((await fleet.run('fleet upgrade --min-routers-per-pair 3')).err).toMatch(/older than 0\.8\.0.*: a;/);
+    await fleet.json('fleet upgrade --min-routers-per-pair 3 --force');
+    expect(readCluster().layout?.pairs?.minimum?.routers).toBe(3);
   });
 
   it('retains a chosen limit, and lists changed readers', async () => {

@@ -102,6 +102,9 @@ describe.each([
   });
   afterAll(() => fleet.close());
 
+  it('has a minimum of three routers per pair', () =>
+    expect(fleet.directory.policy().clusters[0].layout?.pairs?.minimum?.routers).toBe(3));
+
   it('counts the honest nodes, and names only the faulty one', async () => {
     expect(result).toMatchObject({ participants: HONEST, invalid_inputs: [{ router: 'faulty' }] });
     expect((await secagg('status')).out).toContain('secagg routers revoke faulty');

@@ -20,7 +20,8 @@ const REQUEST_TYPES = [
 ];
 /** Each model's success probability. */
 const models: Readonly<Record<string, number>> = { 'openai/gpt-4o:free': 0.9, 'ollama/llama3:8b': 0.5 };
-const PER_KEY = 250;
+/** Five routers need about 250 requests each to open a pair. */
+const PER_KEY = 320;
 
 const fleet = new Fleet();
 afterAll(() => fleet.close());

@@ -22,7 +22,7 @@ export function listInitOptions(ids: readonly string[], choice: PolicyChoice): s
   const recommended = `--owners several --nodes ${ids.join()} ${hasPeriods ? `--every-s ${PERIOD_S}` : '--dev'}`;
   const parts = [
     policy ?? recommended,
-    isExact && '--unsafe-no-noise',
+    isExact && `--unsafe-no-noise${policy ? '' : ' --min-routers-per-pair 1'}`,
     minRouters && `--min-participants ${minRouters} --assumed-colluders 0`,
     options,
   ];

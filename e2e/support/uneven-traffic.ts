@@ -11,7 +11,7 @@ export interface Request {
 const MODELS = {
   busy: { counts: [12_000, 2000, 900, 400, 100, 50], latencyS: 1 },
   slow: { counts: [300, 200, 1500, 600, 2200, 100], latencyS: 12 },
-  rare: { counts: [600, 0, 0, 300, 0, 400], latencyS: 4 },
+  rare: { counts: [700, 0, 0, 600, 0, 800], latencyS: 4 },
 };
 export const MODEL_NAMES = Object.keys(MODELS);
 

@@ -67,7 +67,9 @@ export interface WithWarnings {
 
 /** Appends to the `warnings` of a JSON result, and omits the field if there are none. */
 export const addWarnings = (result: object, warnings: readonly string[]): WithWarnings =>
-  warnings.length === 0 ? result : { ...result, warnings: [...((result as WithWarnings).warnings ?? []), ...warnings] };
+  warnings.length === 0
+    ? result
+    : { ...result, warnings: [...new Set([...((result as WithWarnings).warnings ?? []), ...warnings])] };
 
 /** An error that the user can fix. It is shown without a stack trace. */
 export class CommandError extends Error {

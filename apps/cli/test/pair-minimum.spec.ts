@@ -12,18 +12,71 @@ const INIT = 'fleet init acme --models m --coordinator http://127.0.0.1:1 --clus
 const toArguments = (name: string, command: string): string[] => [...command.split(' '), '--dir', join(root, name)];
 const readCluster = (name: string) => new FleetDirectory(join(root, name)).policy().clusters[0];
 
-it('signs no minimum unless the option is given', async () => {
-  await json(...toArguments('plain', `${INIT} --owners several --json`));
-  const { layout } = readCluster('plain');
-  expect([layout?.version, layout?.pairs?.minimum]).toEqual([undefined, undefined]);
+const listNames = (count: number): string => Array.from({ length: count }, (_, i) => `n${i}`).join();
+let fleets = 0;
+
+/** Returns the signed minimum of a new fleet, and the warning if it has none. */
+async function create(options: string): Promise<[number | undefined, string | undefined]> {
+  const name = `default-${fleets++}`;
+  const { warnings = [] } = await json(...toArguments(name, `fleet init acme --models m ${options} --json`));
+  const warning = (warnings as string[]).find((text) => text.includes('no minimum of routers per pair'));
+  return [readCluster(name).layout?.pairs?.minimum?.routers, warning];
+}
+
+describe('a new fleet', () => {
+  it.each([
+    [3, '--owners several', 3],
+    [6, '--owners several --input signals', 3],
+    [6, '--owners several --dev', 3],
+    [20, '--owners several', 4],
+    [6, '--owners several --min-routers-per-pair 5', 5],
+    [6, '--owners several --min-routers-per-pair 1', undefined],
+    [6, '--owners several --min-routers-per-pair 1 --verified-inputs off', undefined],
+    [6, '--owners one', undefined],
+    [6, '--periods', undefined],
+  ])('of %i nodes with %s has the minimum %s', async (nodes, options, minimum) => {
+    expect(await create(`--nodes ${listNames(nodes)} ${options}`)).toEqual([minimum, undefined]);
+  });
+
+  it.each([
+    ['--nodes a,b,c,d,e,f --verified-inputs off', 'it requires proofs'],
+    ['--nodes a,b,c,d,e,f --requests-per-pair 100', 'the limit per pair is 100'],
+    ['--nodes a,b,c,d,e,f --epsilon 0.03', 'the limit per pair is 2500'],
+    ['--nodes a,b --candidates a,b,c', 'too few routers'],
+  ])('omits the default minimum with %s, and warns', async (options, cause) => {
+    expect(await create(`--owners several ${options}`)).toEqual([undefined, expect.stringContaining(cause)]);
+  });
+
+  it('still has proofs for 512 pairs', async () => {
+    expect(await create(`--owners several --nodes a,b,c --models ${listNames(255)} --tasks chat`)).toEqual([
+      3,
+      undefined,
+    ]);
+  });
 });
 
-describe('a fleet with a minimum of three', () => {
+describe('when the roster changes', () => {
+  it('raises the cap of a fleet without periods that has outgrown it', async () => {
+    const run = (command: string) => json(...toArguments('grown', `${command} --json`));
+    await run(`${INIT} --owners several --dev`);
+    for (const name of listNames(14).split(',')) await run(`fleet issue ${name} --roles router`);
+    await run('fleet roster');
+    expect(readCluster('grown').layout?.pairs?.minimum?.requests).toBeGreaterThan(600);
+  });
+
+  it('warns if too few routers remain to open a pair', async () => {
+    await json(...toArguments('shrunk', `${INIT} --owners several --min-routers-per-pair 6 --json`));
+    const { warnings } = await json(...toArguments('shrunk', 'fleet roster --revoke f --json'));
+    expect(warnings).toContainEqual(expect.stringContaining('the cluster has only 5 routers'));
+  });
+});
+
+describe('a default fleet of several owners', () => {
   const run = (command: string) => json(...toArguments('three', `${command} --json`));
   const readMinimum = () => readCluster('three').layout?.pairs?.minimum;
 
   it('signs the minimum, and states the traffic that a pair needs', async () => {
-    const { minimum } = await run(`${INIT} --owners several --min-routers-per-pair 3`);
+    const { minimum } = await run(`${INIT} --owners several`);
     expect(minimum).toMatch(/more than about 1076 requests in a round, of which each router supplies at most 403/);
     expect(readMinimum()).toEqual({ routers: 3, requests: 403 });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
@@ -38,6 +91,11 @@ describe('a fleet with a minimum of three', () => {
   it('retains the minimum, and adapts it to more noise', async () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
     expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(770, -2) });
+  });
+
+  it('warns if a lower limit would close the pairs of three routers', async () => {
+    const { warnings } = await run('fleet policy --cluster eu --requests-per-pair 100 --dry-run');
+    expect(warnings).toContainEqual(expect.stringContaining('3 routers could not open a pair'));
   });
 
   it('requires an explicit 1 to turn the minimum off', async () => {
@@ -67,8 +125,7 @@ it('warns if one dishonest router can open a lone pair', async () => {
 
 it.each([1, 3])('revokes a router despite an unreadable plan, with a minimum of %i', async (routers) => {
   const name = `unreadable-${routers}`;
-  const option = routers > 1 ? ` --min-routers-per-pair ${routers}` : '';
-  await json(...toArguments(name, `${INIT},g --owners several${option} --json`));
+  await json(...toArguments(name, `${INIT},g --owners several --min-routers-per-pair ${routers} --json`));
   const { layout, min_participants_per_group: before } = readCluster(name);
   writeFileSync(join(root, name, 'parties', 'coordinator', 'coordinator.json'), '{');
   await json(...toArguments(name, 'fleet roster --revoke g --json'));
@@ -76,7 +133,7 @@ it.each([1, 3])('revokes a router despite an unreadable plan, with a minimum of 
 });
 
 it('warns if a higher threshold lets corrupt members open a lone pair', async () => {
-  await json(...toArguments('raised', `${INIT},g --owners several --min-routers-per-pair 3 --json`));
+  await json(...toArguments('raised', `${INIT},g --owners several --json`));
   const committee = '--committee 7 --threshold 3 --candidates a,b,c,d,e,f,g';
   const { warnings } = await json(...toArguments('raised', `fleet policy ${committee} --json`));
   expect(warnings).toContainEqual(expect.stringContaining('needs --min-routers-per-pair 4'));

@@ -14,6 +14,7 @@ export {
   recommendCommittee,
   recommendQuorum,
   recommendRoutersPerPair,
+  type RecommendedTerms,
   recommendTerms,
 } from './core/fleet/recommended-terms';
 export { type ReaderKeys, signRead } from './core/fleet/signed-read';

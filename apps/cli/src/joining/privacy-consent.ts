@@ -129,7 +129,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     ...lines,
     minimum
       ? `A model–task pair is decrypted only if about ${minimum.routers} routers used it. It can still reveal your router's averages, for example if your router dominates it or alone scores it.`
-      : "Sums can still reveal your router's averages, for example if it alone uses a model or the coordinator isolates it.",
+      : "With no minimum of routers per pair, sums reveal your router's averages if it alone uses a model or is isolated.",
     ...(policy.periods ? [] : ["The fleet has no periods, so an extra round can publish your router's own totals."]),
     'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ];

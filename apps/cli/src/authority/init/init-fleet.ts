@@ -17,7 +17,7 @@ import {
   estimateCapacity,
   hasPairs,
 } from '../policy/owners/capacity';
-import { chooseOwnerDefaults } from './owner-defaults';
+import { chooseDefaultMinimum, chooseOwnerDefaults } from './owner-defaults';
 import { OWNERS_HINT } from '../policy/owners/options';
 import { checkPlanFits } from '../policy/signed-terms/configured-terms';
 import { type SignedTermOptions } from '../policy/signed-terms/options';
@@ -57,7 +57,7 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
   const authority = createAuthority(name, systemRandom);
   // Validate the policy first, so that nothing is written if it is rejected.
   const fleet = { clusters: {}, routers: nodes ?? [], privacy: decay ? { allocation: {} } : undefined };
-  const next = preparePolicy(authority, fleet, undefined, {
+  const policyOptions = {
     ...(isMaintained && chooseSignedDefaults({ ...options, unit })),
     ...options,
     ...('models' in content && { models: content.models }),
@@ -65,7 +65,12 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
     everyS:
       (content.trigger?.everyMs ?? (options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs)) /
       1000,
-  });
+  };
+  const draft = preparePolicy(authority, fleet, undefined, policyOptions);
+  const { routers: minRoutersPerPair, warnings } = chooseDefaultMinimum(given, draft);
+  const next = minRoutersPerPair
+    ? preparePolicy(authority, fleet, undefined, { ...policyOptions, minRoutersPerPair })
+    : draft;
   if ('models' in content) checkPlanFits(next.terms.clusters[0], content);
   checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
   const plan = { ...content, ...(options.local && planLocalRounds(options, next.terms)) };
@@ -79,7 +84,7 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
     ...('models' in content && !options.owners && { recommendation: OWNERS_HINT }),
   };
   const advice = addAdvice(description, next.terms, content, cost, options);
-  const summary = addWarnings(advice, nodes ? warnAboutSize(nodes, next.terms) : []);
+  const summary = addWarnings(advice, [...warnings, ...(nodes ? warnAboutSize(nodes, next.terms) : [])]);
   if (options.dryRun) return summary;
   makeDirectory(directory.path);
   return directory.withLock(() => {

@@ -1,18 +1,19 @@
 /** Turns the recommended terms into the options of a new fleet with `--owners`. */
-import { recommendTerms } from '@secagg/protocol/internal';
+import { planPairMinimum, type RecommendedTerms, recommendTerms } from '@secagg/protocol/internal';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { UsageError } from '../../output';
+import { type NextPolicy } from '../policy/next-policy';
+import { hasPairs } from '../policy/owners/capacity';
 import { rejectConflicts } from '../policy/signed-terms/conflicts';
 import { type InitOptions } from './init-options';
 import { resolveChoices } from './node-defaults';
 
-/** Returns the options that `--owners` implies for a new fleet. It retains every explicit value. */
-export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> {
-  const { owners, nodes, tasks = [], sampled } = options;
-  if (!owners) return {};
+function recommend(options: InitOptions): RecommendedTerms | undefined {
+  const { owners, nodes, sampled } = options;
+  if (!owners) return undefined;
   if (!nodes) throw new UsageError('--owners requires --nodes, the names of the first nodes');
   rejectConflicts({ layout: true, pairs: true, sampled, vectors: options.vectorLength !== undefined });
-  const terms = recommendTerms({
+  return recommendTerms({
     ...resolveChoices(nodes, options).choices,
     owners,
     periods: !options.dev,
@@ -20,6 +21,13 @@ export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> 
     proofs: options.verifiedInputs !== 'off',
     epsilon: options.epsilon,
   });
+}
+
+/** Returns the options that `--owners` implies for a new fleet. It retains every explicit value. */
+export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> {
+  const terms = recommend(options);
+  if (!terms) return {};
+  const { tasks = [] } = options;
   return {
     tasks: [...new Set([...tasks, GENERAL_TASK])],
     readers: options.readers ?? terms.policy.readers,
@@ -27,5 +35,29 @@ export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> 
     budgetEpsilon: options.budgetEpsilon ?? terms.budget.epsilon,
     budgetDays: options.budgetDays ?? terms.budget.days,
     ...(options.rounds === undefined && { epsilon: terms.epsilon }),
+  };
+}
+
+/**
+ * Returns the minimum of routers per pair that a new fleet gets by default. If several owners cannot have one, it
+ * returns a warning instead.
+ * @param policy the fleet's first policy, without the default minimum
+ */
+export function chooseDefaultMinimum(
+  options: InitOptions,
+  { terms, expected }: NextPolicy,
+): { readonly routers?: number; readonly warnings: string[] } {
+  const [cluster] = terms.clusters;
+  if (options.owners !== 'several' || options.minRoutersPerPair !== undefined || !hasPairs(cluster))
+    return { warnings: [] };
+  const routers = recommend(options)?.routersPerPair;
+  const obstacle = cluster.layout.pairs.proofs ? '--nodes names too few routers' : 'it requires proofs';
+  const problem = routers ? planPairMinimum(cluster, routers, { routers: expected.routers.length }).problem : obstacle;
+  if (!problem) return { routers, warnings: [] };
+  return {
+    warnings: [
+      `this fleet has no minimum of routers per pair, because ${problem}. Every member can therefore read the totals ` +
+        'of a router that alone uses a model; pass --min-routers-per-pair 1 to accept that without this warning',
+    ],
   };
 }

@@ -6,6 +6,7 @@ import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
+import { readExpectedRounds, warnAboutClosedPairs } from '../policy/owners/pair-minimum';
 import { warnAboutRoundLimit } from '../policy/round-limit';
 import { listCountedRouters } from '../signing/period-minimum';
 import { listOpenInvitations } from './invitations';
@@ -61,6 +62,9 @@ export function warnAboutMembership(
     // If several clusters admit every router, only the coordinator knows which routers belong to this one.
     if (cluster.members.length > 0 || terms.clusters.length === 1)
       warnings.push(...warnAboutRoundLimit(directory, terms, cluster, count));
+    const expected = readExpectedRounds(directory, cluster, routers);
+    for (const warning of expected ? warnAboutClosedPairs(cluster, expected) : [])
+      warnings.push(terms.clusters.length > 1 ? `in cluster ${name}, ${warning}` : warning);
     const expired = cluster.periods ? listCountedRouters(directory).filter((id) => !routers.includes(id)) : [];
     if (expired.length > 0)
       warnings.push(

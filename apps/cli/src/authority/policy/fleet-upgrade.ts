@@ -1,8 +1,9 @@
 /** Checks that the nodes support the new terms, and then signs and publishes them. */
 import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
 import { CommandError, type CommandOutput, UsageError, addWarnings } from '../../output';
-import { OWNERS_HINT } from './owners/options';
+import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
 import { chooseUpgradeOptions, describeOldNodes, fetchRunningPlan, warnAboutSharedFile } from './owners/upgrade';
+import { findSignedCluster } from './signed-terms/configured-terms';
 import { signAndPublish } from '../publishing/publish';
 import { withCoordinator } from '../../services';
 import { applyPolicyOptions } from './next-policy';
@@ -39,7 +40,11 @@ export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOp
     // The result appears only after the policy is signed and published.
     if (!options.dryRun) for (const difference of differences) output.err(`Warning: ${difference}`);
     const listed = output.isReadable && !options.dryRun ? warnings : [...differences, ...warnings];
-    const hint = !owners && !directory.record().owners && { recommendation: OWNERS_HINT };
+    const minimum = options.minRoutersPerPair ?? findSignedCluster(directory, hash)?.layout?.pairs?.minimum;
+    const hint = {
+      ...(!owners && !directory.record().owners && { recommendation: OWNERS_HINT }),
+      ...(owners === 'several' && minimum === undefined && { recommendation: MINIMUM_HINT }),
+    };
     return addWarnings({ ...applyPolicyOptions({ ...implied, ...options, cluster }), ...hint }, listed);
   };
   return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);

@@ -21,8 +21,7 @@ import {
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
-import { derivePairMinimum } from '../policy/owners/pair-minimum';
-import { readLocalPlan } from '../directory/local-plan';
+import { derivePairMinimum, needsHigherCap, readExpectedRounds } from '../policy/owners/pair-minimum';
 import { applyMinimums, listCountedRouters } from './period-minimum';
 
 export const HOUR_MS = 3_600_000;
@@ -122,26 +121,20 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
   };
 }
 
-/** Signs the policy again if the number of routers has changed the minimum of a cluster with periods. */
+/** Signs the policy again if the number of routers has changed a cluster's minimum, or outgrown its cap per pair. */
 function updateMinimums(directory: FleetDirectory): void {
   const before = directory.document('policy') ? directory.policy().clusters : [];
-  if (!before.some(({ periods }) => periods)) return;
+  if (!before.some(({ periods, layout }) => periods ?? layout?.pairs?.minimum)) return;
   const routers = listCountedRouters(directory);
-  const clusters = applyMinimums(before, routers, directory.record().chosen_minimums);
-  const hasChanged = clusters.some(
-    (cluster, i) => cluster.min_participants_per_group !== before[i].min_participants_per_group,
-  );
-  if (!hasChanged) return;
-  const derived = clusters.map((cluster) => {
-    try {
-      return derivePairMinimum(cluster, { routers, privacy: readLocalPlan(directory, cluster.cluster)?.privacy });
-    } catch {
-      // An unreadable configuration must not block a revocation. The earlier cap is safe, because the threshold
-      // follows each round's own noise.
-      return cluster;
-    }
+  let hasChanged = false;
+  const clusters = applyMinimums(before, routers, directory.record().chosen_minimums).map((cluster, i) => {
+    const expected = readExpectedRounds(directory, cluster, routers);
+    const hasNewQuorum = cluster.min_participants_per_group !== before[i].min_participants_per_group;
+    if (!hasNewQuorum && !(expected && needsHigherCap(cluster, expected))) return cluster;
+    hasChanged = true;
+    return expected ? derivePairMinimum(cluster, expected) : cluster;
   });
-  changePolicy(directory, directory.authority(), { clusters: derived });
+  if (hasChanged) changePolicy(directory, directory.authority(), { clusters });
 }
 
 /** Returns when the policy's lifetime began. Signing it again with the same expiry does not shorten that lifetime. */

@@ -1,4 +1,4 @@
-import { recommendCommittee, recommendRoutersPerPair, recommendTerms } from './recommended-terms';
+import { recommendCommittee, recommendTerms } from './recommended-terms';
 
 describe('recommendTerms', () => {
   it.each([
@@ -52,5 +52,5 @@ it.each([
   [{ nodes: 6, proofs: false }, undefined],
   [{ nodes: 6, owners: 'one' as const }, undefined],
 ])('recommends a minimum of routers per pair for %j', (choices, expected) => {
-  expect(recommendRoutersPerPair({ owners: 'several', ...choices })).toBe(expected);
+  expect(recommendTerms({ owners: 'several', ...choices }).routersPerPair).toBe(expected);
 });

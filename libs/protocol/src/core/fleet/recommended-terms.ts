@@ -58,6 +58,11 @@ export interface RecommendedTerms extends RecommendedQuorum {
   readonly committee: { readonly size: number; readonly threshold: number };
   /** The options of `createSignedLayout` for signed pairs, apart from their names. */
   readonly pairs: { readonly maxRequests: number; readonly proofs: boolean };
+  /**
+   * The minimum of routers per pair, or undefined if the fleet has none. `planPairMinimum` derives its cap, and reports
+   * whether the noise and the limit per pair allow it.
+   */
+  readonly routersPerPair: number | undefined;
   /** The planned and maximum privacy cost of one round. */
   readonly epsilon: number;
   /** The limit on the total cost of all rounds in a sliding window. */
@@ -98,7 +103,7 @@ export const applyPeriodQuorum = (chosen: number | 'all', routers: number, collu
 
 /**
  * Returns the minimum of routers per pair that tolerates the corrupt committee members, which are routers too. Returns
- * undefined if the fleet needs no minimum or cannot have one. {@link recommendTerms} does not select it.
+ * undefined if the fleet needs no minimum or cannot have one.
  */
 export function recommendRoutersPerPair(choices: FleetChoices): number | undefined {
   const { owners, nodes, proofs = true } = choices;
@@ -113,6 +118,7 @@ export function recommendTerms(choices: FleetChoices & { readonly owners: Owners
     committee: recommendCommittee(choices),
     ...recommendQuorum(choices),
     pairs: { maxRequests: requestsPerPair, proofs },
+    routersPerPair: recommendRoutersPerPair(choices),
     epsilon: choices.epsilon ?? DEFAULT_ROUND_PLAN.epsilon,
     budget: { ...BUDGET },
     policy: { protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION], readers: 'members' },

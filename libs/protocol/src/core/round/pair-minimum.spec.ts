@@ -80,7 +80,12 @@ describe('planPairMinimum', () => {
     Math.sqrt(7.375 / (2 * epsilonToRho(epsilon, 1e-6) * honest));
 
   it('needs about 1,070 requests in the recommended fleet of six', () => {
-    expect(plan({})).toEqual({ minimum: { routers: 3, requests: 403 }, neededRequests: 1076, problem: undefined });
+    expect(plan({})).toEqual({
+      minimum: { routers: 3, requests: 403 },
+      neededRequests: 1076,
+      lowestCap: 336,
+      problem: undefined,
+    });
   });
 
   it.each([

@@ -68,6 +68,8 @@ export interface PlannedMinimum {
   readonly minimum: PairMinimum;
   /** A pair opens above this many requests, of which each router supplies at most `minimum.requests`. */
   readonly neededRequests: number;
+  /** The lowest cap with which exactly k routers reliably open a pair. */
+  readonly lowestCap: number;
   /** Explains why exactly k routers would not reliably open a pair. Undefined if they would. */
   readonly problem: string | undefined;
 }
@@ -100,12 +102,17 @@ export function planPairMinimum(cluster: MinimumTerms, routers: number, expected
     Math.ceil(getMargin(routers, variance, size, deviations) / scale);
   const minimum = { routers, requests: Math.min(limit, Math.max(DEFAULT_REQUESTS, countRequests(PLANNED_DEVIATIONS))) };
   const neededRequests = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);
-  const neededLimit = countRequests(MIN_DEVIATIONS);
+  const lowestCap = countRequests(MIN_DEVIATIONS);
   const problem =
     size < routers
       ? `the cluster has only ${size} routers`
-      : limit < neededLimit
-        ? `at this noise, each of them needs ${neededLimit} requests, but the limit per pair is ${limit}`
+      : limit < lowestCap
+        ? `at this noise, each of them needs ${lowestCap} requests, but the limit per pair is ${limit}`
         : undefined;
-  return { minimum, neededRequests, problem: problem && `${routers} routers could not open a pair: ${problem}` };
+  return {
+    minimum,
+    neededRequests,
+    lowestCap,
+    problem: problem && `${routers} routers could not open a pair: ${problem}`,
+  };
 }

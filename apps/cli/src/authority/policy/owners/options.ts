@@ -22,12 +22,17 @@ export const requestsPerPairOption = [
 
 export const minRoutersPerPairOption = [
   '--min-routers-per-pair <n>',
-  'with --owners, decrypt a model–task pair only if this many routers used it (initially 1, which decrypts every pair)',
+  'with --owners, decrypt a model–task pair only if this many routers used it; 1 decrypts every pair ' +
+    '(initially 1 for one, and 3 for several, or 4 with a 3-of-7 committee)',
   (text: string): number => {
     const routers = positiveCount(text);
     return routers <= MAX_ROUTERS_PER_PAIR ? routers : rejectValue(`at most ${MAX_ROUTERS_PER_PAIR}`);
   },
 ] as const;
+
+export const MINIMUM_HINT =
+  'this fleet has no minimum of routers per pair, so every member can read the totals of a router that alone uses a ' +
+  'model; add one with secagg fleet upgrade --min-routers-per-pair N, where N is at least 3 and above the threshold';
 
 export const OWNERS_HINT =
   'we recommend --owners one|several, which limits each model–task pair and excludes routers with invalid ' +

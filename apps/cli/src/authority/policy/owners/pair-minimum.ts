@@ -3,13 +3,32 @@ import { isClusterMember, type PolicyTerms } from '@secagg/protocol';
 import { planPairMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { pluralise } from '../../../output';
-import { getPlannedUnits, type PlannedPrivacy } from '../../directory/local-plan';
+import { type FleetDirectory } from '../../directory/fleet-directory';
+import { getPlannedUnits, type PlannedPrivacy, readLocalPlan } from '../../directory/local-plan';
 
 export interface ExpectedRounds {
   /** The routers of the fleet. */
   readonly routers: readonly string[];
   /** The cost in the coordinator's plan. By default, a round costs the most that the policy allows. */
   readonly privacy?: PlannedPrivacy | undefined;
+}
+
+/**
+ * Returns the rounds that the directory's copy of the plan implies, or undefined if that copy is unusable or the
+ * cluster has no minimum. The copy must not block a change of the roster. An outdated cap is safe, because the
+ * threshold follows each round's noise.
+ */
+export function readExpectedRounds(
+  directory: FleetDirectory,
+  cluster: ClusterPolicy,
+  routers: readonly string[],
+): ExpectedRounds | undefined {
+  try {
+    const expected = { routers, privacy: readLocalPlan(directory, cluster.cluster)?.privacy };
+    return planMinimum(cluster, expected) && expected;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns undefined if the cluster has no minimum. */
@@ -32,6 +51,19 @@ export function derivePairMinimum(cluster: ClusterPolicy, expected: ExpectedRoun
   return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: planned.minimum } } };
 }
 
+/** Returns true if the roster has outgrown the signed cap, and the limit per pair allows a higher one. */
+export function needsHigherCap(cluster: ClusterPolicy, expected: ExpectedRounds): boolean {
+  const planned = planMinimum(cluster, expected);
+  const signed = cluster.layout?.pairs?.minimum?.requests ?? 0;
+  return planned !== undefined && signed < Math.min(planned.lowestCap, planned.minimum.requests);
+}
+
+/** Warns if exactly as many routers as the minimum names can no longer open a pair. */
+export function warnAboutClosedPairs(cluster: ClusterPolicy, expected: ExpectedRounds): string[] {
+  const problem = planMinimum(cluster, expected)?.problem;
+  return problem ? [`${problem}; change those terms, or lower --min-routers-per-pair with secagg fleet policy`] : [];
+}
+
 /** Warns if the committee tolerates more corrupt members than the minimum tolerates lying routers. */
 export function warnAboutLiars({ threshold }: PolicyTerms['committee'], { layout }: ClusterPolicy): string[] {
   const routers = layout?.pairs?.minimum?.routers;
@@ -51,8 +83,8 @@ export function reviewPairMinimum(
 ): { readonly traffic?: string; readonly warnings: string[] } {
   const planned = planMinimum(cluster, expected);
   if (!planned) return { warnings: [] };
-  const { minimum, neededRequests, problem } = planned;
-  const warnings = [...(problem ? [problem] : []), ...warnAboutLiars(committee, cluster)];
+  const { minimum, neededRequests } = planned;
+  const warnings = [...warnAboutClosedPairs(cluster, expected), ...warnAboutLiars(committee, cluster)];
   if (expected.privacy?.allocation)
     warnings.push('rounds that cost less than the limit have more noise, so their pairs need more routers');
   const traffic =

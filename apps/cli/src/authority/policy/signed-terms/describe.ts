@@ -4,8 +4,8 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, ROWS_PER_NODE } from '@secagg/schema/internal';
 
 const LONE_EXPOSURE =
-  'A sum can still reveal a router that alone uses a model or task, alone omits quality or cost, or alone occupies a ' +
-  'range of latency or price.';
+  'The policy has no minimum of routers per pair, so a sum reveals a router that alone uses a model or task. It can ' +
+  'also reveal a router that alone omits quality or cost, or alone occupies a range of latency or price.';
 
 const MINIMUM_EXPOSURE =
   'A pair that too few routers used remains encrypted, but every member learns a noisy, capped count of its requests. ' +
