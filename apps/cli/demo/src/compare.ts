@@ -51,7 +51,8 @@ export function compareSignals(
     largestCountError,
     /** The pooled standardised errors of all numbers, before clamping and rounding. */
     standardised: { count: errors.length, mean, deviation },
-    withheldKeys: result.withheld.filter((entry) => entry.measure === undefined).length,
+    /** The number of pairs that the noise hides. */
+    withheldKeys: result.withheld.filter(({ measure, reason }) => !measure && reason !== 'few_routers').length,
   };
 }
 

@@ -10,7 +10,7 @@ import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';
 import { random } from '@secagg/test-support/random';
-import { PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
+import { LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 
@@ -73,7 +73,9 @@ export class DemoFleet extends ProcessFleet {
     });
     this.signDocuments({
       clusters: [terms],
-      ...(plan.layout && { protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION] }),
+      ...(plan.layout && {
+        protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, LAYOUT_V2_ROUND_VERSION],
+      }),
       ...(options.verifiedInputs && { suites: ['pad'] }),
       committee: { candidates: [...this.members], size: options.committee, threshold: options.threshold },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },

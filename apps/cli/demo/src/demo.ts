@@ -33,8 +33,8 @@ export interface ToolContext {
 type Timings = Record<string, number>;
 
 /** Reads the input file, or generates traffic if there is none. */
-export function loadRows({ input }: DemoOptions, print: ToolContext['print']): RewardObservation[] {
-  if (input === undefined) return generateTraffic(GENERATED_ROWS);
+export function loadRows({ input, routers }: DemoOptions, print: ToolContext['print']): RewardObservation[] {
+  if (input === undefined) return generateTraffic(GENERATED_ROWS, routers);
   const rows = readRows(input, () => OBSERVATION_COLUMNS, parseRow, { tell: print });
   if (rows.length === 0) throw new Error(`${input} contains no rows`);
   return rows;
@@ -89,6 +89,13 @@ function introduce({ fleet: { options, plan }, logProgress }: Demo, rows: readon
     `${rows.length} observations (${input}) of ${plan.keys.length} model–task pairs across ${routers} ` +
       `routers; a round needs at least ${minParticipants}${plan.layout?.pairs?.proofs ? ' valid proofs' : ''}`,
   );
+  const pairs = plan.layout?.pairs;
+  if (pairs)
+    logProgress(
+      pairs.minimum
+        ? `a pair is decrypted only if ${pairs.minimum.routers} routers used it`
+        : 'these options allow no minimum of routers per pair, so even the model of a single router is decrypted',
+    );
   const { latencyBoundSeconds, costBoundUsdPerToken } = plan.fieldOptions;
   if (plan.rowsPastBounds > 0)
     logProgress(

@@ -1,8 +1,9 @@
-/** Gives generated traffic the layout and proofs of the recommended fleet. */
+/** Gives generated traffic the layout, proofs and minimum per pair of the recommended fleet. */
 import { estimateProvenBytes } from '@secagg/protocol/internal';
-import { createPairLayout } from '@secagg/sandbox/recommended';
+import { addRecommendedMinimum, createPairLayout } from '@secagg/sandbox/recommended';
 import { type Counts, count } from '@secagg/sandbox/report';
 import { type RewardObservation, signalKey, unlessRefused } from '@secagg/schema';
+import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 
@@ -13,17 +14,29 @@ function countLargestPair(rows: readonly RewardObservation[], routers: number): 
   return Math.max(...Object.values(counts));
 }
 
-/** Returns the plan unchanged if it needs exact sums, or if proofs do not support its committee. */
+/**
+ * Returns the plan unchanged if it needs exact sums, or if proofs do not support its committee. Omits the minimum if
+ * the options leave too few routers or too few rows per round to open a typical pair.
+ */
 export function withSignedPairs(plan: DemoPlan, rows: readonly RewardObservation[], options: DemoOptions): DemoPlan {
   if (!plan.layout) return plan;
   const { routers, committee: size, threshold, drop, dropCommittee } = options;
-  const layout = createPairLayout({
+  const largest = countLargestPair(rows, routers);
+  const plain = createPairLayout({
     measures: plan.layout.measures,
     models: rows.map(({ model }) => model),
     tasks: rows.map(({ task }) => task),
     // A round with a dropped router waits for its deadline, which grows with the limit.
-    ...(drop + dropCommittee > 0 && { maxRequests: countLargestPair(rows, routers) }),
+    maxRequests: drop + dropCommittee > 0 ? largest : Math.max(largest, REQUESTS_PER_PAIR.several),
   });
+  const { minParticipants, assumedColluders: colluders, rounds } = options;
+  const added = addRecommendedMinimum(plain, { nodes: routers, threshold, minParticipants, colluders, rho: plan.rho });
+  const survivors = routers - drop - dropCommittee;
+  const canOpen =
+    added &&
+    survivors >= (added.layout.pairs?.minimum?.routers ?? 0) &&
+    (rows.length * survivors) / (routers * rounds * plan.keys.length) > added.neededRequests;
+  const layout = canOpen ? added.layout : plain;
   const isProvable =
     unlessRefused(() => estimateProvenBytes(layout, plan.keys.length, { size, threshold })) !== undefined;
   return isProvable ? { ...plan, layout } : plan;

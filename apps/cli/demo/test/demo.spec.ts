@@ -247,12 +247,15 @@ it('runs as the README describes and leaves a working fleet', async () => {
     const page = after('dashboard');
     for (const url of [page, after('node dashboard')])
       expect(await (await fetch(url)).text()).toContain('<title>Secagg</title>');
-    const { audit, cluster } = JSON.parse(readFileSync(out, 'utf8')) as Out;
+    const { audit, cluster, signal } = JSON.parse(readFileSync(out, 'utf8')) as Out;
     const stranger = new CoordinatorClient({ url: new URL(page).origin });
     const transcript = await stranger.transcript(cluster, 1).finally(() => stranger.close());
     const { config } = auditTranscript(new Uint8Array(Buffer.from(audit.authority, 'hex')), transcript).round;
     expect(config.layout.max_requests_per_pair).toBe(2500);
-    expect(config.verified_inputs !== undefined).toBe(suiteUnderTest() === 'pad');
+    const hasProofs = suiteUnderTest() === 'pad';
+    expect(config.verified_inputs !== undefined).toBe(hasProofs);
+    expect(tour.includes('too few routers used them: own-finetune.')).toBe(hasProofs);
+    expect(Object.keys(signal.reward_signals)).toHaveLength(hasProofs ? 8 : 10);
     const answer = await fetch(new URL('/v1/session', page), {
       method: 'POST',
       headers: { 'content-type': 'application/json' },

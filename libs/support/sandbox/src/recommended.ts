@@ -1,6 +1,7 @@
 /** The policy that `secagg fleet init --owners` signs, for fleets whose documents a test or the demo signs itself. */
+import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
-import { recommendTerms } from '@secagg/protocol/internal';
+import { planPairMinimum, recommendTerms } from '@secagg/protocol/internal';
 import {
   type ClusterPolicy,
   type FederatedRewardSignal,
@@ -35,6 +36,38 @@ export const createRecommendedTerms = (pairs: PairOptions, periodMs: number): Pa
   layout: createPairLayout(pairs),
   periods: { min_ms: periodMs },
 });
+
+interface MinimumChoices {
+  readonly nodes: number;
+  readonly threshold: number;
+  readonly minParticipants: number;
+  /** All routers whose noise does not count, including the corrupt committee members. */
+  readonly colluders: number;
+  /** The cost of a round. */
+  readonly rho: number;
+}
+
+/**
+ * Adds the default minimum of routers per pair to a layout, and returns the requests with which a pair opens. Returns
+ * undefined if `fleet init` would omit the minimum.
+ */
+export function addRecommendedMinimum(
+  layout: SignedLayout,
+  { nodes, threshold, minParticipants, colluders, rho }: MinimumChoices,
+): { readonly layout: SignedLayout; readonly neededRequests: number } | undefined {
+  const { pairs } = layout;
+  const { routersPerPair } = recommendTerms({ owners: 'several', nodes, threshold, proofs: pairs?.proofs });
+  if (!pairs || !routersPerPair) return undefined;
+  const cluster = {
+    layout: { ...layout, pairs },
+    min_participants_per_group: minParticipants,
+    min_assumed_colluders: colluders,
+    max_round_rho_units: rhoToBudgetUnits(rho),
+    budget_rho_units: rhoToBudgetUnits(rho),
+  };
+  const { minimum, neededRequests, problem } = planPairMinimum(cluster, routersPerPair, { routers: nodes });
+  return problem ? undefined : { layout: { ...layout, version: 2, pairs: { ...pairs, minimum } }, neededRequests };
+}
 
 /** Returns the true signal of a round with signed pairs. Latency covers only successes, and is 0 if there are none. */
 export function computePairSignal(rows: readonly RewardObservation[], header: SignalHeader): FederatedRewardSignal {

@@ -1,6 +1,6 @@
 /** Formats a round's result for the demo's output. */
 import { type Measure } from '@secagg/schema';
-import { isPlaceholder } from '@secagg/schema/internal';
+import { describeClosedPairs, isPlaceholder } from '@secagg/schema/internal';
 import { type DemoPlan } from '../plan';
 import { type RoundReport } from '../run-round';
 
@@ -41,31 +41,34 @@ export function layOut(rows: readonly (readonly string[])[]): string[] {
 
 /**
  * Formats each aggregate with the 95% margin of its noise and the true value. The busiest model–task pairs come
- * first.
+ * first, and closed pairs follow the table.
  */
 export function table(report: Finished): string[] {
-  const { truth } = report;
+  const { result, truth } = report;
+  const closed = new Set(result.withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? key : [])));
   const present = columns.filter(({ measure }) =>
     Object.values(truth.reward_signals).some((entry) => entry[measure] !== undefined),
   );
-  const keys = Object.keys(truth.reward_signals).sort(
-    (a, b) => truth.reward_signals[b].total_samples - truth.reward_signals[a].total_samples,
-  );
+  const keys = Object.keys(truth.reward_signals)
+    .filter((key) => !closed.has(key))
+    .sort((a, b) => truth.reward_signals[b].total_samples - truth.reward_signals[a].total_samples);
   const shown = keys.slice(0, MAX_ROWS);
   const lines = layOut([
     ['model:task', ...present.map(({ title }) => title)],
     ...shown.map((key) => [key, ...present.map((column) => cell(column, key, report))]),
   ]);
   const rest = keys.length - shown.length;
+  const note = describeClosedPairs(result);
   return [
     'aggregate ± 95% margin of the noise (true value)',
     ...lines,
     ...(rest > 0 ? [`... and ${rest} more model–task pairs`] : []),
+    ...(note ? [note] : []),
   ];
 }
 
 /** Summarises the aggregate's error over all model–task pairs. */
-export function accuracy({ comparison, truth }: Finished, plan: DemoPlan, noise: boolean): string[] {
+export function accuracy({ comparison, result, truth }: Finished, plan: DemoPlan, noise: boolean): string[] {
   const keys = Object.keys(truth.reward_signals).length;
   if (!noise) {
     const resolution = Object.entries<number>(plan.resolution).map(
@@ -77,13 +80,15 @@ export function accuracy({ comparison, truth }: Finished, plan: DemoPlan, noise:
         : `DIFFERS from the true values in ${comparison.mismatches.length} numbers`;
     return [`the aggregate ${verdict}: counts exactly, means to the declared resolution (${resolution.join(', ')})`];
   }
+  const open =
+    keys - result.withheld.filter(({ key, reason }) => reason === 'few_routers' && key in truth.reward_signals).length;
   const { count, mean, deviation } = comparison.standardised;
   const withheld =
     comparison.withheldKeys > 0
       ? `; ${comparison.withheldKeys} pairs withheld because their counts are too small relative to the noise`
       : '';
   return [
-    `standardised errors of ${count} numbers from ${keys} model–task pairs: mean ${mean.toFixed(2)}, ` +
+    `standardised errors of ${count} numbers from ${open} model–task pairs: mean ${mean.toFixed(2)}, ` +
       `standard deviation ${deviation.toFixed(2)}${withheld}`,
   ];
 }
