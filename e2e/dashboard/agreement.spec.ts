@@ -21,6 +21,7 @@ const COLUMNS = [
   { csv: 'latency_p95_s', field: 'latency_p95', gauge: 'latency_p95_seconds', factor: 1 },
   { csv: 'latency_mean_s', field: 'avg_latency', gauge: 'latency_mean_seconds', factor: 1 },
   { csv: 'mean_usd_per_1m_tokens', field: 'cost_efficiency', gauge: 'cost_usd_per_token', factor: 1e6 },
+  { csv: 'speed_p50_tokens_per_s', field: 'speed_p50', gauge: 'speed_median_tokens_per_second', factor: 1 },
 ] as const;
 const MEAN_LATENCY = 5;
 
@@ -36,6 +37,7 @@ const TRAFFIC: RewardObservation[] = Object.entries(REQUESTS).flatMap(([model, l
     latency_s: 2 + (i % 7),
     cost_usd: 0.006,
     tokens: 1000,
+    output_tokens: 200,
   })),
 );
 
@@ -89,7 +91,10 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 
   beforeAll(async () => {
     // With one task, a model's row must equal the row of its only pair.
-    fleet = new DashboardFleet(createSignedLayout());
+    const pairs = { models: [...MODELS, 'open-70b'], maxRequests: 4000, proofs: false };
+    fleet = new DashboardFleet(
+      createSignedLayout({ measures: ['success', 'latency', 'quality', 'cost', 'speed'], pairs }),
+    );
     urls.coordinator = await fleet.startCoordinator(['general']);
     const nodes = await Promise.all(fleet.routers.slice(0, 3).map((id) => fleet.startRouter(id)));
     await Promise.all(nodes.map((url) => fleet.report(url, 0, TRAFFIC)));

@@ -65,17 +65,22 @@ describe('when two cohorts have problems', () => {
   });
 });
 
-it.each([
-  [undefined, 2],
-  ['secagg/0.7.0 secagg-round/4', 2],
-  ['secagg/0.8.0 secagg-round/5', 1],
-  ['curl/8.5.0', 1],
-])('skips totals with presence only for earlier releases (%s)', async (userAgent, expected) => {
+it.each(
+  [
+    [undefined, 2],
+    ['secagg/0.7.0 secagg-round/4', 2],
+    ['secagg/0.8.0 secagg-round/5', 1],
+    ['curl/8.5.0', 1],
+  ].flatMap((client) => ['presence', 'speed_knot'].map((field) => [...client, field])),
+)('skips new totals only for earlier releases (%s, %i, %s)', async (userAgent, expected, field) => {
   const totals = {
     fleets: () => [],
     nextTotal: (after: number) => after + 1,
     getSums: jest.fn((totalMs: number) => {
-      const names = totalMs === 1 ? ['samples', 'successes', 'presence'] : ['samples', 'successes'];
+      const names =
+        totalMs === 1
+          ? ['samples', 'successes', ...Array(field === 'presence' ? 1 : 14).fill(field)]
+          : ['samples', 'successes'];
       const fields = names.map((name) => ({ name, scale: 100, bound_units: 100, centre_units: 0 }));
       return { keys: ['m:t'], fields, sums: names.map(() => 0), rounds: [COUNTED_ROUND] };
     }),

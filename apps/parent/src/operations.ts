@@ -31,7 +31,7 @@ import {
   signedMessage,
   totalMessage,
 } from '@secagg/schema';
-import { findPresence, LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
+import { hasVersion2Fields, LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Cohort } from './cohort';
 import { type ParentStore } from './store';
 
@@ -46,10 +46,10 @@ export function createOperations(
   // Include former cohorts whose rounds are still stored.
   const fleets = new Set([...store.fleets(), ...cohorts.map(({ config }) => config.fleet)]);
   const totals = new SignedTotals((totalMs, without) => signTotal(identity, totalMs, store.getSums(totalMs, without)));
-  const presence = new Map<number, boolean>();
-  const hasPresence = (totalMs: number, without: string): boolean => {
-    const result = presence.get(totalMs) ?? findPresence(store.getSums(totalMs, without).fields) >= 0;
-    presence.set(totalMs, result);
+  const versions = new Map<number, boolean>();
+  const isVersion2 = (totalMs: number, without: string): boolean => {
+    const result = versions.get(totalMs) ?? hasVersion2Fields(store.getSums(totalMs, without).fields);
+    versions.set(totalMs, result);
     return result;
   };
   const operations = [
@@ -69,7 +69,7 @@ export function createOperations(
         const without = fleets.has(fleet) ? fleet : '';
         let found = store.nextTotal(after, without);
         // An earlier release cannot decode such a total, and would never advance beyond it.
-        while (found !== undefined && predatesPresence(headers['user-agent']) && hasPresence(found, without))
+        while (found !== undefined && predatesVersion2(headers['user-agent']) && isVersion2(found, without))
           found = store.nextTotal(found, without);
         return found === undefined ? noContent : messageReply(signedMessage, totals.get(found, without));
       },
@@ -121,8 +121,8 @@ export function createOperations(
   return [...operations, getOpenApi('Secagg parent', operations)];
 }
 
-/** Returns whether a client may be a release of Secagg that does not know the field `presence`. */
-function predatesPresence(userAgent: unknown = 'secagg/unknown'): boolean {
+/** Returns whether a client may be a release of Secagg that does not know version 2 of the signed layout. */
+function predatesVersion2(userAgent: unknown = 'secagg/unknown'): boolean {
   const match = /^secagg\/\S+(?: secagg-round\/(\d+))?/.exec(String(userAgent));
   return match !== null && Number(match[1] ?? 0) < LAYOUT_V2_ROUND_VERSION;
 }

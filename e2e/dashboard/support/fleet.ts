@@ -6,7 +6,7 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type RewardObservation, signedMessage } from '@secagg/schema';
-import { SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
+import { LAYOUT_V2_ROUND_VERSION, SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
 import { Launcher } from '@secagg/sandbox/launcher';
@@ -51,7 +51,7 @@ export class DashboardFleet extends TrialFleetDirectory {
       this.writeStoreKey(id);
     }
     this.signDocuments({
-      ...(layout && { protocol_versions: [1, SIGNED_ROUND_VERSION] }),
+      ...(layout && { protocol_versions: [1, layout.version ? LAYOUT_V2_ROUND_VERSION : SIGNED_ROUND_VERSION] }),
       clusters: [
         clusterTerms(this.cluster, {
           ...(layout && { layout }),

@@ -78,6 +78,7 @@ const ROUTER_ONLY = {
   router_fleet_quality: 'gauge',
   router_fleet_latency_median_seconds: 'gauge',
   router_fleet_latency_p95_seconds: 'gauge',
+  router_fleet_speed_median_tokens_per_second: 'gauge',
   router_fleet_latency_mean_seconds: 'gauge',
   router_fleet_cost_usd_per_token: 'gauge',
   router_fleet_pairs_omitted: 'gauge',

@@ -8,9 +8,10 @@ const GAUGES = [
   ['latency_p95', 'router_fleet_latency_p95_seconds', '95th percentile of latency'],
   ['avg_latency', 'router_fleet_latency_mean_seconds', 'Mean latency'],
   ['cost_efficiency', 'router_fleet_cost_usd_per_token', 'Cost per token, as a mean over requests,'],
+  ['speed_p50', 'router_fleet_speed_median_tokens_per_second', 'Median output tokens per second'],
 ] as const;
 
-/** Each pair has up to 21 series. */
+/** Each pair has up to 25 series. */
 const MAX_PAIRS = 250;
 
 /** A published model–task pair. */
@@ -21,7 +22,7 @@ export interface ResultPair {
   /** Returns a value with its 95% interval. `high` is Infinity if only a lower bound is known. */
   readonly read: (
     quantity: (typeof GAUGES)[number][0],
-  ) => { value: number; low: number; high: number; isWithheld?: boolean } | undefined;
+  ) => { value: number; low: number; high: number; isWithheld?: boolean; unlimited?: number } | undefined;
 }
 
 export function fleetResultMetrics(instruments: Instruments): {
@@ -55,6 +56,7 @@ export function fleetResultMetrics(instruments: Instruments): {
           if (!shown || shown.isWithheld) continue;
           const estimates = shown.high === Infinity ? (['low'] as const) : (['value', 'low', 'high'] as const);
           for (const estimate of estimates) gauge.set({ cluster, model, task, estimate }, shown[estimate]);
+          if (shown.unlimited) gauge.set({ cluster, model, task, estimate: 'unlimited' }, shown.unlimited);
         }
       }
     },

@@ -1,7 +1,10 @@
 /** Converts the histograms of several rounds into noisy sums and counts. */
 import {
   type HistogramMeasureName,
+  decodeHistogram,
   findHistogram,
+  hasVersion2Fields,
+  limitKnots,
   readKnotCounts,
   selectKnots,
   sumKnots,
@@ -15,7 +18,8 @@ function readCounts({ cell, round: { source } }: WeightedCell, measure: Histogra
   if (!histogram) return undefined;
   const own = source.own && readKnotCounts(histogram, source.own, cell.histogramStart);
   const counts = readKnotCounts(histogram, source.sums, cell.histogramStart).map((count, i) => count - (own?.[i] ?? 0));
-  return { cell, knots: histogram.knots, counts, variance: source.noiseVariance / histogram.scale ** 2 };
+  const hasLimit = measure === 'latency' && hasVersion2Fields(source.layout.fields);
+  return { cell, knots: histogram.knots, counts, variance: source.noiseVariance / histogram.scale ** 2, hasLimit };
 }
 
 function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasureName): readonly WeightedCell[] {
@@ -24,11 +28,14 @@ function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasu
     return found ? [{ ...found, weighted, factor: weighted.weight * weighted.use.weight }] : [];
   });
   if (rounds.length === 0) return cells;
-  const [{ knots }] = rounds;
-  const pooled = knots.map((_, i) => rounds.reduce((sum, { counts, factor }) => sum + factor * counts[i], 0));
+  const [{ knots: values }] = rounds;
+  const pooled = values.map((_, i) => rounds.reduce((sum, { counts, factor }) => sum + factor * counts[i], 0));
   const error = Math.sqrt(rounds.reduce((sum, { variance, factor }) => sum + factor * factor * variance, 0));
   const selected = selectKnots(pooled, error);
   if (!selected.includes(true)) return cells;
+  // Like the served mean, the prior limits slow requests, so that one router cannot ruin it.
+  const plain = rounds.some(({ hasLimit }) => hasLimit) && decodeHistogram(values, pooled, error);
+  const knots = plain ? limitKnots(plain) : values;
   const { sum, count } = sumKnots(knots, pooled, 0, selected);
   // As in the published standard error, the next knot can hide two standard errors.
   const hidden = 2 * (2 * knots[Math.max(1, selected.lastIndexOf(true))] - sum / count);

@@ -58,6 +58,7 @@ export {
   findMeasureBound,
   getDenominator,
   getKeyFields,
+  hasVersion2Fields,
   LAYOUT_FIELD_NAMES,
   omitLatencyCount,
   omitsFailedLatencies,
@@ -106,15 +107,21 @@ export {
   type DisplayedQuantity,
   type DisplayedValue,
   formatRange,
+  isPercentile,
+  LIMITED_MARK,
+  LIMITED_NOTE,
   listClosedModels,
   LOWER_BOUND_NOTE,
   rateError,
   readDisplayedValue,
   readPercentile,
+  SPEED_NOTE,
 } from './layout/displayed-values';
+export { limitKnots } from './layout/limited-mean';
 export { presentResult } from './layout/present-result';
 export { type DrawnRow, selectRows, trimLargest } from './layout/select-rows';
 export { addBounds } from './layout/result-bounds';
+export { countOutputTokens } from './signal/observation';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys, selectResultKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';

@@ -43,7 +43,7 @@ const roster = message(16 * MIB, {
 const scoredLimit = { max_scored_per_router: f.uint(0, 2 ** 30) };
 
 const input = f.oneOf('requests', 'signals');
-const MEASURES = ['success', 'latency', 'quality', 'cost'];
+const MEASURES = ['success', 'latency', 'quality', 'cost', 'speed'];
 
 const pairMinimum = f.map({ routers: f.uint(2, 100), requests: f.uint(1, MILLION) });
 
@@ -69,7 +69,7 @@ function signedPairs(value, path) {
 const signedFields = f.map({
   version: f.optional(f.oneOf(2)),
   input,
-  measures: f.array(1, 4, f.oneOf(...MEASURES), (name) => MEASURES.indexOf(name)),
+  measures: f.array(1, 5, f.oneOf(...MEASURES), (name) => MEASURES.indexOf(name)),
   max_latency_ms: f.optional(f.uint(1, 14_400_000)),
   max_cost_nano_usd_per_token: f.optional(f.uint(1, 1e9)),
   units_per_request: f.optional(f.uint(100, 12_800)),
@@ -80,6 +80,12 @@ function signedTerms(value, path) {
   signedFields(value, path);
   check(!value.version || value.pairs !== undefined, 'invalid', `${path}.version: requires pairs`);
   check(!value.pairs?.minimum || value.version === 2, 'invalid', `${path}.pairs.minimum: requires version 2`);
+  const allowsSpeed = value.version === 2 && value.input === 'requests';
+  check(
+    allowsSpeed || !value.measures.includes('speed'),
+    'invalid',
+    `${path}.measures: speed requires version 2 and requests`,
+  );
 }
 
 const clusterPolicyFields = f.map({
@@ -215,10 +221,10 @@ const catalogueLayout = f.map({
 
 const signedField = (value, path) =>
   f.map({
-    name: f.oneOf(...FIELD_NAMES, 'presence', 'latency_knot', 'cost_knot'),
+    name: f.oneOf(...FIELD_NAMES, 'presence', 'latency_knot', 'cost_knot', 'speed_knot'),
     ...fieldUnits,
     comparison_scale: f.optional(f.uint(2, 2 ** 44)),
-    ...(value?.name === 'latency_knot' && { successes_only: f.optional(f.oneOf(true)) }),
+    ...(['latency_knot', 'speed_knot'].includes(value?.name) && { successes_only: f.optional(f.oneOf(true)) }),
   })(value, path);
 
 // The fields need no further rules here, because they must equal those that the policy determines.
@@ -226,7 +232,7 @@ const signedLayoutFields = f.map({
   version: f.optional(f.oneOf(2)),
   keys: f.sorted(1, 65_536, layoutKey),
   input,
-  fields: f.array(2, 44, signedField),
+  fields: f.array(2, 58, signedField),
   pair_minimum: f.optional(pairMinimum),
   max_requests_per_pair: f.optional(f.uint(1, MILLION)),
   max_requests_per_router: f.uint(1, 2 ** 30),
@@ -238,6 +244,10 @@ function signedLayout(value, path) {
   const checkValid = createCheck('invalid', path);
   checkValid(!value.version || value.max_requests_per_pair !== undefined, 'version requires max_requests_per_pair');
   checkValid(!value.pair_minimum || value.version === 2, 'pair_minimum requires version 2');
+  checkValid(
+    value.version === 2 || value.fields.every(({ name }) => name !== 'speed_knot'),
+    'speed requires version 2',
+  );
   const hasPresence = value.fields.some(({ name }) => name === 'presence');
   checkValid(hasPresence === 'pair_minimum' in value, 'pair_minimum and the field presence require each other');
 }

@@ -128,6 +128,8 @@ function decodeKey(decoded, key, coordinates, sigma) {
   decoded.details[key] = { standard_errors: pick('error'), unclamped: pick('unclamped'), clamped };
   if (timed.unusable) decoded.details[key].latency_withheld = true;
   if ('p50' in timed) Object.assign(decoded.details[key], { latency_p50: timed.p50, latency_p95: timed.p95 });
+  const speed = decodeMeasure('speed', coordinates, sigma);
+  if (speed && !speed.unusable) decoded.details[key].speed_p50 = speed.p50;
   const highest = Object.entries(pick('highest')).filter(([, knot]) => knot !== undefined);
   if (highest.length > 0) decoded.details[key].highest_knots = Object.fromEntries(highest);
 }

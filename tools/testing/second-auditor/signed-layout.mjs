@@ -8,7 +8,11 @@ function doubleFrom(first, length) {
   return knots;
 }
 
-export const KNOTS = { latency_knot: doubleFrom(0.0625, 18), cost_knot: doubleFrom(1e-6 / 64, 17) };
+export const KNOTS = {
+  latency_knot: doubleFrom(0.0625, 18),
+  cost_knot: doubleFrom(1e-6 / 64, 17),
+  speed_knot: doubleFrom(1, 14),
+};
 
 // Each row has a field, its measure, and its weight with requests, with signals, and in a sampled round.
 const WEIGHTS = [
@@ -23,6 +27,7 @@ const WEIGHTS = [
   ['presence', 'success', 1, 1, 0],
   ['latency_knot', 'latency', 1.5, 0, 0],
   ['cost_knot', 'cost', 0.75, 0, 0],
+  ['speed_knot', 'speed', 0.75, 0, 0],
 ];
 
 export function deriveFields(signed, isSampled) {
@@ -45,7 +50,7 @@ export function deriveFields(signed, isSampled) {
     const centre = bounds[name] ? Math.floor(bound / 2) : 0;
     squares += (bound - centre) * (bound - centre);
     const spec = { name, scale, bound_units: bound, centre_units: centre };
-    if (signed.pairs && name === 'latency_knot') spec.successes_only = true;
+    if (signed.pairs && ['latency_knot', 'speed_knot'].includes(name)) spec.successes_only = true;
     fields.push(...Array(KNOTS[name]?.length ?? 1).fill(spec));
   }
   const step = Math.floor(Math.sqrt(squares / 29));

@@ -118,7 +118,7 @@ const planOptions = () =>
       'use the layout of `fleet init --input`, which has the same noise with --owners: requests or signals',
       oneOf('requests', 'signals'),
     )
-    .option('--measures <names>', 'with --input, the measures to publish (default: all four)', list)
+    .option('--measures <names>', 'with --input, the measures to publish (default: success,latency,quality,cost)', list)
     .option(
       '--min-routers-per-pair <n>',
       'with --input, decrypt a pair only if this many routers used it',

@@ -12,7 +12,7 @@ import {
 } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
 import { positive } from '../parse';
-import { describeExposure } from '../authority/policy/signed-terms/describe';
+import { describeExposure, hasSpeed } from '../authority/policy/signed-terms/describe';
 import { type NodeSettings } from '../node/node-directory';
 import { pluralise } from '../output';
 
@@ -20,6 +20,11 @@ const DEFAULT_DELTA = 1e-6;
 /** The policy does not fix the layout. In any layout, two units are at most twice the sensitivity apart. */
 const MAX_CHANGED_FACTOR = 4;
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
+
+const describeSpeed = (policy: ClusterPolicy): string[] =>
+  hasSpeed(policy)
+    ? ['The fleet measures speed, so the output tokens per second of your requests enter its sums.']
+    : [];
 
 export const maxDrawnEpsilonOption = [
   '--max-drawn-epsilon <e>',
@@ -94,6 +99,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
     `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
     ...describePairLimit(policy, settings, toEpsilon),
+    ...describeSpeed(policy),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;
@@ -117,6 +123,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
     'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
+    ...describeSpeed(policy),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
   if (unit !== 'request') return lines;

@@ -58,8 +58,9 @@ interface PlanOptions {
 
 /** The names and limits of the pairs do not affect the noise. */
 function createLayout({ input, measures, latencyBound, minRoutersPerPair: routers = 1 }: PlanOptions): SignedLayout {
-  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum: { routers, requests: 1 } };
-  return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, ...(routers > 1 && { pairs }) });
+  const minimum = routers > 1 ? { routers, requests: 1 } : undefined;
+  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum };
+  return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });
 }
 
 /** Returns the traffic with which a pair is decrypted, or undefined if there is no minimum. */

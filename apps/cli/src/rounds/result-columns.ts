@@ -19,6 +19,7 @@ const DEFINITIONS: Readonly<Record<DisplayedQuantity, Omit<ResultColumn, 'quanti
   latency_p95: { heading: 'p95 s', csvName: 'latency_p95_s', factor: 1 },
   avg_latency: { heading: 'mean latency s', csvName: 'latency_mean_s', factor: 1 },
   cost_efficiency: { heading: 'USD/1M tokens', csvName: 'mean_usd_per_1m_tokens', factor: 1e6 },
+  speed_p50: { heading: 'tokens/s', csvName: 'speed_p50_tokens_per_s', factor: 1 },
 };
 
 export const RESULT_COLUMNS: readonly ResultColumn[] = Object.entries(DEFINITIONS).map(([quantity, column]) => ({
@@ -35,5 +36,5 @@ export function readCell(
   const cell = readDisplayedValue(result, key, quantity);
   if (!cell || cell.isWithheld) return undefined;
   const { value, low, high, error } = cell;
-  return { value: value * factor, low: low * factor, high: high * factor, error: error && error * factor };
+  return { ...cell, value: value * factor, low: low * factor, high: high * factor, error: error && error * factor };
 }

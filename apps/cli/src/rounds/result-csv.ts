@@ -2,10 +2,25 @@
 import { type PublishedSignal } from '@secagg/client';
 import { splitSignalKey } from '@secagg/schema';
 import { type DisplayedValue } from '@secagg/schema/internal';
-import { readCell, RESULT_COLUMNS } from './result-columns';
+import { readCell, RESULT_COLUMNS, type ResultColumn } from './result-columns';
 
-const VALUE_HEADINGS = RESULT_COLUMNS.flatMap(({ csvName }) => [csvName, `${csvName}_low`, `${csvName}_high`]);
-const HEADINGS = ['round', 'time', 'routers', 'model', 'task', ...VALUE_HEADINGS, 'latency_of', 'withheld'];
+/** Scripts read columns by position, so those that were added after the first release follow `withheld`. */
+const LATER_COLUMNS = RESULT_COLUMNS.filter(({ quantity }) => quantity === 'speed_p50');
+const FIRST_COLUMNS = RESULT_COLUMNS.filter((column) => !LATER_COLUMNS.includes(column));
+
+const listHeadings = ({ csvName }: ResultColumn): string[] => [csvName, `${csvName}_low`, `${csvName}_high`];
+const HEADINGS = [
+  'round',
+  'time',
+  'routers',
+  'model',
+  'task',
+  ...FIRST_COLUMNS.flatMap(listHeadings),
+  'latency_of',
+  'withheld',
+  ...LATER_COLUMNS.flatMap(listHeadings),
+  'latency_limit_s',
+];
 const MAX_DECIMALS = 6;
 
 /** A spreadsheet can read these names as a formula, a number, a truth value or a date, even in quotes. */
@@ -36,9 +51,13 @@ function formatRows(result: PublishedSignal): string[] {
   const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
   return [...Object.keys(entries), ...reasons.keys()].sort().map((key) => {
     const { model, task } = splitSignalKey(key);
-    const values = RESULT_COLUMNS.flatMap((column) => formatCells(readCell(result, key, column)));
+    const [values, laterValues] = [FIRST_COLUMNS, LATER_COLUMNS].map((columns) =>
+      columns.flatMap((column) => formatCells(readCell(result, key, column))),
+    );
     const notes = [result.latency_of ?? 'all', reasons.get(key) ?? ''];
-    return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, ...notes].join(',');
+    const limit = reasons.has(key) ? undefined : result.details[key].latency_limit_s;
+    const later = [...laterValues, limit === undefined ? '' : formatNumber(limit)];
+    return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, ...notes, ...later].join(',');
   });
 }
 

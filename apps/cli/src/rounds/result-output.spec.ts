@@ -119,6 +119,32 @@ describe('with two pooled rounds of histograms', () => {
   });
 });
 
+describe('with speed, and a router that reports milliseconds', () => {
+  const measures = ['success', 'latency', 'speed'];
+  const fields = buildSignedFields(createSignedLayout({ measures, pairs: { models: ['m'], maxRequests: 1 } }));
+  const layout = { keys: ['m:t'], fields, max_requests_per_router: 10_000 } as RoundLayout;
+  const request = { model: 'm', task: 't', success: true, latency_s: 2, output_tokens: 128 };
+  const rows = Array.from({ length: 5000 }, (_, i) => (i < 50 ? { ...request, latency_s: 2048 } : request));
+  const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance: 0 } as const;
+  const served = serveSignal(createResult(), [{ round: 1, timeMs: 0, participants: 6, layout, source }]);
+
+  it.each([/tokens\/s\n.* 2\.1\d ±[\d.]+\* +- +6\d \(\d+–\d+\)\n/, /\* marks a mean/, /Speed is the median/])(
+    'shows %s in the table',
+    (pattern) => {
+      expect(formatResultTable(served, layout)).toMatch(pattern);
+    },
+  );
+
+  it('appends the speed and the limit to the released columns of the CSV', () => {
+    const [headings, cells] = formatResultCsv([served])
+      .split('\n')
+      .map((line) => line.split(',').slice(27));
+    const speed = 'speed_p50_tokens_per_s';
+    expect(headings).toEqual(['withheld', speed, `${speed}_low`, `${speed}_high`, 'latency_limit_s']);
+    expect(cells.slice(1).map(Number)).toEqual([64, 56, 72, 16].map((value) => expect.closeTo(value, -1)));
+  });
+});
+
 it.each([
   ['=1+1', `"'=1+1"`],
   ['@cf/llama', `"'@cf/llama"`],
@@ -137,5 +163,5 @@ it.each([
 it("states each round's definition of latency in the CSV", () => {
   const before = { ...createResult(), withheld: [] };
   const lines = formatResultCsv([before, { ...before, latency_of: 'successes' }]).split('\n');
-  expect(lines.map((line) => line.split(',').at(-2))).toEqual(['latency_of', 'all', 'successes']);
+  expect(lines.map((line) => line.split(',')[26])).toEqual(['latency_of', 'all', 'successes']);
 });

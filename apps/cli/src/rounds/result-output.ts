@@ -6,9 +6,14 @@ import {
   COST_NOTE,
   describeClosedPairs,
   type DisplayedValue,
+  findHistogram,
   formatRange,
+  isPercentile,
+  LIMITED_MARK,
+  LIMITED_NOTE,
   LOWER_BOUND_NOTE,
   ROWS_PER_NODE,
+  SPEED_NOTE,
 } from '@secagg/schema/internal';
 import { ROWS_PER_LOCAL_NODE } from '../local-fleet/options';
 import { alignColumns } from '../output';
@@ -66,17 +71,20 @@ function formatTitle({ signal, pooled }: PublishedSignal): string {
 function formatPairs(served: PublishedSignal, layout: Layout): string[] {
   const keys = Object.keys(served.signal.reward_signals);
   if (keys.length === 0) return [];
-  const hasPercentiles = layout.fields.some(({ name }) => name === 'latency_knot');
-  const columns = RESULT_COLUMNS.filter(({ quantity }) => hasPercentiles || !quantity.startsWith('latency_p'));
+  const columns = RESULT_COLUMNS.filter(
+    ({ quantity }) => !isPercentile(quantity) || findHistogram(layout.fields, quantity.split('_')[0]),
+  );
   const cells = keys.map((key) => columns.map((column) => readCell(served, key, column)));
   const lines = alignColumns([
     ['model:task', ...columns.map(({ heading }) => heading)],
-    ...keys.map((key, i) => [key, ...cells[i].map(formatCell)]),
+    ...keys.map((key, i) => [key, ...cells[i].map((cell) => formatCell(cell) + (cell?.unlimited ? LIMITED_MARK : ''))]),
   ]);
   lines.push('Margins and ranges are 95% intervals.', ...describeLimits(layout));
   if (served.latency_of === 'successes') lines.push('Latency covers only successful requests.');
   if (cells.flat().some((cell) => cell?.high === Infinity)) lines.push(LOWER_BOUND_NOTE);
+  if (cells.flat().some((cell) => cell?.unlimited)) lines.push(LIMITED_NOTE);
   if (keys.some((key) => served.signal.reward_signals[key].cost_efficiency !== undefined)) lines.push(COST_NOTE);
+  if (keys.some((key) => served.details[key].speed_interval)) lines.push(SPEED_NOTE);
   if (cells.flat().includes(undefined)) lines.push('- marks a value that is withheld or not collected.');
   return lines;
 }

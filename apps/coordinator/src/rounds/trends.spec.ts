@@ -1,3 +1,7 @@
+import { decodeSums } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { createSignedRoundLayout, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { buildTrends } from './trends';
 
 describe('when the second round counts only the latency of successes', () => {
@@ -22,4 +26,34 @@ describe('when the second round counts only the latency of successes', () => {
   it('continues the other trends', async () => {
     expect((await buildTrends(store, 'c', 'success_rate', 10)).requests).toEqual({ 'm:t': [1000, 1000] });
   });
+});
+
+it('follows the served mean latency, which limits slow requests', async () => {
+  const signed = createSignedLayout({
+    measures: ['success', 'latency', 'speed'],
+    pairs: { models: ['m'], maxRequests: 1 },
+  });
+  const layout = createSignedRoundLayout(['m:t'], signed);
+  const request = { model: 'm', task: 't', success: true };
+  const source = sumRows(
+    layout,
+    [
+      [{ ...request, latency_s: 2 }, 9000],
+      [{ ...request, latency_s: 2048 }, 100],
+    ],
+    0,
+    unsafeSeededRandom('none'),
+  );
+  const header = { aggregation_round: 1, cluster_hash: '', timestamp: '', participant_count: 6 };
+  const result = {
+    ...decodeSums(layout, source.sums, { noiseVariance: 0, header }),
+    privacy: {},
+    latency_of: 'successes',
+  };
+  const store = {
+    finishedRounds: async () => [{ key: '1', round: 1, finishedAtMs: 1 }],
+    signal: async () => JSON.stringify(result),
+  } as unknown as Parameters<typeof buildTrends>[0];
+  const { keys } = await buildTrends(store, 'c', 'avg_latency', 1, async (round) => ({ round, layout, source }));
+  expect(keys['m:t'][0]?.[0]).toBeCloseTo(2.15, 1);
 });

@@ -1,13 +1,22 @@
 /** Lists one measure of every model–task pair across a cluster's latest results. */
 import { type PublishedSignal, type Trends } from '@secagg/client';
-import { isPlaceholder } from '@secagg/schema/internal';
+import { serveSignal } from '@secagg/client/internal';
+import { isPlaceholder, type StoredRound } from '@secagg/schema/internal';
 import { type RoundStore } from '../store/round-store';
 
+function readLimitedMean(served: PublishedSignal | undefined, key: string): [number, number] | undefined {
+  const details = served?.details[key];
+  if (!served || details?.latency_limit_s === undefined || details.latency_withheld) return undefined;
+  return [served.signal.reward_signals[key].avg_latency, details.standard_errors.avg_latency];
+}
+
+/** @param findRound returns a round's sums, from which the served mean latency follows */
 export async function buildTrends(
   store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
   cluster: string,
   measure: Trends['measure'],
   limit: number,
+  findRound?: (round: number) => Promise<StoredRound | undefined>,
 ): Promise<Trends> {
   const rounds: Trends['rounds'] = [];
   let keys: Trends['keys'] = {};
@@ -18,7 +27,10 @@ export async function buildTrends(
   for (const { key, round, finishedAtMs } of records.reverse()) {
     const text = await store.signal(key);
     if (text === undefined) continue;
-    const { signal, details, robust, latency_of } = JSON.parse(text) as PublishedSignal;
+    const stored = JSON.parse(text) as PublishedSignal;
+    const { signal, details, robust, latency_of } = stored;
+    const source = measure === 'avg_latency' && latency_of ? await findRound?.(round) : undefined;
+    const served = source && serveSignal(stored, undefined, source);
     if (measure === 'avg_latency' && latency_of !== latencyOf) {
       // Restart the series, because a new definition would look like a change in the models.
       latencyOf = latency_of;
@@ -32,7 +44,7 @@ export async function buildTrends(
       const counts = (requests[name] ??= []);
       while (series.length < rounds.length) series.push(null);
       while (counts.length < rounds.length) counts.push(null);
-      series.push([value, details[name]?.standard_errors[measure] ?? 0]);
+      series.push(readLimitedMean(served, name) ?? [value, details[name]?.standard_errors[measure] ?? 0]);
       const measured = latencyOf
         ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
         : entry.total_samples;

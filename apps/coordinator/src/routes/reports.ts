@@ -103,7 +103,9 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       },
       async handle({ params: { cluster }, query: { measure, rounds } }) {
         requireCluster(journal.state.view, cluster);
-        return jsonReply(await buildTrends(store, cluster, measure, rounds));
+        return jsonReply(
+          await buildTrends(store, cluster, measure, rounds, (round) => parts.regressions.findRound(cluster, round)),
+        );
       },
     }),
     defineOperation({

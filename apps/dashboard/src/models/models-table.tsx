@@ -4,7 +4,9 @@ import {
   COST_NOTE,
   describeClosedPairs,
   listClosedModels,
+  LIMITED_NOTE,
   LOWER_BOUND_NOTE,
+  SPEED_NOTE,
   type RegressionReport,
 } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
@@ -157,10 +159,14 @@ function Rows({ report, result, order: chosen, selected, onOrder, onSelect }: Ro
 
 function explainColumns(columns: readonly ColumnName[], result: PublishedSignal | undefined): string {
   const scope = result?.latency_of === 'successes' ? 'Latency covers only successful requests. ' : '';
+  const isLimited =
+    result?.pooled?.models?.some(({ estimates }) => estimates?.avg_latency?.unlimited) ||
+    Object.values(result?.details ?? {}).some(({ latency_limit_s: limit }) => limit);
   const notes: Partial<Record<ColumnName, string>> = {
     total_samples: LIMIT_NOTE,
-    avg_latency: scope + LOWER_BOUND_NOTE,
+    avg_latency: scope + LOWER_BOUND_NOTE + (isLimited ? ` ${LIMITED_NOTE}` : ''),
     cost_efficiency: COST_NOTE,
+    speed_p50: SPEED_NOTE,
     comparison:
       'The net win rate is wins minus losses per comparison with the other watched models, in its own period.',
   };

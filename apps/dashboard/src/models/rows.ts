@@ -4,6 +4,8 @@ import {
   type DisplayedQuantity,
   type DisplayedValue,
   formatRange,
+  isPercentile,
+  LIMITED_MARK,
   type ModelProfile,
   readDisplayedValue,
   readPercentile,
@@ -33,6 +35,7 @@ export const COLUMNS: Readonly<Record<ColumnName, Definition>> = {
   latency_p95: { title: 'p95 (s)', isLowerBetter: true },
   avg_latency: { title: 'Mean latency (s)', isLowerBetter: true, measure: 'latency' },
   cost_efficiency: { title: 'USD/1M tokens', factor: 1e6, isLowerBetter: true },
+  speed_p50: { title: 'Tokens/s' },
   comparison: { title: 'Net win rate', measure: 'comparison' },
 };
 const NAMES = Object.keys(COLUMNS) as ColumnName[];
@@ -56,15 +59,16 @@ export interface Order {
 function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
   if (!shown || shown.isWithheld) return undefined;
   const { value, error, low, high } = shown;
-  if (high === Infinity) return { text: formatRange(shown), sortValue: low };
+  const mark = shown.unlimited ? LIMITED_MARK : '';
+  if (high === Infinity) return { text: formatRange(shown) + mark, sortValue: low };
   if (error === undefined) return { text: formatRange(shown), sortValue: value };
   const { factor = 1, max } = COLUMNS[column];
-  return { text: formatEstimate({ value: factor * value, error: factor * error }, Infinity, max), sortValue: value };
+  const text = formatEstimate({ value: factor * value, error: factor * error }, Infinity, max);
+  return { text: text + mark, sortValue: value };
 }
 
 function readProfile(profile: ModelProfile, quantity: DisplayedQuantity): DisplayedValue | undefined {
-  if (quantity === 'latency_p50') return readPercentile(profile, 'p50');
-  if (quantity === 'latency_p95') return readPercentile(profile, 'p95');
+  if (isPercentile(quantity)) return readPercentile(profile, quantity);
   const estimate = profile.estimates?.[quantity];
   return estimate && { ...estimate, high: estimate.high ?? Infinity };
 }

@@ -4,8 +4,11 @@ import {
   COST_NOTE,
   describeClosedPairs,
   formatRange,
+  LIMITED_MARK,
+  LIMITED_NOTE,
   LOWER_BOUND_NOTE,
   readDisplayedValue,
+  SPEED_NOTE,
 } from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
 import { type Estimate, formatEstimate, isKnown, LIMIT_NOTE, RATE_LIMIT } from './format';
@@ -37,7 +40,10 @@ function listRows(published: PublishedSignal) {
     const read = (measure: Quantity): Estimate | undefined => readEstimate(published, key, measure);
     const success = read('success_rate') as Estimate;
     const median = readDisplayedValue(published, key, 'latency_p50');
-    return { ...splitPair(key), read, success, median, rank: isKnown(success, RATE_LIMIT) ? success.value : -Infinity };
+    const speed = readDisplayedValue(published, key, 'speed_p50');
+    const isLimited = readDisplayedValue(published, key, 'avg_latency')?.unlimited !== undefined;
+    const rank = isKnown(success, RATE_LIMIT) ? success.value : -Infinity;
+    return { ...splitPair(key), read, success, median, speed, isLimited, rank };
   });
   return rows.sort((a, b) => (a.task === b.task ? b.rank - a.rank : a.task < b.task ? -1 : 1));
 }
@@ -46,16 +52,17 @@ function listRows(published: PublishedSignal) {
 function buildColumn(rows: readonly Row[], measure: Quantity, title: string): Column<Row>[] {
   const estimates = rows.map(({ read }) => read(measure));
   const { limit, max } = getBounds(measure, estimates);
-  const cell = ({ read }: Row): string => {
+  const cell = ({ read, isLimited }: Row): string => {
     const estimate = read(measure);
-    return estimate ? formatEstimate(estimate, limit, max) : '–';
+    const mark = isLimited && measure === 'avg_latency' ? LIMITED_MARK : '';
+    return estimate ? formatEstimate(estimate, limit, max) + mark : '–';
   };
   return estimates.some(Boolean) ? [{ title, kind: 'number', cell }] : [];
 }
 
-function buildMedianColumn(rows: readonly Row[]): Column<Row>[] {
-  const cell = ({ median }: Row): string => (median ? formatRange(median) : '–');
-  return rows.some(({ median }) => median) ? [{ title: 'Median latency (s)', kind: 'number', cell }] : [];
+function buildMedianColumn(rows: readonly Row[], name: 'median' | 'speed', title: string): Column<Row>[] {
+  const cell = ({ [name]: median }: Row): string => (median ? formatRange(median) : '–');
+  return rows.some((row) => row[name]) ? [{ title, kind: 'number', cell }] : [];
 }
 
 const OTHER_MEASURES = Object.entries(MEASURE_LABELS).filter(([name]) => name !== 'success_rate');
@@ -91,9 +98,10 @@ function Models({ signal }: { signal: PublishedSignal }) {
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
           { title: 'Success', under: axis, kind: 'lead', cell: ({ success }) => <ErrorBar {...success} {...scale} /> },
           ...OTHER_MEASURES.flatMap(([name, title]) => [
-            ...(name === 'avg_latency' ? buildMedianColumn(rows) : []),
+            ...(name === 'avg_latency' ? buildMedianColumn(rows, 'median', 'Median latency (s)') : []),
             ...buildColumn(rows, name as Quantity, title),
           ]),
+          ...buildMedianColumn(rows, 'speed', 'Tokens/s'),
           ...buildColumn(rows, 'total_samples', 'Requests'),
         ]}
       />
@@ -104,6 +112,8 @@ function Models({ signal }: { signal: PublishedSignal }) {
         {` ${LIMIT_NOTE}`}
         {rows.some(({ read }) => read('cost_efficiency')) ? ` ${COST_NOTE}` : ''}
         {rows.some(({ read }) => read('avg_latency')?.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
+        {rows.some(({ isLimited }) => isLimited) ? ` ${LIMITED_NOTE}` : ''}
+        {rows.some(({ speed }) => speed) ? ` ${SPEED_NOTE}` : ''}
         {withheld > 0
           ? ` ${withheld} model–task ${withheld === 1 ? 'pair was' : 'pairs were'} withheld ` +
             'because of too few requests relative to the noise.'

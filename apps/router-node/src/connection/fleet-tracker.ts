@@ -39,6 +39,8 @@ export class FleetTracker {
   private refreshing: Promise<void> | undefined;
   /** Called when documents are rejected, because the error may contain evidence of misbehaviour. */
   onRejected: (error: unknown, view: FleetView) => void = () => undefined;
+  /** Called when newer documents are accepted. */
+  onAccepted: (view: FleetView) => void = () => undefined;
 
   constructor(
     private readonly authorityKey: Uint8Array,
@@ -239,8 +241,9 @@ export class FleetTracker {
     });
     this.commit(taken);
     if (taken.some((events) => events.length > 0)) {
-      const { policy, roster } = this.view as FleetView;
-      this.log.info({ policy: policy.version, roster: roster.version }, 'fleet documents accepted');
+      const view = this.view as FleetView;
+      this.log.info({ policy: view.policy.version, roster: view.roster.version }, 'fleet documents accepted');
+      this.onAccepted(view);
     }
   }
 

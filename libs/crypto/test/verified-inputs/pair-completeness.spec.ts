@@ -49,10 +49,12 @@ it('proves no data, and any request or comparison up to its limit', () => {
     quality: optional(fraction),
     cost_usd: optional(fc.constantFrom(0, 0.0007, 1e4)),
     tokens: fc.constant(100),
+    output_tokens: optional(fc.constantFrom(99, 100, 1e9)),
   });
   fc.assert(
     fc.property(settings, fc.constantFrom('requests', 'signals'), request, fraction, (options, input, row, load) => {
-      const terms = createPairTerms({ ...options, input });
+      const speed = input === 'requests' && row.output_tokens ? ['speed'] : [];
+      const terms = createPairTerms({ ...options, input, measures: [...options.measures, ...speed] });
       const { vector } = accumulate(terms.layout, [
         { ...row, ...WATCHED },
         { ...row, model: 'm', task: 'general' },

@@ -18,13 +18,13 @@ export function createPairTerms(options: PairOptions = {}): InputTerms & { layou
   const signed = createSignedLayout({ ...options, pairs: { models: ['m'], maxRequests: limit, minimum } });
   const total = sumPairLimits(keys, limit);
   const limits = { max_requests_per_router: total, max_requests_per_pair: limit, max_participants: 1000 };
-  const presence = minimum && { version: signed.version, pair_minimum: minimum };
+  const version2 = signed.version && { version: signed.version, ...(minimum && { pair_minimum: minimum }) };
   const layout = {
     keys,
     fields: buildSignedFields(signed),
     input: signed.input,
     ...limits,
-    ...presence,
+    ...version2,
     word_bits: 47,
   };
   return { layout, maxScored: total, variance: { numerator: (noise * requestNorm(layout)) ** 2, denominator: 1 } };

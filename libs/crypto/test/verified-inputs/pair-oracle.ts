@@ -1,6 +1,6 @@
 /**
- * The statement for a watched pair and a signed pair with the default fields, in BigInt. The coefficients were derived
- * by hand from docs/design/verified-inputs.md.
+ * The statement for a watched pair and a signed pair with the default fields or with speed, in BigInt. The coefficients
+ * were derived from docs/design/verified-inputs.md.
  */
 import { type InputTerms } from '../../src';
 
@@ -18,6 +18,7 @@ const INEQUALITIES: Record<string, Record<string, bigint>[]> = {
     { quality_samples: 5n, quality: 2n },
   ],
   requests: [...SHARED, { successes: 3n, samples: 3n, latency_knot: -4n }, { samples: 3n, cost_knot: -4n }],
+  speed: [...SHARED, { successes: 3n, samples: 3n, speed_knot: -8n }],
   signals: [
     ...SHARED.slice(0, 2),
     { latency_samples: 1n, latency: -1n },

@@ -16,8 +16,11 @@ describe.each([
   ['requests', 1],
   ['requests', 0],
   ['signals', 1],
+  ['speed', 1],
 ] as const)('with %s and %i times the sensitivity as noise', (input, noise) => {
-  const terms = createPairTerms({ input, noise });
+  const terms = createPairTerms(
+    input === 'speed' ? { measures: ['success', 'quality', 'speed'], noise } : { input, noise },
+  );
   const statement = buildPairStatement(terms);
   const proofs = InputProofs.create(terms, committee, 47);
   const forms = listForms(terms, input);
@@ -123,7 +126,8 @@ describe('at the limits of the terms', () => {
     Array.from({ length }, (_, i) => `${i}:${i < 512 ? 'general' : 'secagg.watch'}`);
 
   it.each(['requests', 'signals'] as const)('meets the stated error bounds for %s', (input) => {
-    const choices = [{}, { measures: ['success', 'latency', 'cost'] }];
+    const speed = input === 'requests' ? [{ measures: ['success', 'latency', 'quality', 'cost', 'speed'] }] : [];
+    const choices = [{}, { measures: ['success', 'latency', 'cost'] }, ...speed];
     for (const options of [...choices, ...choices.map((each) => ({ ...each, minimum: MINIMUM }))]) {
       const terms = createPairTerms({ input, ...options, keys: listKeys(768) });
       expect(findTermsProblem(terms)).toBeUndefined();

@@ -40,7 +40,7 @@ export interface ObservationRow {
   readonly taskOrigin?: TaskOrigin;
   /** True if only the mark of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
   readonly hasUnverifiedMark?: boolean;
-  /** The login that made the call, and its token counts, which are 0 if unknown. Rounds use neither. */
+  /** The login that made the call, and its token counts, which are 0 if unknown. Rounds use only the output tokens. */
   readonly call?: { readonly caller?: string | undefined; readonly usage?: TokenUsage | undefined };
 }
 

@@ -1,6 +1,7 @@
 /** Reconciles the token counts and the cost of a call, because reporters disagree on whether totals include their parts. */
 import { type TokenUsage } from '@secagg/priors/internal';
 import { type RewardObservation } from '@secagg/schema';
+import { countOutputTokens } from '@secagg/schema/internal';
 import { asNumber, asObject, type JsonObject } from './json-values';
 
 type ReportedTokens = Partial<Record<keyof TokenUsage | 'reasoning' | 'total', unknown>>;
@@ -68,9 +69,14 @@ export function readPayloadUsage(payload: JsonObject): TokenUsage {
 
 /** The size of the prompt is known only if the observation has both the total and the length of the answer. */
 export function readObservationUsage(observation: RewardObservation): TokenUsage | undefined {
-  const { tokens = 0, output_tokens: output, reasoning_tokens: reasoning = 0 } = observation;
+  const output = countOutputTokens(observation);
   if (output === undefined) return undefined;
-  const { cache_read_tokens: cacheRead, cache_write_tokens: cacheWrite } = observation;
-  const wholeOutput = reasoning > output ? output + reasoning : output;
-  return toTokenUsage({ input: tokens - wholeOutput, output: wholeOutput, cacheRead, cacheWrite });
+  const { tokens = 0, cache_read_tokens: cacheRead, cache_write_tokens: cacheWrite } = observation;
+  return toTokenUsage({ input: tokens - output, output, cacheRead, cacheWrite });
 }
+
+/** Adds the length of the answer, from which a round derives the speed. A plain observation states its own. */
+export const addOutputTokens = (observation: RewardObservation, usage: TokenUsage | undefined): RewardObservation =>
+  usage?.output && observation.output_tokens === undefined
+    ? { ...observation, output_tokens: Math.round(usage.output) }
+    : observation;

@@ -43,6 +43,15 @@ export interface KeyDetails {
    * added when a result is served, and are not part of `signal.json`.
    */
   readonly latency_intervals?: Readonly<Record<'mean' | 'p50' | 'p95', { low: number; high: number | null }>>;
+  /**
+   * Present if the served `avg_latency` counts slower requests as this many seconds. `unclamped` then has the mean
+   * without that limit. It is not part of `signal.json`.
+   */
+  readonly latency_limit_s?: number;
+  /** The estimated median of the output tokens per second. Absent if it is not collected, or hidden by the noise. */
+  readonly speed_p50?: number;
+  /** The 95% interval of `speed_p50`, which is served like `latency_intervals`. */
+  readonly speed_interval?: { low: number; high: number | null };
   /** For each mean that was decoded from a histogram, the value above which it omits rare requests. */
   readonly highest_knots?: Readonly<Partial<Record<Mean, number>>>;
 }
@@ -134,7 +143,7 @@ export class EntryBuilder {
   private readonly standardErrors: RewardSignal;
   private readonly clamped: Mean[] = [];
   private isLatencyWithheld = false;
-  private percentiles: Pick<KeyDetails, 'latency_p50' | 'latency_p95'> = {};
+  private percentiles: Pick<KeyDetails, 'latency_p50' | 'latency_p95' | 'speed_p50'> = {};
   private highestKnots: KeyDetails['highest_knots'];
 
   /** @param samples The unrounded sample count. */
@@ -161,6 +170,10 @@ export class EntryBuilder {
     if (measure !== 'avg_latency') return;
     const [median, tail] = [0.5, 0.95].map((fraction) => estimateQuantile(KNOTS.latency, shares, fraction));
     this.percentiles = { latency_p50: median, latency_p95: tail };
+  }
+
+  addSpeed({ shares }: HistogramEstimate): void {
+    this.percentiles = { ...this.percentiles, speed_p50: estimateQuantile(KNOTS.speed, shares, 0.5) };
   }
 
   /** Uses the bound as a placeholder, so that a router that ignores `withheld` does not prefer an unmeasured model. */
@@ -196,6 +209,7 @@ interface LocatedField {
 /** The position of each measure among a key's coordinates, which is the same for all keys of a layout. */
 interface KeyPositions {
   readonly samples: LocatedField | undefined;
+  readonly speed: Histogram | undefined;
   readonly means: readonly {
     readonly measure: Mean;
     readonly sum: LocatedField | undefined;
@@ -211,6 +225,7 @@ function locateMeasures(fields: readonly FieldSpec[]): KeyPositions {
   };
   return {
     samples: locate('samples'),
+    speed: findHistogram(fields, 'speed'),
     means: MEASURES.map(({ name, mean }) => ({
       measure: mean,
       sum: locate(name),
@@ -223,6 +238,9 @@ function locateMeasures(fields: readonly FieldSpec[]): KeyPositions {
 function readCount({ field, offset }: LocatedField, sums: Float64Array, noise: number): Count {
   return { units: sums[offset], requests: sums[offset] / field.scale, standardError: noise / field.scale };
 }
+
+const readHistogram = (histogram: Histogram, sums: Float64Array, noise: number): HistogramEstimate | undefined =>
+  decodeHistogram(histogram.knots, readKnotCounts(histogram, sums, 0), noise / histogram.scale);
 
 /** @param sums This key's coordinates. */
 function decodeKey(
@@ -240,7 +258,7 @@ function decodeKey(
   for (const { measure, sum, denominator, histogram } of positions.means) {
     let why: Withheld['reason'] | undefined;
     if (histogram) {
-      const estimate = decodeHistogram(histogram.knots, readKnotCounts(histogram, sums, 0), noise / histogram.scale);
+      const estimate = readHistogram(histogram, sums, noise);
       if (estimate) published.addHistogram(measure, estimate);
       else why = noise > 0 ? 'noise' : 'no_samples';
     } else if (sum && denominator) {
@@ -253,6 +271,8 @@ function decodeKey(
     withheld.push({ key, measure, reason: why });
     if (measure === 'avg_latency') published.withholdLatency(sum?.field);
   }
+  const speed = positions.speed && readHistogram(positions.speed, sums, noise);
+  if (speed) published.addSpeed(speed);
   return { withheld, published };
 }
 

@@ -15,15 +15,22 @@ export interface DisplayedValue {
   readonly error?: number;
   /** Whether the signal withholds the value as mostly noise. Never show such a value without its interval. */
   readonly isWithheld?: boolean;
+  /** For a mean latency that limits slow requests, the mean without that limit. Show {@link LIMITED_MARK} with it. */
+  readonly unlimited?: number;
 }
 
-export type DisplayedQuantity = Measure | 'latency_p50' | 'latency_p95';
+type Percentile = 'latency_p50' | 'latency_p95' | 'speed_p50';
+export type DisplayedQuantity = Measure | Percentile;
 
 type PresentedResult = ScreenedResult<DecodedSums> & { readonly robust?: unknown };
-type Percentiles = Pick<KeyDetails, 'latency_p50' | 'latency_p95' | 'latency_intervals'>;
+type Percentiles = Pick<KeyDetails, Percentile | 'latency_intervals' | 'speed_interval'>;
 
 export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
 export const LOWER_BOUND_NOTE = '"At least" means that slower requests may be hidden.';
+export const LIMITED_MARK = '*';
+export const LIMITED_NOTE = `${LIMITED_MARK} marks a mean that counts slower requests as eight times the median.`;
+export const SPEED_NOTE =
+  'Speed is the median of output tokens per second of the whole call, for answers of at least 100 tokens.';
 
 /**
  * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
@@ -36,9 +43,13 @@ export function rateError(rate: number, noiseError: number, requests: number): n
   return Math.sqrt(noiseError ** 2 + (adjusted * (1 - adjusted)) / count);
 }
 
+export const isPercentile = (quantity: string): quantity is Percentile => /_p\d+$/.test(quantity);
+
 /** Reads a percentile of a pair's details or of a model's profile. A percentile without an interval is not shown. */
-export function readPercentile(source: Percentiles, name: 'p50' | 'p95'): DisplayedValue | undefined {
-  const [value, interval] = [source[`latency_${name}`], source.latency_intervals?.[name]];
+export function readPercentile(source: Percentiles, name: Percentile): DisplayedValue | undefined {
+  const { latency_intervals: latency, speed_interval: speed } = source;
+  const value = source[name];
+  const interval = { latency_p50: latency?.p50, latency_p95: latency?.p95, speed_p50: speed }[name];
   return value === undefined || !interval ? undefined : { value, low: interval.low, high: interval.high ?? Infinity };
 }
 
@@ -48,6 +59,7 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const isLatency = measure === 'avg_latency';
   if (isLatency && decoded.latency_withheld) return undefined;
   const published = isLatency && result.details[key].latency_withheld ? undefined : entry[measure];
+  if (isLatency && published === undefined && decoded.latency_limit_s !== undefined) return undefined;
   const estimate = published ?? decoded.unclamped[measure];
   if (estimate === undefined) return undefined;
 
@@ -61,7 +73,8 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const symmetric = { value, error, low, high, isWithheld: published === undefined };
   if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
   const interval = decoded.latency_intervals?.mean;
-  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity };
+  const mark = decoded.latency_limit_s !== undefined && { unlimited: decoded.unclamped.avg_latency };
+  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity, ...mark };
 }
 
 /**
@@ -75,9 +88,7 @@ export function readDisplayedValue(
   quantity: DisplayedQuantity,
 ): DisplayedValue | undefined {
   if (!Object.hasOwn(result.signal.reward_signals, key)) return undefined;
-  if (quantity === 'latency_p50') return readPercentile(result.details[key], 'p50');
-  if (quantity === 'latency_p95') return readPercentile(result.details[key], 'p95');
-  return readMeasure(result, key, quantity);
+  return isPercentile(quantity) ? readPercentile(result.details[key], quantity) : readMeasure(result, key, quantity);
 }
 
 function formatTwoDigits(value: number, round: (scaled: number) => number): string {

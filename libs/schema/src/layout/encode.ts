@@ -1,6 +1,6 @@
 import { SecaggError } from '../problems';
 import { joinKey } from '../signal/key';
-import { findMeasure, type MeasureSpec, readMeasure } from '../signal/measures';
+import { findMeasure, type MeasureSpec, readMeasure, SPEED } from '../signal/measures';
 import { type RewardObservation } from '../signal/observation';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
 import { isWatchKey } from '../signal/watch-keys';
@@ -12,6 +12,8 @@ import { getPairLimit } from './signed-pairs';
 
 /** The measure that a field sums or counts. A count is 1 for each request that has a value for its measure. */
 function findSource({ name: field }: FieldSpec) {
+  if (field === 'speed_knot')
+    return { field, name: SPEED.name, mean: undefined, isCount: true, knots: getKnots(field) };
   const { name, mean } = findMeasure(
     field === 'samples' || field === 'presence' ? 'successes' : field.replace(/_(samples|knot)$/, ''),
   ) as MeasureSpec;
@@ -111,7 +113,7 @@ export function encodeSignal(
     scaledBy = Math.min(scaledBy, factor);
     layout.fields.forEach((field, f) => {
       const { mean, isCount, knots } = getSource(field, f);
-      const value = entry[mean];
+      const value = mean && entry[mean];
       if (value !== undefined && !knots)
         vector[start + f] = encodeSum(field, isCount ? 1 : value, entry.total_samples * factor);
     });

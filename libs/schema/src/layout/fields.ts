@@ -33,7 +33,11 @@ export const countsLatencies = (fields: readonly FieldSpec[]): boolean =>
 
 /** Returns true if a layout's latency covers only successful requests. */
 export const omitsFailedLatencies = (fields: readonly FieldSpec[]): boolean =>
-  fields.some((field) => field.successes_only);
+  fields.some(({ name, successes_only }) => successes_only && name === 'latency_knot');
+
+/** Recognises version 2 of the signed layout in stored rounds and in the totals of cohorts, which state no version. */
+export const hasVersion2Fields = (fields: readonly FieldSpec[]): boolean =>
+  fields.some(({ name }) => name === 'presence' || name === 'speed_knot');
 
 /** Returns the count that is the denominator of a field's mean. */
 export const getDenominator = (name: keyof typeof DENOMINATOR, fields: readonly FieldSpec[]): FieldName =>
@@ -64,11 +68,11 @@ export const fieldSpecSchema = z
     centre_units: z.int().min(0).max(MAX_UNITS),
     /** Replaces `scale` for a shared comparison. Only the two quality fields of a signed layout have it. */
     comparison_scale: z.int().min(2).max(MAX_UNITS).optional(),
-    /** Makes a failed request add nothing to this field. Only the latency knots of signed pairs have it. */
+    /** Makes a failed request add nothing to this field. Only the latency and speed knots of signed pairs have it. */
     successes_only: z.literal(true).optional(),
   })
-  .refine((field) => !field.successes_only || field.name === 'latency_knot', {
-    error: 'is allowed only for latency_knot',
+  .refine((field) => !field.successes_only || field.name === 'latency_knot' || field.name === 'speed_knot', {
+    error: 'is allowed only for latency_knot and speed_knot',
     path: ['successes_only'],
   })
   .refine((field) => field.centre_units <= field.bound_units, {

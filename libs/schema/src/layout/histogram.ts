@@ -1,7 +1,7 @@
-/** Encodes and decodes latency and cost as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
+/** Encodes and decodes latency, cost and speed as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
 import { HISTOGRAM_MEASURES, toRecord } from '../signal/measures';
 
-/** The values at which a histogram counts requests, in seconds and in USD per token. */
+/** The values at which a histogram counts requests, in seconds, in USD per token and in tokens per second. */
 export const KNOTS = toRecord(HISTOGRAM_MEASURES, ({ name, histogram }) => [name, histogram.knots]);
 
 /** A layout repeats such a field once for each knot, so every field is still one coordinate. */

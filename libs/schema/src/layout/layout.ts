@@ -11,6 +11,7 @@ import {
   MAX_FIELDS,
   separatesComparisons,
 } from './fields';
+import { findHistogram } from './histogram';
 import { findPresence, type PresenceLayout } from './presence';
 import { clusterInputSchema, layoutVersionSchema } from './signed-layout';
 import { getMaxPairLimit, MAX_REQUESTS_PER_PAIR, pairMinimumSchema } from './signed-pairs';
@@ -98,6 +99,7 @@ function findVersionProblem(
   if (version && layout.max_requests_per_pair === undefined)
     return { path: 'version', message: 'requires max_requests_per_pair' };
   if (minimum && !version) return { path: 'pair_minimum', message: 'requires version 2' };
+  if (!version && findHistogram(layout.fields, 'speed')) return { path: 'fields', message: 'speed requires version 2' };
   const hasPresence = findPresence(layout.fields) >= 0;
   if (hasPresence === (minimum !== undefined)) return undefined;
   return { path: 'pair_minimum', message: 'must be present exactly if the fields include presence' };

@@ -4,9 +4,9 @@ import { MEASURES } from '../signal/measures';
 import { type DecodedSums, type DecodeOptions } from './decode';
 import { readDisplayedValue } from './displayed-values';
 import { decodeHistogram, KNOTS } from './histogram';
-import { addLatencyIntervals } from './latency-intervals';
 import { withholdNoisyValues } from './noisy-values';
-import { addRounds, decodeTotals, type LatencyCounts, type PoolableRound, readLatencyCounts } from './pool-rounds';
+import { addRounds, decodeTotals, type KnotTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
+import { serveHistograms } from './serve-histograms';
 
 const interval = z.object({ low: z.number(), high: z.number().nullable() });
 
@@ -15,7 +15,10 @@ export const modelProfileSchema = z.object({
   total_samples: z.number(),
   cost: z.object({ value: z.number(), standard_error: z.number() }).optional().describe('In USD per token.'),
   estimates: z
-    .record(z.string(), interval.extend({ value: z.number(), error: z.number().optional() }))
+    .record(
+      z.string(),
+      interval.extend({ value: z.number(), error: z.number().optional(), unlimited: z.number().optional() }),
+    )
     .optional()
     .describe("The fields of a signal's entry, each with its 95% interval and standard error. Omits withheld values."),
   latency_p50: z.number().optional(),
@@ -24,6 +27,8 @@ export const modelProfileSchema = z.object({
     .object({ mean: interval, p50: interval, p95: interval })
     .optional()
     .describe('The 95% intervals in seconds. `high` is null if only a lower bound is known.'),
+  speed_p50: z.number().optional().describe('In output tokens per second.'),
+  speed_interval: interval.optional(),
   latency_distribution: z
     .array(z.object({ latency_s: z.number(), share: z.number() }))
     .optional()
@@ -33,7 +38,7 @@ export type ModelProfile = z.infer<typeof modelProfileSchema>;
 
 const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
 
-function decodeDistribution(histogram: LatencyCounts | undefined): ModelProfile['latency_distribution'] {
+function decodeDistribution(histogram: KnotTotals | undefined): ModelProfile['latency_distribution'] {
   const estimate = histogram && decodeHistogram(KNOTS.latency, histogram.counts, histogram.error);
   return estimate?.shares.map((share, i) => ({ latency_s: KNOTS.latency[i], share }));
 }
@@ -43,8 +48,8 @@ function listEstimates(result: DecodedSums, key: string): ModelProfile['estimate
   for (const measure of ['total_samples' as const, ...MEASURES.map(({ mean }) => mean)]) {
     const shown = readDisplayedValue(result, key, measure);
     if (!shown || shown.isWithheld) continue;
-    const { value, error, low, high } = shown;
-    estimates[measure] = { value, error, low, high: high === Infinity ? null : high };
+    const { value, error, low, high, unlimited } = shown;
+    estimates[measure] = { value, error, low, high: high === Infinity ? null : high, ...(unlimited && { unlimited }) };
   }
   return estimates;
 }
@@ -55,13 +60,20 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
   const totals = addRounds(rounds, (key) => `${getModel(key)}:all`);
   // With this unit, a noisy latency does not also remove the model's cost.
   const privacy = { unit: 'request' };
-  const histograms = readLatencyCounts(layout, totals);
-  const decoded = addLatencyIntervals(decodeTotals(layout, totals, header), histograms);
+  const histograms = readKnotTotals(layout, totals, 'latency');
+  const decoded = serveHistograms(decodeTotals(layout, totals, header), layout, totals);
   const result = withholdNoisyValues({ ...decoded, privacy });
   const { signal, details } = result;
   const profiles = Object.keys(details).map((key): ModelProfile => {
     const { total_samples, cost_efficiency: value } = signal.reward_signals[key];
-    const { latency_p50, latency_p95, latency_intervals, standard_errors: errors } = details[key];
+    const {
+      latency_p50,
+      latency_p95,
+      latency_intervals,
+      speed_p50,
+      speed_interval,
+      standard_errors: errors,
+    } = details[key];
     return {
       model: getModel(key),
       total_samples,
@@ -70,6 +82,8 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
       latency_p50,
       latency_p95,
       latency_intervals,
+      speed_p50,
+      speed_interval,
       latency_distribution: decodeDistribution(histograms.get(key)),
     };
   });

@@ -107,19 +107,20 @@ export function decodeTotals(
   };
 }
 
-export interface LatencyCounts {
+export interface KnotTotals {
   /** The noisy number of requests at each knot. */
   readonly counts: readonly number[];
   /** The standard error of each count. */
   readonly error: number;
 }
 
-/** Returns the latency histogram of each total. The map is empty if the layout has no such histogram. */
-export function readLatencyCounts(
+/** Returns a measure's histogram in each total. The map is empty if the layout has no such histogram. */
+export function readKnotTotals(
   { fields }: PoolableRound['layout'],
   totals: ReadonlyMap<string, NoisySums>,
-): Map<string, LatencyCounts> {
-  const histogram = findHistogram(fields, 'latency');
+  measure: 'latency' | 'speed',
+): Map<string, KnotTotals> {
+  const histogram = findHistogram(fields, measure);
   if (!histogram) return new Map();
   return new Map(
     [...totals].map(([key, { sums, noiseVariance }]) => [

@@ -2,7 +2,7 @@
 import { type DecodedSums, isPlaceholder, type KeyDetails } from './decode';
 import { KNOTS } from './histogram';
 import { type ScreenedResult } from './noisy-values';
-import { type LatencyCounts } from './pool-rounds';
+import { type KnotTotals } from './pool-rounds';
 
 const WINDOW_KNOTS = 3;
 const MIN_WINDOW_ERRORS = 3;
@@ -10,7 +10,7 @@ const MIN_WINDOW_ERRORS = 3;
 const MIN_MEAN_ERRORS = 2;
 
 /** Returns the highest of the three adjacent knots with the most requests, if they stand out from the noise. */
-function estimateFromKnots({ counts, error }: LatencyCounts): number | undefined {
+function estimateFromKnots({ counts, error }: KnotTotals): number | undefined {
   const sums = counts
     .slice(WINDOW_KNOTS - 1)
     .map((_, first) => counts.slice(first, first + WINDOW_KNOTS).reduce((sum, count) => sum + count));
@@ -30,7 +30,7 @@ function estimateFromMean(noisy: KeyDetails | undefined): number | undefined {
  */
 export function fillRoughLatencies<Result extends ScreenedResult<DecodedSums>>(
   result: Result,
-  histograms: ReadonlyMap<string, LatencyCounts>,
+  histograms: ReadonlyMap<string, KnotTotals>,
 ): Result {
   const entries = Object.entries(result.signal.reward_signals);
   const isWithheld = (key: string): boolean => isPlaceholder(result.details[key], 'avg_latency');

@@ -164,7 +164,7 @@ describe('the schema of a round', () => {
 
 it.each([
   { measures: ['latency'] },
-  { measures: ['success', 'speed'] },
+  { measures: ['success', 'size'] },
   { latencyBoundSeconds: 0 },
   { latencyBoundSeconds: 1e5 },
   { costBoundUsdPerToken: 1.5e-9 },

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { SecaggError } from '../problems';
 import { compareKeys } from '../signal/key';
 import {
-  CONTINUOUS_MEASURE_NAMES,
+  DEFAULT_MEASURES,
   HISTOGRAM_MEASURES,
   MEASURES,
   SIGNED_MEASURES,
@@ -55,6 +55,10 @@ export const signedLayoutSchema = signedLayoutFields
   .refine(({ version, pairs }) => version !== undefined || !pairs?.minimum, {
     error: 'requires version 2',
     path: ['pairs', 'minimum'],
+  })
+  .refine(({ version, input, measures }) => !measures.includes('speed') || (version && input === 'requests'), {
+    error: 'speed requires version 2 and the input requests',
+    path: ['measures'],
   });
 /** The input, measures and bounds of a cluster, which determine the fields of its rounds. */
 export type SignedLayout = z.infer<typeof signedLayoutSchema>;
@@ -62,7 +66,7 @@ export type SignedLayout = z.infer<typeof signedLayoutSchema>;
 interface SignedLayoutOptions {
   /** Defaults to `requests`. */
   readonly input?: SignedLayout['input'];
-  /** In any order. Defaults to all four measures. */
+  /** In any order. Defaults to all except `speed`, which selects version 2 and needs `pairs` and requests. */
   readonly measures?: readonly string[];
   readonly latencyBoundSeconds?: number;
   readonly costBoundUsdPerToken?: number;
@@ -112,10 +116,10 @@ function toWholeUnits(value: number, perOne: number, max: number, name: string, 
  */
 export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLayout {
   const { input = 'requests', latencyBoundSeconds: latency, costBoundUsdPerToken: cost } = options;
-  const requested = options.measures ?? SIGNED_MEASURES;
+  const requested = options.measures ?? DEFAULT_MEASURES;
   const layout: SignedLayout = { input, measures: sortMeasures(requested) };
   if (layout.measures[0] !== 'success' || layout.measures.length !== new Set(requested).size) {
-    const others = `${CONTINUOUS_MEASURE_NAMES.slice(0, -1).join(', ')} and ${CONTINUOUS_MEASURE_NAMES.at(-1)}`;
+    const others = `${SIGNED_MEASURES.slice(1, -1).join(', ')} and ${SIGNED_MEASURES.at(-1)}`;
     const problem = `expected success and any of ${others}, got ${JSON.stringify(requested.join())}`;
     throw new SecaggError('invalid', `invalid measures: ${problem}`, { path: 'measures' });
   }
@@ -123,7 +127,12 @@ export function createSignedLayout(options: SignedLayoutOptions = {}): SignedLay
   if (cost !== undefined) layout.max_cost_nano_usd_per_token = toWholeUnits(cost, NANO, NANO, 'cost', 'USD per token');
   if (options.suites?.every((suite) => suite === 'rlwe-2048')) layout.units_per_request = NARROW_WORD_UNITS;
   if (options.pairs) layout.pairs = createSignedPairs(options.pairs);
-  if (layout.pairs?.minimum) layout.version = 2;
+  const hasSpeed = layout.measures.includes('speed');
+  if (hasSpeed && (input !== 'requests' || !layout.pairs))
+    throw new SecaggError('invalid', 'invalid measures: speed requires signed pairs and the input requests', {
+      path: 'measures',
+    });
+  if (hasSpeed || layout.pairs?.minimum) layout.version = 2;
   return layout;
 }
 
@@ -189,7 +198,7 @@ export function buildSignedFields(layout: SignedLayout, isSampled = false): Fiel
   );
   const histograms = withKnots.map(({ name, histogram }): FieldSpec => ({
     ...createCount(`${name}_knot`, Math.round(units * histogram.weight)),
-    ...(name === 'latency' && layout.pairs && { successes_only: true }),
+    ...(name !== 'cost' && layout.pairs && { successes_only: true }),
   }));
   return addComparisonScales([...linear, ...presence, ...histograms]).flatMap(
     (field) => getKnots(field.name)?.map(() => ({ ...field })) ?? field,

@@ -1,5 +1,5 @@
 /** Declares each measure that a round can aggregate. CONTRIBUTING.md, "Add a measure", explains how to extend it. */
-import { costPerToken, type RewardObservation } from './observation';
+import { costPerToken, countOutputTokens, type RewardObservation } from './observation';
 import { type RewardSignal } from './signal';
 
 interface Declaration {
@@ -89,8 +89,27 @@ export const MEASURES = [
   },
 ] as const satisfies readonly Declaration[];
 
+/**
+ * Output tokens per second of the whole call. A signal has no field for it, so it is not in {@link MEASURES}. It exists
+ * only as a histogram in version 2 of the signed layout, and results report its median in their details.
+ */
+export const SPEED = {
+  name: 'speed',
+  policyName: 'speed',
+  histogram: { knots: listKnots(1, 13), weight: 0.75 },
+  /** The latency of a shorter answer is mostly the wait for its first token. */
+  minOutputTokens: 100,
+} as const;
+
+function readSpeed(observation: RewardObservation): number | undefined {
+  const { success, latency_s: latency } = observation;
+  const tokens = countOutputTokens(observation) ?? 0;
+  // A latency of 0 means that the call was not timed.
+  return success && latency > 0 && tokens >= SPEED.minOutputTokens ? tokens / latency : undefined;
+}
+
 /** Returns a request's value for a measure. Unlike functions in the table, a switch can be inlined on the hot path. */
-export function readMeasure(name: MeasureSpec['name'], observation: RewardObservation): number | undefined {
+export function readMeasure(name: MeasureSpec['name'] | 'speed', observation: RewardObservation): number | undefined {
   switch (name) {
     case 'successes':
       return observation.success ? 1 : 0;
@@ -100,6 +119,8 @@ export function readMeasure(name: MeasureSpec['name'], observation: RewardObserv
       return observation.quality;
     case 'cost':
       return costPerToken(observation);
+    case 'speed':
+      return readSpeed(observation);
   }
 }
 
@@ -110,11 +131,14 @@ export type ContinuousMeasure = Exclude<MeasureSpec, { name: 'successes' }>;
 export const CONTINUOUS_MEASURES = MEASURES.filter((measure) => measure.name !== 'successes');
 export const OPTIONAL_MEASURES = MEASURES.filter((measure) => measure.count !== 'samples');
 export const BOUNDED_MEASURES = MEASURES.filter((measure) => measure.bound !== undefined);
-export const HISTOGRAM_MEASURES = MEASURES.filter((measure) => measure.histogram !== undefined);
-export type HistogramMeasureName = (typeof HISTOGRAM_MEASURES)[number]['name'];
+export const HISTOGRAM_MEASURES = [...MEASURES.filter((measure) => measure.histogram !== undefined), SPEED];
+/** The histograms whose mean is a field of a signal. */
+export type HistogramMeasureName = Exclude<(typeof HISTOGRAM_MEASURES)[number]['name'], 'speed'>;
 
+/** The measures that every input and every version of the signed layout supports. */
+export const DEFAULT_MEASURES = MEASURES.map(({ policyName }) => policyName);
 /** The names that a signed policy can list, in the required order. */
-export const SIGNED_MEASURES = MEASURES.map(({ policyName }) => policyName);
+export const SIGNED_MEASURES = [...DEFAULT_MEASURES, SPEED.policyName];
 export const CONTINUOUS_MEASURE_NAMES = CONTINUOUS_MEASURES.map(({ policyName }) => policyName);
 
 /** Returns the measure that a layout field sums, or undefined if the field is a count. */

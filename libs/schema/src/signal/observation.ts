@@ -25,12 +25,12 @@ export const RewardObservation = z
     cost_usd: quantity(1e6).optional(),
     /** The number of tokens that the cost covers, from 0 to 1e9. */
     tokens: wholeNumber(0, 1e9).optional(),
-    /** The length of the answer, including reasoning. It is used to predict costs, and never leaves the node. */
+    /** The length of the answer, including reasoning. It predicts costs, and enters the measure `speed` if signed. */
     output_tokens: wholeNumber(0, 1e9).optional(),
     /** The parts of the prompt that the provider read from its cache and wrote to it. They never leave the node. */
     cache_read_tokens: wholeNumber(0, 1e9).optional(),
     cache_write_tokens: wholeNumber(0, 1e9).optional(),
-    /** The part of the answer that was reasoning. It never leaves the node. */
+    /** The part of the answer that was reasoning. It leaves the node only as a part of the answer's length. */
     reasoning_tokens: wholeNumber(0, 1e9).optional(),
     /**
      * Identifies the end user, in 1 to 256 characters. It is used only to limit each requester's requests per round.
@@ -76,6 +76,12 @@ function withoutEmptyIds(value: unknown): unknown {
  */
 export const parseObservation = (value: unknown): RewardObservation =>
   parseOrRefuse(RewardObservation, withoutEmptyIds(withoutNulls(value)), 'observation');
+
+/** Returns the length of the answer including reasoning. A part cannot exceed the whole, so it is then an addition. */
+export function countOutputTokens(observation: RewardObservation): number | undefined {
+  const { output_tokens: output, reasoning_tokens: reasoning = 0 } = observation;
+  return output !== undefined && reasoning > output ? output + reasoning : output;
+}
 
 /** Returns a request's cost in USD per token, or undefined unless it has both a cost and a positive token count. */
 export function costPerToken(observation: Pick<RewardObservation, 'cost_usd' | 'tokens'>): number | undefined {

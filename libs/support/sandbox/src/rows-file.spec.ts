@@ -28,8 +28,8 @@ const semicolons = [
   'm;grün;1;1,7;0,005;374;44',
 ];
 const expected = [
-  { model: 'm', task: 'grün', success: true, latency_s: 1.7, cost_usd: 0.005, tokens: 418 },
-  { model: 'n', task: 'a, b', success: false, latency_s: 3.325, cost_usd: 0.25, tokens: 3 },
+  { model: 'm', task: 'grün', success: true, latency_s: 1.7, cost_usd: 0.005, tokens: 418, output_tokens: 44 },
+  { model: 'n', task: 'a, b', success: false, latency_s: 3.325, cost_usd: 0.25, tokens: 3, output_tokens: 2 },
 ];
 
 describe('CSV', () => {

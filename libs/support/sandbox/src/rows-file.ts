@@ -231,7 +231,7 @@ class Numbers {
   }
 }
 
-const TOKENS = ['tokens', 'context_tokens', 'generated_tokens'];
+const TOKENS = ['tokens', 'context_tokens', 'generated_tokens', 'output_tokens'];
 export const OBSERVATION_COLUMNS: Columns = {
   needed: ['model', 'task', 'success', 'latency_s'],
   optional: ['quality', 'cost_usd', ...TOKENS],
@@ -251,11 +251,14 @@ function readCount(row: Row, column: string): number | undefined {
   return row.number(column);
 }
 
-/** Parses a row as an observation. Tokens can be given as a total, or as context and generated tokens. */
+/**
+ * Parses a row as an observation. Tokens can be given as a total, or as context and generated tokens. `output_tokens`
+ * is another name for the generated tokens, which include reasoning.
+ */
 export function parseRow(row: Row): RewardObservation {
   const success = row.value('success');
   const [latency_s, quality, cost_usd] = ['latency_s', 'quality', 'cost_usd'].map((name) => row.number(name));
-  const [tokens, context, generated] = TOKENS.map((name) => readCount(row, name));
+  const [tokens, context, generated, output = generated] = TOKENS.map((name) => readCount(row, name));
   return parseObservation({
     model: row.value('model'),
     task: row.value('task'),
@@ -263,7 +266,8 @@ export function parseRow(row: Row): RewardObservation {
     latency_s,
     quality,
     cost_usd,
-    tokens: tokens ?? (context === undefined || generated === undefined ? undefined : context + generated),
+    tokens: tokens ?? (context === undefined || output === undefined ? undefined : context + output),
+    output_tokens: output,
   });
 }
 

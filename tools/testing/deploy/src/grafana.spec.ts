@@ -104,6 +104,9 @@ const series: Readonly<Record<string, string>> = {
   [result('quality', 'code')]: always(0.75),
   [result('cost_usd_per_token', 'code')]: always(0.5),
   [result('latency_median_seconds', 'code')]: always(1.5),
+  [result('speed_median_tokens_per_second', 'code')]: always(50),
+  [result('speed_median_tokens_per_second', 'code', 'low')]: always(44),
+  [result('speed_median_tokens_per_second', 'code', 'high')]: always(56),
   // The second node still has an earlier result.
   [`router_fleet_result_age_seconds{${router('s')}, cluster="x"}`]: always(90_000),
   [result('requests', 'code', 'value', 's')]: always(900),
@@ -141,6 +144,13 @@ const expected: Readonly<Record<string, readonly (readonly Sample[])[]>> = {
   'Quality by model': [[['{cluster="x", model="small"}', 0.75]]],
   'Cost of 1M tokens by model': [[['{cluster="x", model="small"}', 500_000]]],
   'Median latency by model and task': [[['{cluster="x", model="small", task="code"}', 1.5]]],
+  'Median speed by model and task': [
+    [['{cluster="x", model="small", task="code"}', 50]],
+    [
+      ['{cluster="x", estimate="low", model="small", task="code"}', 44],
+      ['{cluster="x", estimate="high", model="small", task="code"}', 56],
+    ],
+  ],
   'Mean latency by model (at least)': [[['{cluster="x", model="small"}', 3]]],
   'Pairs missing from these panels': [[['{cluster="x"}', 2]]],
   'Privacy budget (epsilon)': [[['{cluster="x"}', 1.5]], [['{cluster="x"}', 4.5]]],

@@ -26,16 +26,23 @@ import { auditTwice, runRound } from './verified-rounds';
 const USAGE = { lone: [0, 100, 0, 0], shared: [40, 0, 100, 40], two: [100, 100, 0, 0] };
 const both = (verdict: string) => ({ first: verdict, second: verdict });
 
-function run(input: 'requests' | 'signals') {
-  const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum: { routers: 3, requests: 40 } };
+function run(input: 'requests' | 'signals', measures?: string[], hasMinimum = true) {
+  const minimum = hasMinimum ? { routers: 3, requests: 40 } : undefined;
+  const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum };
   const listRows = (r: number) =>
     Object.entries(USAGE).flatMap(([model, counts]) =>
-      Array.from({ length: counts[r] }, () => ({ model, task: 'general', success: true, latency_s: 2 })),
+      Array.from({ length: counts[r] }, () => ({
+        model,
+        task: 'general',
+        success: true,
+        latency_s: 2,
+        output_tokens: 100,
+      })),
     );
   const { fleet, round, transcript } = runRound({
     rho: 1,
     policy: { protocol_versions: [1, 5] },
-    cluster: { verified_inputs: undefined, layout: createSignedLayout({ input, pairs }) },
+    cluster: { verified_inputs: undefined, layout: createSignedLayout({ input, measures, pairs }) },
     plan: { keys: buildWatchKeys(['lone', 'two']) },
     encode: ({ config }, r) => accumulate(config.layout, listRows(r)).vector,
   });
@@ -58,6 +65,12 @@ it('accepts a round in which only the shared pair is open', () => {
 
 it('accepts such a round with signals', () => {
   expect(run('signals').audit()).toEqual(both('accepted'));
+});
+
+it.each([true, false])('accepts a round with speed (minimum: %s)', (hasMinimum) => {
+  const withSpeed = run('requests', ['success', 'latency', 'speed'], hasMinimum);
+  expect(withSpeed.audit()).toEqual(both('accepted'));
+  expect(withSpeed.result.details['shared:general'].speed_p50).toBeCloseTo(50, -1);
 });
 
 it('rejects the first opening as the transcript of the round', () => {

@@ -14,13 +14,22 @@ import { CASE_NAMES, caseContext, proveCase } from './verified-inputs';
 const LIMIT = 2500;
 const STD_DEV = 1000;
 const ROWS = [
-  { model: 'm', task: 'general', success: true, latency_s: 1.3, quality: 0.8, cost_usd: 0.002, tokens: 1000 },
+  {
+    model: 'm',
+    task: 'general',
+    success: true,
+    latency_s: 1.3,
+    quality: 0.8,
+    cost_usd: 0.002,
+    tokens: 1000,
+    output_tokens: 120,
+  },
   { model: 'm', task: 'general', success: false, latency_s: 30 },
   { model: '["m","n"]', task: 'secagg.watch', success: true, latency_s: 0, quality: 1 },
 ];
 
-function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum): object {
-  const signed = createSignedLayout({ input, pairs: { models: ['m'], maxRequests: LIMIT, minimum } });
+function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum, measures?: string[]): object {
+  const signed = createSignedLayout({ input, measures, pairs: { models: ['m'], maxRequests: LIMIT, minimum } });
   const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
   const total = sumPairLimits(keys, LIMIT);
   const limits = { max_requests_per_router: total, max_requests_per_pair: LIMIT, max_participants: 8 };
@@ -29,7 +38,8 @@ function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum): o
     fields: buildSignedFields(signed),
     input,
     ...limits,
-    ...(minimum && { version: signed.version, pair_minimum: minimum }),
+    ...(signed.version && { version: signed.version }),
+    ...(minimum && { pair_minimum: minimum }),
   };
   const terms = { layout: shape, maxScored: total, variance: { numerator: 2 * STD_DEV ** 2 - 1, denominator: 2 } };
   const layout = { ...shape, word_bits: verifiedWordBits(terms) };
@@ -60,5 +70,6 @@ export const generateSignedPairVectors = (): object => ({
     buildStatement('requests'),
     buildStatement('signals'),
     buildStatement('requests', { routers: 3, requests: 1 }),
+    buildStatement('requests', undefined, ['success', 'speed']),
   ],
 });

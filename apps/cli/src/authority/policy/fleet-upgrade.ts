@@ -15,7 +15,9 @@ type UpgradeOptions = Parameters<typeof applyPolicyOptions>[0] & {
 
 export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOptions, output: CommandOutput) {
   const { dir: directory, owners, readers, cluster = clusterName(onlyCluster(directory), directory) } = options;
-  const changesRounds = Boolean(owners ?? options.input ?? options.periods ?? options.minRoutersPerPair);
+  const changesRounds = Boolean(
+    owners ?? options.input ?? options.measures ?? options.periods ?? options.minRoutersPerPair,
+  );
   if (!changesRounds && !readers)
     throw new UsageError(
       'pass --owners one|several or --readers members|anyone; or pass --input requests, or --input signals if any router sends precomputed signals',
@@ -26,7 +28,8 @@ export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOp
   const { hash } = directory.record().clusters[cluster];
   // Signed pairs and signed reads came with the same release.
   const needsPairs = owners !== undefined || readers === 'members';
-  const release = (options.minRoutersPerPair ?? 1) > 1 ? '0.8.0' : needsPairs ? '0.7.0' : '0.6.0';
+  const needsVersion2 = (options.minRoutersPerPair ?? 1) > 1 || options.measures?.includes('speed');
+  const release = needsVersion2 ? '0.8.0' : needsPairs ? '0.7.0' : '0.6.0';
   const oldNodes =
     (changesRounds || needsPairs) &&
     (await withCoordinator(url, { directory }, (client) => describeOldNodes(client, release)));

@@ -10,6 +10,7 @@ import {
   type ObservationRow as ReportedRow,
   type RowOutcome,
 } from '@secagg/gateway-formats/rows';
+import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
 import { UnknownReasonCounts } from '@secagg/gateway-formats/unknown-reasons';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
@@ -131,7 +132,7 @@ export class RowAdder {
         ? reservoir.admits(servedKey ?? key, draw)
         : waiting.unlisted < this.limits.maxUnlistedObservations;
       if (isStored) {
-        const stored = { ...observations.rowOf(observation, draw), ...served };
+        const stored = { ...observations.rowOf(addOutputTokens(observation, row.call?.usage), draw), ...served };
         unwritten.push(ids ? { ...stored, caller } : stored);
         if (isListed) sampled.push(stored);
         else waiting.unlisted += 1;
@@ -186,7 +187,10 @@ export class RowAdder {
     const draw = isCompared || periods.isStale(endedAtMs, this.now()) ? undefined : this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;
-    const row = observations.rowOf({ ...observation, quality: earlier.before }, draw);
+    const row = observations.rowOf(
+      { ...addOutputTokens(observation, report.call?.usage), quality: earlier.before },
+      draw,
+    );
     requests.move(
       id,
       observations.add([{ ...row, ...readServedColumns(report), caller: earlier.caller }], earlier.receivedAtMs),

@@ -16,6 +16,7 @@ import {
   GENERAL_TASK,
   presentResult,
   readDisplayedValue,
+  readMeasure,
   REQUESTS_PER_PAIR,
 } from '@secagg/schema/internal';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
@@ -56,6 +57,12 @@ interface Trial {
   readonly displays: readonly Display[];
 }
 
+/** @param tallies values in ascending order, each with its number of requests */
+function findRank(tallies: readonly (readonly [number, number])[], rank: number): number {
+  let remaining = rank * sum(tallies.map(([, count]) => count));
+  return tallies.find(([, count]) => (remaining -= count) < 0)?.[0] ?? NaN;
+}
+
 /** @param rows in ascending order of latency */
 function computeStatistics(rows: Rows): Statistics {
   const average = (read: (row: RewardObservation) => number | undefined): number => {
@@ -69,18 +76,22 @@ function computeStatistics(rows: Rows): Statistics {
     return total / requests;
   };
   const successes = rows.filter(([{ success }]) => success);
-  const findLatency = (rank: number): number => {
-    let remaining = rank * sum(successes.map(([, count]) => count));
-    return successes.find(([, count]) => (remaining -= count) < 0)?.[0].latency_s ?? NaN;
-  };
+  const latencies = successes.map(([{ latency_s }, count]) => [latency_s, count] as const);
+  const speeds = rows
+    .flatMap(([row, count]) => {
+      const speed = readMeasure('speed', row);
+      return speed === undefined ? [] : [[speed, count] as const];
+    })
+    .sort(([a], [b]) => a - b);
   return {
     total_samples: sum(rows.map(([, count]) => count)),
     success_rate: average(({ success }) => Number(success)),
     quality_score: average(({ quality }) => quality),
     cost_efficiency: average(costPerToken),
     avg_latency: average(({ success, latency_s }) => (success ? latency_s : undefined)),
-    latency_p50: findLatency(0.5),
-    latency_p95: findLatency(0.95),
+    latency_p50: findRank(latencies, 0.5),
+    latency_p95: findRank(latencies, 0.95),
+    speed_p50: findRank(speeds, 0.5),
   };
 }
 

@@ -5,18 +5,20 @@ import { getSignedBounds, ROWS_PER_NODE } from '@secagg/schema/internal';
 
 const LONE_EXPOSURE =
   'The policy has no minimum of routers per pair, so a sum reveals a router that alone uses a model or task. It can ' +
-  'also reveal a router that alone omits quality or cost, or alone occupies a range of latency or price.';
+  'also reveal a router that alone omits quality or cost, or alone occupies a range of latency, price or speed.';
 
 const MINIMUM_EXPOSURE =
   'A pair that too few routers used remains encrypted, but every member learns a noisy, capped count of its requests. ' +
   'An open pair can still reveal a router that sends most of its requests, alone reports or omits quality or cost, or ' +
-  'alone occupies a range of latency or price. Watched pairs have no minimum, and a later policy can remove it.';
+  'alone occupies a range of latency, price or speed. Watched pairs have no minimum, and a later policy can remove it.';
 
 export const describeExposure = ({ layout }: ClusterPolicy): string =>
   `${layout?.pairs?.minimum ? MINIMUM_EXPOSURE : LONE_EXPOSURE} ` +
   "A coordinator that keeps excluding a router can learn that router's long-run averages. " +
   "Even with periods, it can isolate a router's shared comparisons, or its totals if the other routers send only one " +
   'signal per period or have full stores.';
+
+export const hasSpeed = ({ layout }: ClusterPolicy): boolean => layout?.measures.includes('speed') === true;
 
 export const formatPeriod = (ms: number): string => (ms % 3_600_000 === 0 ? `${ms / 3_600_000} h` : `${ms / 1000} s`);
 
@@ -50,7 +52,12 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
     warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
   if (after.layout?.version && !before?.layout?.version)
     warnings.push('nodes, committee members, auditors and parents before 0.8.0 reject this policy');
-  if (before?.layout && Boolean(before.layout.pairs?.minimum) !== Boolean(after.layout?.pairs?.minimum))
+  if (before && hasSpeed(after) && !hasSpeed(before))
+    warnings.push(
+      'speed is derived from the lengths of answers, which nodes did not share before; each node notifies its owner',
+    );
+  const hasMinimum = ({ layout }: ClusterPolicy): boolean => layout?.pairs?.minimum !== undefined;
+  if (before?.layout && (hasMinimum(before) !== hasMinimum(after) || hasSpeed(before) !== hasSpeed(after)))
     warnings.push('the fields of a round change, so results from before and after this policy cannot be pooled');
   if (after.layout?.pairs && before?.verified_inputs)
     warnings.push(

@@ -28,7 +28,11 @@ export const addSignedTermOptions = <Arguments extends unknown[], Options>(comma
       'what routers report: requests, or precomputed signals (default with --nodes: requests)',
       oneOf('requests', 'signals'),
     )
-    .option('--measures <names>', 'measures to publish (initially success,latency,quality,cost)', list)
+    .option(
+      '--measures <names>',
+      'measures to publish (initially success,latency,quality,cost, and speed in a new fleet with --owners)',
+      list,
+    )
     .option(...requestsPerPairOption)
     .option(...minRoutersPerPairOption)
     .option('--max-latency-s <s>', 'with --input signals, the longest latency of a request (initially 60)', positive)
@@ -124,13 +128,18 @@ function updateLayout(
   suites: readonly string[],
 ): SignedLayout {
   // Like the released layout, the input `signals` also accepts requests, so it suits every router.
-  const { input = before?.input ?? 'signals', measures = before?.measures, maxUsdPerMillionTokens: maxUsd } = options;
+  const { input = before?.input ?? 'signals', maxUsdPerMillionTokens: maxUsd } = options;
+  const { measures = before?.measures.filter((measure) => measure !== 'speed' || input === 'requests') } = options;
   if (input === 'requests' && hasBounds(options) && !options.sampled)
     throw new UsageError('--input requests needs no bounds; omit them, or pass --input signals');
   const bounds = { latencyBoundSeconds: options.maxLatencyS, costBoundUsdPerToken: maxUsd && maxUsd / 1e6 };
   const pairs = updatePairs(before?.pairs, options);
+  if (measures?.includes('speed') && (input !== 'requests' || !pairs))
+    throw new UsageError('the measure speed requires --owners and --input requests');
+  // The version follows from the other terms, so that a cluster that no longer needs it accepts earlier releases again.
+  const { version: _version, ...retained } = before ?? {};
   try {
-    return { ...before, ...createSignedLayout({ input, measures, suites, pairs, ...bounds }) };
+    return { ...retained, ...createSignedLayout({ input, measures, suites, pairs, ...bounds }) };
   } catch (error) {
     throw error instanceof SecaggError ? new UsageError(error.message) : error;
   }

@@ -1,10 +1,10 @@
 /**
- * Derives 95% intervals from a noisy latency histogram. The rules are empirical, because noise can hide an arbitrarily
+ * Derives 95% intervals from a noisy histogram. The rules are empirical, because noise can hide an arbitrarily
  * slow tail. docs/reference/measures.md, "Intervals", states their tested coverage.
  */
-import { type DecodedSums, type KeyDetails } from './decode';
+import { type KeyDetails } from './decode';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';
-import { type LatencyCounts } from './pool-rounds';
+import { type KnotTotals } from './pool-rounds';
 
 type Intervals = NonNullable<KeyDetails['latency_intervals']>;
 type Interval = Intervals['mean'];
@@ -14,8 +14,6 @@ const MIN_REQUESTS = 2000;
 /** The same threshold in standard errors of a knot, for pooled rounds and for fleets with more noise. */
 const MIN_KNOT_ERRORS = 100;
 const LAST_KNOT = Math.max(...KNOTS.latency);
-/** The knots double, except in the step from 0. */
-const HALF_FIRST_STEP = KNOTS.latency[1] / 2;
 /** Rounded shares can add up to slightly less than 1. */
 const MAX_RANK = 1 - 1e-9;
 
@@ -35,13 +33,14 @@ function boundMean({ mean, standardError, count, shares, highestKnot }: Histogra
   if (showsTail(count, error) && highestKnot < LAST_KNOT)
     return { low: Math.max(0, mean - 2 * standardError), high: mean + 2 * standardError };
   // The standard error mostly allows for hidden slow requests. A lower bound allows for hidden fast ones instead.
-  const distances = KNOTS.latency.filter((_, i) => shares[i] > 0).map((knot) => knot - mean);
+  const distances = KNOTS.latency.filter((_, i) => shares[i] > 0).map((knot) => Math.min(knot, highestKnot) - mean);
   const lowerError = (error / count) * Math.hypot(...distances, 2 * mean);
   return { low: Math.max(0, mean - 2 * lowerError), high: null };
 }
 
 /** Moves the rank by two standard errors in each direction, and adds the allowance. */
 function boundQuantile(
+  knots: readonly number[],
   { count, shares }: HistogramEstimate,
   error: number,
   rank: number,
@@ -49,36 +48,38 @@ function boundQuantile(
 ): Interval {
   const selected = shares.filter((share) => share > 0).length;
   const margin = Math.hypot((2 * error * Math.sqrt(selected * rank * (1 - rank) + 1)) / count, rankMargin);
-  const lower = rank > margin ? estimateQuantile(KNOTS.latency, shares, rank - margin) : 0;
+  const lower = rank > margin ? estimateQuantile(knots, shares, rank - margin) : 0;
   // The next knot can hide two standard errors of requests, which raises the true value's rank among the visible ones.
   const upperRank = rank + margin + (2 * error) / count;
-  const upper = upperRank < MAX_RANK ? estimateQuantile(KNOTS.latency, shares, upperRank) : Infinity;
-  const high = Math.max(upper * factor, upper + HALF_FIRST_STEP);
+  const upper = upperRank < MAX_RANK ? estimateQuantile(knots, shares, upperRank) : Infinity;
+  // The knots double, except in the step from 0.
+  const halfFirstStep = knots[1] / 2;
+  const high = Math.max(upper * factor, upper + halfFirstStep);
   return {
-    low: Math.max(0, Math.min(lower / factor, lower - HALF_FIRST_STEP)),
-    high: high < LAST_KNOT ? high : null,
+    low: Math.max(0, Math.min(lower / factor, lower - halfFirstStep)),
+    high: high < Math.max(...knots) ? high : null,
   };
 }
 
-function computeIntervals({ counts, error }: LatencyCounts): Intervals | undefined {
+function boundMedian(knots: readonly number[], estimate: HistogramEstimate, error: number): Interval {
+  return boundQuantile(knots, estimate, error, 0.5, showsTail(estimate.count, error) ? BUSY_MEDIAN : HALF_KNOT);
+}
+
+/** @param limited the estimate of the mean, if it limits slow requests */
+export function computeLatencyIntervals(
+  { counts, error }: KnotTotals,
+  limited?: HistogramEstimate,
+): Intervals | undefined {
   const estimate = decodeHistogram(KNOTS.latency, counts, error);
   if (!estimate) return undefined;
   return {
-    mean: boundMean(estimate, error),
-    p50: boundQuantile(estimate, error, 0.5, showsTail(estimate.count, error) ? BUSY_MEDIAN : HALF_KNOT),
-    p95: boundQuantile(estimate, error, 0.95, HALF_KNOT),
+    mean: boundMean(limited ?? estimate, error),
+    p50: boundMedian(KNOTS.latency, estimate, error),
+    p95: boundQuantile(KNOTS.latency, estimate, error, 0.95, HALF_KNOT),
   };
 }
 
-/** Adds `latency_intervals` to the details of each pair that has percentiles. */
-export function addLatencyIntervals<Result extends DecodedSums>(
-  result: Result,
-  histograms: ReadonlyMap<string, LatencyCounts>,
-): Result {
-  const details = Object.entries(result.details).map(([key, known]) => {
-    const histogram = histograms.get(key);
-    const intervals = histogram && computeIntervals(histogram);
-    return [key, intervals ? { ...known, latency_intervals: intervals } : known] as const;
-  });
-  return { ...result, details: Object.fromEntries(details) };
+export function computeSpeedInterval({ counts, error }: KnotTotals): Interval | undefined {
+  const estimate = decodeHistogram(KNOTS.speed, counts, error);
+  return estimate && boundMedian(KNOTS.speed, estimate, error);
 }

@@ -1,0 +1,86 @@
+import { gaussianFrom, hashSeed, uniform } from '@secagg/test-support/random';
+import { decodeSums } from './decode';
+import { type DisplayedValue, readDisplayedValue } from './displayed-values';
+import { accumulate } from './encode';
+import { type RoundLayout } from './layout';
+import { profileModels } from './model-profiles';
+import { presentResult } from './present-result';
+import { buildSignedFields, createSignedLayout } from './signed-layout';
+
+const KEY = 'm:general';
+const PAIRS = { models: ['m'], maxRequests: 2500 };
+const LAYOUTS = {
+  earlier: createSignedLayout({ pairs: PAIRS }),
+  speed: createSignedLayout({ measures: ['success', 'latency', 'speed'], pairs: PAIRS }),
+  minimum: createSignedLayout({ pairs: { ...PAIRS, minimum: { routers: 3, requests: 400 } } }),
+};
+const header = { aggregation_round: 1, cluster_hash: '', timestamp: '', participant_count: 6 };
+const normal = gaussianFrom(uniform(hashSeed('limited mean')));
+
+const drawLatencies = (median: number, spread: number, length = 15_000): number[] =>
+  Array.from({ length }, () => median * Math.exp(spread * normal()));
+const getMean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value) / values.length;
+
+function computeLimitedMean(latencies: readonly number[]): number {
+  const median = Float64Array.from(latencies).sort()[Math.floor(latencies.length / 2)];
+  return getMean(latencies.map((latency) => Math.min(latency, 8 * median)));
+}
+
+function present(name: keyof typeof LAYOUTS, latencies: readonly number[]) {
+  const layout = { keys: [KEY], fields: buildSignedFields(LAYOUTS[name]), max_requests_per_router: 1e5 } as RoundLayout;
+  const rows = latencies.map((latency_s) => ({ model: 'm', task: 'general', success: true, latency_s }));
+  const deviation = 30 * layout.fields[0].scale;
+  const sums = accumulate(layout, rows).vector.map((sum) => sum + Math.round(deviation * normal()));
+  const source = { kind: 'sums', sums, noiseVariance: deviation ** 2 } as const;
+  const stored = { ...decodeSums(layout, sums, { ...source, header }), privacy: { unit: 'request' } };
+  const round = { round: 1, timeMs: 0, participants: 6, layout, source };
+  const served = presentResult(stored, [round]);
+  return { stored, round, served, shown: readDisplayedValue(served, KEY, 'avg_latency') as DisplayedValue };
+}
+
+describe('when one of six routers reports milliseconds', () => {
+  const latencies = drawLatencies(2, 0.4).map((latency, i) => (i % 6 === 0 ? 1000 * latency : latency));
+  const expected = computeLimitedMean(latencies);
+
+  it.each(['speed', 'minimum'] as const)('limits and marks the mean of a layout with %s', (name) => {
+    const { stored, served, shown } = present(name, latencies);
+    const signed = stored.signal.reward_signals[KEY].avg_latency;
+    expect(signed).toBeGreaterThan(300);
+    expect(served.signal.reward_signals[KEY].avg_latency).toBe(shown.value);
+    expect(Math.abs(shown.value / expected - 1)).toBeLessThan(0.15);
+    expect([shown.low < expected, expected < shown.high, shown.high < 1.4 * expected]).toEqual([true, true, true]);
+    expect(shown.unlimited).toBe(signed);
+    expect(served.details[KEY]).toMatchObject({
+      clamped: expect.arrayContaining(['avg_latency']),
+      latency_limit_s: expect.closeTo(19, -1),
+    });
+  });
+
+  it("limits and marks a model's pooled mean", () => {
+    const { round } = present('speed', latencies);
+    const { value = NaN, unlimited } = profileModels([round, round], header)[0].estimates?.avg_latency ?? {};
+    expect(Math.abs(value / expected - 1)).toBeLessThan(0.15);
+    expect(unlimited).toBeGreaterThan(300);
+  });
+
+  it('retains the mean of an earlier layout', () => {
+    const { stored, served, shown } = present('earlier', latencies);
+    expect(served.signal).toEqual(stored.signal);
+    expect(shown.unlimited).toBeUndefined();
+  });
+});
+
+it.each([0.002, 2])('neither changes nor marks similar latencies around %d s', (median) => {
+  const { stored, served, shown } = present('speed', drawLatencies(median, 0.3));
+  expect(served.signal).toEqual(stored.signal);
+  expect(shown.unlimited).toBeUndefined();
+});
+
+it('covers the limited mean of heavy tails', () => {
+  const isCovered = Array.from({ length: 30 }, (_, i) => {
+    const latencies = drawLatencies(2 ** (i / 10), 1 + (i % 3) / 2, 5000);
+    const [{ low, high }, truth] = [present('speed', latencies).shown, computeLimitedMean(latencies)];
+    return Number(low <= truth && truth <= high && high < Infinity);
+  });
+  expect(getMean(isCovered)).toBeGreaterThanOrEqual(0.9);
+});
