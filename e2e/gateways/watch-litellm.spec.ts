@@ -1,6 +1,7 @@
 /**
- * Five nodes compare two models through a real LiteLLM, with the default noise, until one model degrades. A sixth
- * member, which is on the committee, runs the last release and reports ordinary requests.
+ * Five nodes compare two models, with the default noise, until one model degrades. The first node's gateway is a real
+ * LiteLLM. The others use the mock gateway and have more traffic, because LiteLLM needs 30 ms of CPU time for a call. A
+ * sixth member, which is on the committee, runs the last release and reports ordinary requests.
  *
  * Unlike a default fleet, the nodes draw every request, and the test starts the rounds.
  *
@@ -11,14 +12,16 @@ import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { json as readJson } from 'node:stream/consumers';
+import { text as readText } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { type RouterNodeClient } from '@secagg/client';
 import { callLitellm, deployment, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
+import { sum } from '@secagg/sandbox/statistics';
 import { listen } from '@secagg/test-support/ports';
-import { eventually, forEachConcurrently } from '@secagg/test-support/wait';
+import { eventually } from '@secagg/test-support/wait';
 import { extractRelease } from '@secagg/testbed/last-release';
 import {
+  createPayload,
   createQuestion,
   MOCK_KEY,
   MOCK_MODELS,
@@ -29,9 +32,8 @@ import { Fleet } from '../support/fleet';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 const NODES = 5;
-const COMPARISONS = { healthy: 160, degraded: 300 };
-/** Small batches keep LiteLLM's queue short, even on a busy machine. */
-const BATCH = 40;
+/** The requests of each node in one round. */
+const REQUESTS = { healthy: [8, 38, 38, 38, 38], degraded: [20, 70, 70, 70, 70] };
 const WAIT_MS = 300_000;
 
 jest.setTimeout(1_200_000);
@@ -45,24 +47,23 @@ jest.setTimeout(1_200_000);
   let litellm: Litellm;
   let released: { url: string; client: RouterNodeClient };
   let questions = 0;
+  const requestCounts = Array<number>(NODES).fill(0);
 
   const run = (line: string) => json(...line.split(' '));
   const runReleased = (line: string) =>
     promisify(execFile)(process.execPath, [findReleased('cli'), ...line.split(' ')], { env: process.env });
-  const findOwner = (row: object): number => Number(/question (\d+)/.exec(JSON.stringify(row))?.[1]) % NODES;
 
-  /** One LiteLLM stands for five gateways: each node receives all logged calls about every fifth question. */
+  const postLog = ({ url, token }: (typeof nodes)[number], body: string): Promise<string> =>
+    fetch(`${url}/v1/ingest/litellm`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', connection: 'close' },
+      body,
+    }).then((reply) => reply.text());
+
+  /** Forwards LiteLLM's log to its node, which starts later. */
   const relay = createServer((request, response) => {
-    const forward = (rows: object[]) =>
-      nodes.map(({ url, token }, i) =>
-        fetch(`${url}/v1/ingest/litellm`, {
-          method: 'POST',
-          headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', connection: 'close' },
-          body: JSON.stringify(rows.filter((row) => findOwner(row) === i)),
-        }).then((reply) => reply.text()),
-      );
-    void readJson(request)
-      .then((rows) => Promise.all(forward(rows as object[])))
+    void readText(request)
+      .then((body) => postLog(nodes[0], body))
       .then(
         () => response.end(),
         () => response.destroy(),
@@ -95,10 +96,11 @@ jest.setTimeout(1_200_000);
     const file = String(created.coordinator);
     writeFileSync(file, readFileSync(file, 'utf8').replace('"latencySamples":true', '"latencySamples":false'));
     await fleet.startCoordinator();
-    const optIn = `--watch usual,better --gateway ${litellm.url} --judge judge --traffic all --daily-requests 500 --daily-comparisons 500`;
+    const optIn = '--watch usual,better --judge judge --traffic all --daily-requests 500 --daily-comparisons 500';
     const [oldest, ...others] = fleet.ids;
     await runReleased((await fleet.invite(oldest)).join(' '));
-    await fleet.enrol(others, optIn);
+    await fleet.enrol(others.slice(0, 1), `${optIn} --gateway ${litellm.url}`);
+    await fleet.enrol(others.slice(1), `${optIn} --gateway ${provider.url}`);
     await fleet.startNode(oldest, {}, findReleased);
     await fleet.startNodes();
     released = fleet.node(oldest);
@@ -110,23 +112,26 @@ jest.setTimeout(1_200_000);
       await eventually('a ready node', async () => !(await client.status()).not_ready?.length, WAIT_MS);
   }
 
-  async function sendRequests(count: number): Promise<void> {
-    const indices = Array.from({ length: Math.min(BATCH, count) }, () => questions++);
-    await forEachConcurrently(indices, 8, async (index) => {
-      const body = { model: 'usual', messages: [{ role: 'user', content: createQuestion(index) }] };
-      await callLitellm(litellm, '/v1/chat/completions', body, {
-        authorization: `Bearer ${MOCK_KEY}`,
-        connection: 'close',
-      });
-    });
-    for (const { client } of nodes) {
+  function askLitellm(index: number): Promise<unknown> {
+    const body = { model: 'usual', messages: [{ role: 'user', content: createQuestion(index) }] };
+    const headers = { authorization: `Bearer ${MOCK_KEY}`, connection: 'close' };
+    return callLitellm(litellm, '/v1/chat/completions', body, headers);
+  }
+
+  async function sendRequests(counts: readonly number[]): Promise<void> {
+    for (const [i, node] of nodes.entries()) {
+      const indices = Array.from({ length: counts[i] }, () => questions++);
+      if (i === 0) await Promise.all(indices.map(askLitellm));
+      else await postLog(node, JSON.stringify(indices.map((index) => createPayload(index))));
+      requestCounts[i] += counts[i];
+    }
+    for (const [i, { client }] of nodes.entries()) {
       const isDone = async () => {
         const shared = (await client.status()).shared_comparisons;
-        return shared?.drawn === questions / NODES && shared.pending === 0;
+        return shared?.drawn === requestCounts[i] && shared.pending === 0;
       };
       await eventually('the verdicts', isDone, WAIT_MS);
     }
-    if (count > BATCH) await sendRequests(count - BATCH);
   }
 
   async function publishRound(): Promise<void> {
@@ -153,11 +158,11 @@ jest.setTimeout(1_200_000);
     // Nodes start to draw after their first round.
     await publishRound();
     for (let day = 0; day < 5; day++) {
-      await sendRequests(COMPARISONS.healthy);
+      await sendRequests(REQUESTS.healthy);
       await publishRound();
     }
     answers.usual = 'WRONG';
-    await sendRequests(COMPARISONS.degraded);
+    await sendRequests(REQUESTS.degraded);
     await released.client.postObservations(
       Array.from({ length: 1000 }, () => ({ model: 'usual', task: 'general', success: true, latency_s: 1 })),
     );
@@ -177,6 +182,20 @@ jest.setTimeout(1_200_000);
       expect((await client.regressions()).regressions).toContainEqual(
         expect.objectContaining({ model: 'usual', measure: 'comparison', relative_to: 'better' }),
       );
+  });
+
+  it('every node has contributed one comparison per request', async () => {
+    for (const [i, { client }] of nodes.entries()) {
+      const count = requestCounts[i];
+      const { shared_comparisons: shared } = await client.status();
+      expect(shared).toMatchObject({ drawn: count, completed: count, contributed: count });
+    }
+  });
+
+  it('the judge has received both answers whenever they differed', () => {
+    const prompts = provider.calls.filter(({ body }) => body.model === 'judge').map(({ body }) => JSON.stringify(body));
+    const judged = prompts.filter((prompt) => prompt.includes('RIGHT') && prompt.includes('WRONG'));
+    expect(new Set(judged.map((prompt) => /question \d+/.exec(prompt)?.[0])).size).toBe(sum(REQUESTS.degraded));
   });
 
   it('the round has used epsilon 0.5', async () => {
