@@ -6,8 +6,7 @@ import { join } from 'node:path';
 import { type PublishedResult } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/sandbox/fleet';
 import { pollUntil } from '@secagg/test-support/wait';
-import { createProject, packWorkspace } from './installed-package';
-import { UnattendedFleet } from './unattended-fleet';
+import { UnattendedFleet } from '../support/unattended-fleet';
 
 jest.setTimeout(1_200_000);
 
@@ -15,6 +14,7 @@ const NODES = ['eu-0', 'eu-1', 'us-0', 'us-1', 'asia-0', 'asia-1'];
 /** The workers differ, so a lost signal changes the published rate as well as the count. */
 const WORKER_SUCCESS_RATES = [0.9, 0.6, 0.3, 0.2];
 const REQUESTS_PER_WORKER = 300;
+/** A freshness statement is valid for a week. */
 const STEP_DAYS = 5;
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-year-'));
@@ -22,7 +22,7 @@ let fleet: UnattendedFleet;
 let day = 0;
 
 beforeAll(async () => {
-  fleet = new UnattendedFleet(await createProject(join(directory, 'project'), await packWorkspace(directory)));
+  fleet = new UnattendedFleet(directory);
   await fleet.start(NODES, '--models a,b --tasks chat --input signals', '--several-senders --signal-measures latency');
 });
 afterAll(async () => {
@@ -108,14 +108,16 @@ it('publishes after a committee member has failed permanently', async () => {
   expect(await fleet.run('status')).toEqual({ status: 2, output: expect.stringMatching(/seat_empty.*eu-0/) });
 });
 
-it('publishes after 400 days, when the original documents have expired', async () => {
+it('publishes every 100 days, even after the original documents have expired', async () => {
   const originalEndMs = Date.parse((await fleet.overview()).documents.ends);
-  for (; day < 400 - STEP_DAYS; day += STEP_DAYS) {
-    fleet.advance(STEP_DAYS * DAY_MS);
-    // This is the pass that the running maintainer would make within five seconds.
-    expect(await fleet.run('fleet maintain --once')).toMatchObject({ status: 0 });
+  for (const resultDay of [100, 200, 300, 400]) {
+    await fleet.maintain();
+    for (; day < resultDay - STEP_DAYS; day += STEP_DAYS) {
+      fleet.advance(STEP_DAYS * DAY_MS);
+      await fleet.maintain();
+    }
+    await expectResultAfter(STEP_DAYS);
   }
-  await expectResultAfter(STEP_DAYS);
   expect(fleet.nowMs).toBeGreaterThan(originalEndMs);
   const { due } = await fleet.overview();
   expect(due.filter(({ severity }) => severity !== 'note').map(({ reason }) => reason)).toEqual(['seat_empty']);

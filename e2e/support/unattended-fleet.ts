@@ -1,5 +1,5 @@
 /** A fleet that the installed package starts with `fleet up` and `join --start`, on a clock that the test can shift. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Overview, type RouterNodeStatus } from '@secagg/client';
@@ -7,7 +7,9 @@ import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { json } from '../../apps/cli/test/support/secagg';
 
+const INSTALL = join(__dirname, '../../tools/build/packages/src/install.mjs');
 /** Short steps cannot overshoot the deadline by enough to expire the timeouts of the next phase. */
 const SKIP_MS = 15_000;
 
@@ -15,12 +17,12 @@ export class UnattendedFleet {
   readonly nodes = new Map<string, ServiceProcess>();
   coordinator!: ServiceProcess;
   private token = '';
-  private readonly clock: ShiftedClock;
+  private readonly clock = ShiftedClock.install();
   private readonly script: string;
 
   constructor(private readonly project: string) {
-    this.script = join(project, 'node_modules/.bin/secagg');
-    this.clock = new ShiftedClock(project);
+    execFileSync(process.execPath, [INSTALL, project, 'secagg']);
+    this.script = join(project, 'node_modules/secagg/dist/tools/cli/main.js');
   }
 
   get nowMs(): number {
@@ -59,6 +61,14 @@ export class UnattendedFleet {
     });
   }
 
+  /**
+   * Makes the pass that the running maintainer would make within five seconds. The command runs in this process, because
+   * starting the CLI takes much longer than the pass.
+   */
+  async maintain(): Promise<void> {
+    await json('fleet', 'maintain', '--once', '--json', '--dir', join(this.project, 'fleet'));
+  }
+
   async overview(): Promise<Overview> {
     const headers = { authorization: `Bearer ${this.token}` };
     return (await fetch(`${await this.coordinator.url}/v1/overview`, { headers })).json() as Promise<Overview>;
@@ -81,6 +91,7 @@ export class UnattendedFleet {
 
   async stop(): Promise<void> {
     await Promise.all([this.coordinator, ...this.nodes.values()].map((service) => service?.kill()));
+    this.clock.uninstall();
   }
 
   private async lengthenRounds(): Promise<void> {
