@@ -29,6 +29,15 @@ const print = (script: string, ...args: string[]): string => {
   return stdout;
 };
 
+const outputs = new Map<string, string>();
+/** Runs a program only once, because its output is compared with that of every release. */
+function printOnce(script: string, ...args: string[]): string {
+  const key = [script, ...args].join(' ');
+  const output = outputs.get(key) ?? print(script, ...args);
+  outputs.set(key, output);
+  return output;
+}
+
 let currentNames: Record<string, string[]>;
 beforeAll(() => {
   const list = `import('./tools/build/exported-names.mjs').then(({ exportedNames }) => console.log(JSON.stringify(exportedNames('.'))))`;
@@ -47,7 +56,7 @@ describe.each(releases)('a program written against $release', ({ release, before
   it('finds every command with its options', async () => {
     const wordsOf = (script: string): Map<string, string[]> =>
       new Map(
-        [...print(script, 'completion', 'bash').matchAll(/^ {4}'(.*)'\) echo '(.*)' ;;$/gm)].map(
+        [...printOnce(script, 'completion', 'bash').matchAll(/^ {4}'(.*)'\) echo '(.*)' ;;$/gm)].map(
           ([, command, words]) => [command, words.split(' ')],
         ),
       );
@@ -65,7 +74,7 @@ describe.each(releases)('a program written against $release', ({ release, before
       readonly field: string;
     }
     const settingsOf = (script: string): string[] =>
-      (JSON.parse(print(script, '--settings')) as Setting[]).map(({ variable, field }) => `${variable} ${field}`);
+      (JSON.parse(printOnce(script, '--settings')) as Setting[]).map(({ variable, field }) => `${variable} ${field}`);
     const today = new Set(settingsOf(await bundled(service)));
     expect(today.size).toBeGreaterThan(5);
     expect(settingsOf(before(service)).filter((setting) => !today.has(setting))).toEqual([]);
