@@ -73,8 +73,7 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
   }).finally(stop);
   for (const { path, text } of outputFiles) writeFileSync(path, toFunction(text));
   writeFileSync(join(making, 'package.json'), '{ "type": "commonjs" }');
-  for (const name of programs)
-    copyFileSync(join(__dirname, 'load-bundle.cjs'), join(making, name.replace(/ts$/, 'js')));
+  for (const name of programs) writeLoader(join(making, name.replace(/ts$/, 'js')));
   try {
     renameSync(making, directory);
   } catch {
@@ -83,6 +82,12 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
   }
   removeOld(dirname(directory));
   return main;
+}
+
+/** Writes the script that loads the bundle of the same name, which has the extension `.cjs`. */
+export function writeLoader(path: string): void {
+  copyFileSync(join(__dirname, 'load-bundle.cjs'), path);
+  copyFileSync(join(__dirname, 'tune-v8.cjs'), join(dirname(path), 'tune-v8.cjs'));
 }
 
 /** Wraps a bundle for load-bundle.cjs. The result is ASCII, which Node.js reads without decoding. */

@@ -7,10 +7,9 @@ const { basename, join } = require('node:path');
 const diagnostics = require('node:diagnostics_channel');
 const { cachedDataVersionTag, setFlagsFromString } = require('node:v8');
 const { Script } = require('node:vm');
-const { isMainThread, threadId } = require('node:worker_threads');
+const { threadId } = require('node:worker_threads');
 
-/** By this time, a service has usually started. */
-const STARTED_AFTER_MS = 2000;
+require('./tune-v8.cjs');
 
 const program = __filename.replace(/js$/, 'cjs');
 const source = readFileSync(program, 'latin1');
@@ -33,11 +32,6 @@ function compileAndSave() {
   }
   return script;
 }
-
-// Optimise only very hot functions, because most processes exit before the compiler's work has paid off. Later
-// versions of Node.js do not have this flag. It is set late, because it invalidates the code cache of Node.js itself.
-if (isMainThread && process.version.startsWith('v20.'))
-  setTimeout(() => setFlagsFromString('--interrupt-budget=700000'), STARTED_AFTER_MS).unref();
 
 // A service samples its event loop 100 times a second while it receives requests, and the tests poll constantly.
 const { subscribe } = diagnostics;

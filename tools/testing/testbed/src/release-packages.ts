@@ -3,9 +3,9 @@
  * of small files. The programs themselves stay unchanged.
  */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { toFunction } from './bundles';
+import { toFunction, writeLoader } from './bundles';
 
 /** The names that the releases import from each package. If a name is missing, Node.js reports it at startup. */
 const IMPORTS: Readonly<Record<string, string>> = {
@@ -29,14 +29,15 @@ export default bundle;
 export const { ${IMPORTS[name]} } = bundle;`;
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, 'bundle.cjs'), toFunction(code));
-  copyFileSync(join(__dirname, 'load-bundle.cjs'), join(directory, 'bundle.js'));
+  writeLoader(join(directory, 'bundle.js'));
   writeFileSync(join(directory, 'index.mjs'), entryPoint);
   writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs", "exports": "./index.mjs" }');
 }
 
 /** Returns a directory below which imports resolve to the bundles. They are built on first use. */
 export function bundleReleasePackages(workspace: string): string {
-  const sources = [join(workspace, 'package-lock.json'), join(__dirname, 'load-bundle.cjs'), __filename];
+  const loader = ['load-bundle.cjs', 'tune-v8.cjs'].map((name) => join(__dirname, name));
+  const sources = [join(workspace, 'package-lock.json'), ...loader, __filename];
   const version = Math.max(...sources.map((path) => statSync(path).mtimeMs));
   const directory = join(workspace, 'node_modules/.cache/secagg-tests/releases', `packages-${version}`);
   if (existsSync(directory)) return directory;
