@@ -23,8 +23,6 @@ it.each([
   const fleet = join(directory, `${owners}-${count}`);
   await json(
     ...['fleet', 'init', 'trial', '--dir', fleet, '--owners', owners, '--input', 'signals'],
-    // The classes do not select a minimum of routers per pair.
-    ...['--min-routers-per-pair', '1'],
     ...['--models', 'a,b', '--tasks', 'code,chat', '--nodes', keys.routers.map(({ id }) => id).join()],
   );
   const signed = policyMessage.decode(signedMessage.decode(readFileSync(join(fleet, 'policy.cbor'))).body);

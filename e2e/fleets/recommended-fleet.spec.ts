@@ -22,7 +22,7 @@ import { findReaderKeys } from '../../apps/cli/src/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
-import { createRequests, MODEL_NAMES, summarise } from '../support/uneven-traffic';
+import { createRequests, MODEL_NAMES, SHARED_MODELS, summarise } from '../support/uneven-traffic';
 import { runClassesRound } from '../support/classes-round';
 
 jest.setTimeout(600_000);
@@ -110,7 +110,7 @@ describe.each([
     expect((await secagg('status')).out).toContain('secagg routers revoke faulty');
   });
 
-  it.each(MODEL_NAMES)('publishes the model %s within its stated errors', (model) => {
+  it.each(SHARED_MODELS)('publishes the model %s within its stated errors', (model) => {
     const counted = HONEST.flatMap((_, router) => createRequests(router, model).slice(0, PAIR_LIMIT));
     const { avg_latency } = summarise(counted.filter(({ success }) => success || input === 'signals'));
     const expected = { ...summarise(counted), avg_latency };
@@ -124,7 +124,9 @@ describe.each([
   if (input === 'signals')
     it('publishes the same values as the aggregator classes', () => {
       const classes = runClassesRound(HONEST.length);
-      for (const key of MODEL_NAMES.map((model) => `${model}:general`))
+      for (const { withheld } of [result, classes])
+        expect(withheld).toContainEqual({ key: 'lone:general', reason: 'few_routers' });
+      for (const key of SHARED_MODELS.map((model) => `${model}:general`))
         for (const name of ['total_samples', 'success_rate', 'avg_latency'] as const) {
           const [ours, theirs] = [result, classes].map(({ signal }) => signal.reward_signals[key][name]);
           const error = Math.hypot(...[result, classes].map(({ details }) => details[key].standard_errors[name]));

@@ -58,14 +58,14 @@ describe('when the catalogue is not a product of models and tasks', () => {
   it('neither sends nor shows the other pairs', () => {
     const listed = ['a:chat', 'b:code'];
     const { keys, nodes, contribute, finish } = createFleet(3, { catalogue: listed, unsafeNoNoise: true });
-    for (let i = 0; i < 3; i++) contribute(i, 0.5, 100, [...listed, 'a:code']);
+    for (let i = 0; i < 3; i++) contribute(i, 0.5, 1000, [...listed, 'a:code']);
     const { published = new Uint8Array(), ...outcome } = finish();
     for (const result of [outcome, nodes[0].receiveResult(published)]) {
       expect(Object.keys(result?.signal?.reward_signals ?? {})).toEqual(listed);
       expect(JSON.stringify(result)).not.toMatch(/a:code|b:chat|:general/);
     }
     expect(nodes[0].missingKeys).toEqual(['a:code']);
-    expect(nodes[0].signalReport).toMatchObject({ requests: 300, counted: 200 });
+    expect(nodes[0].signalReport).toMatchObject({ requests: 3000, counted: 2000 });
 
     const audited = auditTranscript(keys.fleet.authority.publicKey, transcriptMessage.decode(published));
     expect(audited.round.config.layout.keys).toContain('a:code');
@@ -125,6 +125,12 @@ it.each<[string, number, object]>([
   ['n', 2, {}],
   ['n', 6, { committee: { size: 7, threshold: 3 } }],
   ['minParticipants', 6, { minParticipants: 2 }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: 0 }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: '3' }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: NaN }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: 7 }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: 3, privacy: { epsilon: 0.02 } }],
+  ['minRoutersPerPair', 6, { minRoutersPerPair: 3, owners: undefined }],
   ['privacy.epsilon', 6, { privacy: { epsilon: 9 } }],
   ['privacy.rounds', 6, { privacy: { rounds: 0 } }],
   ['catalogue', 6, { catalogue: [] }],

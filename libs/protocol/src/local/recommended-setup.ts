@@ -1,9 +1,19 @@
 /** Derives the policy and the round plan that the option `owners` selects for the aggregator classes. */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { SecaggError, splitSignalKey } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout, listSignedKeys, type SignedLayout } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  createSignedLayout,
+  LAYOUT_V2_ROUND_VERSION,
+  listSignedKeys,
+  type PairMinimum,
+  type SignedLayout,
+  type SignedPairs,
+} from '@secagg/schema/internal';
 import { type Owners, recommendTerms, type RecommendedTerms } from '../core/fleet/recommended-terms';
+import { planPairMinimum } from '../core/round/pair-minimum';
 import { estimateProvenBytes, MAX_CONTRIBUTIONS_BYTES } from '../core/verified-inputs/capacity';
+import { choosePairMinimum } from './minimum-setup';
 import { type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
@@ -38,22 +48,28 @@ export function createRecommendedSetup(n: number, owners: Owners, options: Secur
       `epsilon ${terms.epsilon} exceeds the budget of ${terms.budget.epsilon}; lower it, or set privacy.rounds`,
     );
   const catalogue = [...new Set(options.catalogue)].sort();
-  const layout = createLayout(n, catalogue, terms);
+  const noiseTerms = {
+    min_participants_per_group: terms.minParticipants,
+    min_assumed_colluders: terms.colluders,
+    max_round_rho_units: roundUnits,
+    budget_rho_units: budgetUnits,
+  };
+  const minimum = choosePairMinimum(options, terms, (routers) =>
+    planPairMinimum({ ...noiseTerms, layout: createLayout(n, catalogue, terms) }, routers, { routers: n }),
+  );
+  const layout = createLayout(n, catalogue, terms, minimum);
   const noNoise = unsafeNoNoise === true;
   return {
     committee: terms.committee,
     catalogue,
     cluster: {
-      min_participants_per_group: terms.minParticipants,
-      min_assumed_colluders: terms.colluders,
+      ...noiseTerms,
       privacy_units: ['request'],
-      max_round_rho_units: roundUnits,
-      budget_rho_units: budgetUnits,
       budget_window_days: terms.budget.days,
       unsafe_no_noise: noNoise,
       layout,
     },
-    policy: { protocol_versions: terms.policy.protocol_versions },
+    policy: { protocol_versions: [...terms.policy.protocol_versions, ...(minimum ? [LAYOUT_V2_ROUND_VERSION] : [])] },
     limits: {
       privacyUnit: 'request',
       minHonestPerGroup: terms.minParticipants - terms.colluders,
@@ -95,15 +111,21 @@ function checkSize(n: number, { committee, colluders, baseMinimum, minParticipan
 }
 
 /** Signs every combination of the catalogue's models and tasks, and checks that a round can contain their proofs. */
-function createLayout(n: number, catalogue: readonly string[], { pairs, committee }: RecommendedTerms): SignedLayout {
+function createLayout(
+  n: number,
+  catalogue: readonly string[],
+  { pairs, committee }: RecommendedTerms,
+  minimum?: PairMinimum,
+): SignedLayout & { readonly pairs: SignedPairs } {
   try {
     const names = catalogue.map(splitSignalKey);
     const [models, tasks] = [names.map(({ model }) => model), names.map(({ task }) => task)];
     const { maxRequests, proofs } = pairs;
-    const layout = createSignedLayout({ input: 'signals', pairs: { models, tasks, maxRequests, proofs } });
-    const signedPairs = layout.pairs ? listSignedKeys(layout.pairs).length : 0;
-    const capacity = Math.floor(MAX_CONTRIBUTIONS_BYTES / estimateProvenBytes(layout, signedPairs, committee));
-    if (capacity >= n) return layout;
+    const layout = createSignedLayout({ input: 'signals', pairs: { models, tasks, maxRequests, proofs, minimum } });
+    const signed = layout.pairs as SignedPairs;
+    const bytes = estimateProvenBytes(layout, listSignedKeys(signed).length, committee);
+    const capacity = Math.floor(MAX_CONTRIBUTIONS_BYTES / bytes);
+    if (capacity >= n) return { ...layout, pairs: signed };
     throw new SecaggError('invalid', `a transcript can store ${capacity} contributions, but there are ${n} routers`);
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;

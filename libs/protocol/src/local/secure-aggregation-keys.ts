@@ -3,6 +3,7 @@ import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { createDefaultSetup } from './default-setup';
 import { LocalFleet } from './local-fleet';
+import { checkMinimumOption } from './minimum-setup';
 import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
 import { createRecommendedSetup } from './recommended-setup';
 import { type SecureAggregationOptions } from './secure-aggregation-options';
@@ -27,7 +28,7 @@ const DAY_MS = 86_400_000;
 /**
  * Creates the keys of a coordinator and `n` routers. Any code that holds the returned object is fully trusted. To
  * separate the parties, call this in a set-up step, give each party the JSON of its own keys and discard the rest.
- * Committee members then generate their decryption keys in their own processes. The keys are valid for one year.
+ * Committee members then generate their decryption keys in their own processes. The keys are valid for 365 days.
  *
  * @param n The number of routers, at least 1.
  * @throws SecaggError `policy` or `invalid` if the options are inconsistent.
@@ -46,6 +47,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (!Number.isInteger(n) || n < 1) throw invalid('n', `the number of routers must be a positive integer, got ${n}`);
   if (!Number.isInteger(minParticipants) || minParticipants < 1 || minParticipants > n)
     throw invalid('minParticipants', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`);
+  checkMinimumOption(options);
   const { catalogue, ...setup } =
     owners === undefined ? createDefaultSetup(n, options) : createRecommendedSetup(n, owners, options);
   const fleet = new LocalFleet({

@@ -11,7 +11,7 @@ export interface SecureAggregationOptions {
    * How many organisations own the routers. We recommend this option. Like `secagg fleet init --owners`, it selects the
    * unit `request`, a limit of 100,000 (`one`) or 2,500 (`several`) requests per router and pair, proofs that every
    * contribution is valid, a minimum of three quarters of the routers, and a budget over a sliding window of 30 days.
-   * It conflicts with `maxRequestsPerRouter`, `fields` and the unit `router`.
+   * `several` also selects `minRoutersPerPair`. It conflicts with `maxRequestsPerRouter`, `fields` and the unit `router`.
    */
   readonly owners?: 'one' | 'several';
   /**
@@ -32,6 +32,14 @@ export interface SecureAggregationOptions {
    * With `owners`, it is never below three quarters of the routers, and defaults to 5 for six routers.
    */
   readonly minParticipants?: number;
+  /**
+   * With `owners`, a model–task pair remains encrypted unless about this many routers used it in the round. Results list
+   * such a pair in `withheld`, with the reason `few_routers`. The value 1 decrypts every pair.
+   *
+   * With `owners: 'several'`, it defaults to 3, or to 4 with a 3-of-7 committee. If the fleet is too small or its noise
+   * too large, an explicit value is rejected, and the default is omitted with a process warning.
+   */
+  readonly minRoutersPerPair?: number;
   /** Defaults to the hash of a random name. */
   readonly clusterHash?: ClusterHash;
   /**

@@ -1,4 +1,4 @@
-/** The clock, timer and random source of the high-level API. The rest of the library receives them as arguments. */
+/** The clock, timer, random source and warnings of the high-level API. The rest of the library uses no globals. */
 import { randomFillSync } from 'node:crypto';
 import { type RandomBytes } from '@secagg/schema';
 
@@ -9,6 +9,12 @@ export const systemClock = (): number => Date.now();
 
 // eslint-disable-next-line no-restricted-globals -- the high-level API measures durations for its metrics
 const readMonotonicMs = (): number => performance.now();
+
+/** Prints a warning to standard error, unless the application handles or disables Node's warnings. */
+export function emitWarning(message: string, code: string): void {
+  // eslint-disable-next-line no-restricted-globals -- the high-level API has no logger
+  process.emitWarning(message, { code });
+}
 
 /** Returns a function that reports the seconds since this call. */
 export function startStopwatch(): () => number {

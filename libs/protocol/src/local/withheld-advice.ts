@@ -1,8 +1,9 @@
 /** Withholds what a result of the high-level API cannot support, and explains an empty signal. */
 import { DEFAULT_WITHHOLD_BELOW, type RoundConfig, type ScreenedResult } from '@secagg/schema';
-import { addBounds, presentResult, selectResultKeys } from '@secagg/schema/internal';
+import { addBounds, findPresence, type PairMinimum, presentResult, selectResultKeys } from '@secagg/schema/internal';
 import { type OpenedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, roundEvidence } from '../core/result/published-result';
+import { getPresenceThreshold } from '../core/round/pair-minimum';
 import { honestQuorum } from '../core/round/privacy';
 
 /** A count with this many standard errors passes the threshold in 98% of rounds. */
@@ -27,13 +28,27 @@ export function screenResult(audited: OpenedRound, catalogue?: readonly string[]
   return presentResult(addBounds(result, audited.round.config.layout), evidence ? [evidence] : []);
 }
 
+function explainClosedPairs({ layout, privacy }: RoundConfig, minimum: PairMinimum, participants: number): string {
+  const { scale } = layout.fields[findPresence(layout.fields)];
+  const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
+  const needed = getPresenceThreshold(minimum, scale, variance, participants) / scale;
+  return (
+    `too few routers used any model-task pair, so every pair remained encrypted; a pair needs more than about ` +
+    `${format(needed)} requests in a round, of which each router supplies at most ${format(minimum.requests)}; ` +
+    'lengthen the period, list fewer tasks, or send rounded rates with more decimal places'
+  );
+}
+
 /** If the signal is empty, lists the changes that would produce a result, with the values that they need. */
 export function explainEmptySignal(
-  { signal, noisy }: ScreenedResult<PublishedResult>,
+  { signal, noisy, withheld }: ScreenedResult<PublishedResult>,
   config: RoundConfig,
 ): { reason?: 'all_withheld'; message?: string } {
   if (Object.keys(signal.reward_signals).length > 0) return {};
   const { noise_scale: noise, participant_count: routers } = signal;
+  const { pair_minimum: minimum } = config.layout;
+  if (minimum && withheld.every(({ reason }) => reason === 'few_routers'))
+    return { reason: 'all_withheld', message: explainClosedPairs(config, minimum, routers) };
   if (noise === undefined)
     return { reason: 'all_withheld', message: 'no router reported requests for any model-task pair in the catalogue' };
 
