@@ -21,7 +21,7 @@ import { createSaver, type SaveKeys, withBase64Json } from './json';
 import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
 import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } from './metrics';
-import { type CoordinatorKeys } from './party-keys';
+import { checkExpiry, type CoordinatorKeys } from './party-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
 import { explainEmptySignal, screenResult } from './withheld-advice';
@@ -157,7 +157,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * fetch the result. Every committee member must be online when the committee forms, which happens in the first round
    * and every six days. In other rounds, the default 2-of-4 committee tolerates one member that is down.
    * @throws SecaggError `round_open` if a round is in progress, `invalid` for invalid options or if the committee runs
-   * in this process, or `budget_exhausted`.
+   * in this process, `policy` if the keys have expired, or `budget_exhausted`.
    */
   async runRound(options: RunRoundOptions = {}): Promise<AggregationOutcome> {
     const { minParticipants = 1, collectMs = 30_000, committeeMs = 30_000 } = options;
@@ -171,6 +171,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     this.isRunning = true;
     let outcome: AggregationOutcome = { signal: null, reason: 'committee_unavailable' };
     try {
+      checkExpiry(this.keys);
       if (await this.formCommittee(committeeMs))
         outcome = await this.collectAndOpen({ minParticipants, collectMs, committeeMs });
       else this.metrics?.roundFailed('committee_unavailable');
@@ -195,6 +196,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       const fleet = this.requireFleet();
       const nowMs = clock();
       try {
+        checkExpiry(this.keys);
         if (this.needsEpoch()) fleet.startEpoch(nowMs);
         this.current = fleet.announce(plan, nowMs).key;
       } catch (error) {

@@ -37,7 +37,7 @@ import { sameBytes } from '../core/wire/documents';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
-import { type RouterKeys } from './party-keys';
+import { checkExpiry, type RouterKeys } from './party-keys';
 import { sleep, systemRandom } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 import { screenResult } from './withheld-advice';
@@ -145,9 +145,9 @@ export class SecureRewardAggregatorNode {
    * router contributed to the open round before a restart, it resumes that contribution and ignores `signal`.
    * @param signal The local signal. Only `reward_signals` is required.
    * @returns The result, or undefined if the round was aborted or had no outcome.
-   * @throws SecaggError `invalid` for an invalid signal, or `unavailable` if the coordinator is unreachable. If this
-   * router or the coordinator rejects the contribution, as with `budget_exhausted`, the error is thrown when the round
-   * has finished, because the other routers may need this one's committee work.
+   * @throws SecaggError `invalid` for an invalid signal, `policy` if the keys have expired, or `unavailable` if the
+   * coordinator is unreachable. If this router or the coordinator rejects the contribution, as with `budget_exhausted`,
+   * the error is thrown when the round has finished, because the other routers may need this one's committee work.
    */
   async participate(
     signal: LocalSignal,
@@ -159,6 +159,7 @@ export class SecureRewardAggregatorNode {
     this.isParticipating = true;
     this.report = undefined;
     try {
+      checkExpiry(this.keys);
       return await this.runRound(link, valid, abortSignal);
     } catch (error) {
       if (error !== abortSignal?.reason) this.metrics?.messageRefused(getErrorCode(error));

@@ -82,6 +82,14 @@ interface StoredCoordinator {
 
 type CoordinatorSettings = Pick<CoordinatorKeys, 'clusterHash' | 'plan'> & { readonly timings: CoordinatorTimings };
 
+/** @throws SecaggError `policy` if the keys have expired, because no party could then complete a round. */
+export function checkExpiry({ party, clock }: RouterKeys | CoordinatorKeys): void {
+  const { not_after_ms: endMs } = party.state.view.roster;
+  if (clock() <= endMs) return;
+  const remedy = 'call createSecureAggregationKeys again, and give every party its new keys';
+  throw new SecaggError('policy', `the keys expired at ${new Date(endMs).toISOString()}; ${remedy}`);
+}
+
 /** The checksum detects accidental damage, which could otherwise reset a ledger or a vote. */
 const computeChecksum = (type: KeysType, secret: Bytes): string => toBase64(domainHash(type, secret));
 
@@ -154,7 +162,7 @@ export function createRouterKeys(party: LocalRouter, member: LocalMember | undef
  * ```ts
  * import { createSecureAggregationKeys, parseRouterKeys } from '@secagg/protocol';
  *
- * const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'] });
+ * const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'], owners: 'several' });
  * console.log(parseRouterKeys(JSON.stringify(keys.routers[0])).id);
  * ```
  */
@@ -210,7 +218,7 @@ export function createCoordinatorKeys(keys: CoordinatorKeys): CoordinatorKeys {
  * ```ts
  * import { createSecureAggregationKeys, parseCoordinatorKeys } from '@secagg/protocol';
  *
- * const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'] });
+ * const keys = createSecureAggregationKeys(4, { catalogue: ['gpt-4:code'], owners: 'several' });
  * console.log(parseCoordinatorKeys(JSON.stringify(keys.coordinator)).clusterHash);
  * ```
  */
