@@ -7,6 +7,7 @@ import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { build } from 'esbuild';
 import { workspace } from './examples';
 import { runScript, usePackedProject } from './packed-project';
+import { describeOwnersRounds, runOwnersFleet } from './run-owners-fleet';
 import { useStandaloneNode } from './standalone-node';
 
 /** These examples use no package and call a running node. */
@@ -51,20 +52,10 @@ describe('with the packed packages', () => {
 
   // The rounds over messages stop before a router is absent, because such a round depends on a timeout.
   it.each([
-    ['esm', 'messages', [6, 5]],
-    ['cjs', 'direct', [6, 5, 5, 6]],
-  ] as const)('the classes run the recommended fleet in %s with %s calls', async (format, transport, routers) => {
-    const outfile = join(project.directory, `owners-fleet.${format === 'esm' ? 'mjs' : 'cjs'}`);
-    await build({ entryPoints: [join(__dirname, 'owners-fleet.mjs')], format, platform: 'node', outfile });
-    expect(JSON.parse(await runScript(project.directory, outfile, transport, String(routers.length)))).toEqual({
-      results: routers.map((count, i) => ({
-        routers: count,
-        // The tolerance of 0.05 exceeds ten standard errors.
-        rate: expect.closeTo(0.9, 1),
-        ...(i === 1 && { invalidSenders: ['router-5'] }),
-      })),
-      failures: ['secure_agg_failures_total{reason="validation_error"} 1'],
-    });
+    ['esm', 'messages', 2],
+    ['cjs', 'direct', 4],
+  ] as const)('the classes run the recommended fleet in %s with %s calls', async (format, transport, rounds) => {
+    expect(await runOwnersFleet(project.directory, format, transport, rounds)).toEqual(describeOwnersRounds(rounds));
   });
 
   const runGuideCommand = (page: string, heading: string) =>

@@ -4,7 +4,8 @@
  *   node owners-fleet.mjs direct|messages ROUNDS
  *
  * A round starts every six simulated hours. One router sends an invalid vector in round 2, and is absent in rounds 3, 13
- * and so on. Only the malicious router uses exports that the READMEs do not describe.
+ * and so on. Only the first router uses the model `private`. Only the malicious router uses exports that the READMEs do
+ * not describe.
  */
 import { randomBytes } from 'node:crypto';
 import { createMetrics } from '@secagg/metrics';
@@ -25,7 +26,7 @@ const LAST = 5;
 let skippedMs = 0;
 const clock = () => Date.now() + skippedMs;
 
-const keys = createSecureAggregationKeys(6, { catalogue: ['gpt-4:code'], owners: 'several', clock });
+const keys = createSecureAggregationKeys(6, { catalogue: ['gpt-4:code', 'private:code'], owners: 'several', clock });
 const metrics = createMetrics({ app: 'coordinator', processMetrics: false });
 const isDirect = transport === 'direct';
 const save = () => undefined;
@@ -43,8 +44,9 @@ const nodes = keys.routers.map((router) =>
 );
 const accumulators = nodes.map(() => new SignalAccumulator({ clock }));
 
-function takeSignal(accumulator) {
-  for (let i = 0; i < 1000; i++) accumulator.add({ model: 'gpt-4', task: 'code', success: i < 900, latency_s: 1.5 });
+function takeSignal(accumulator, router) {
+  for (const model of router === 0 ? ['gpt-4', 'private'] : ['gpt-4'])
+    for (let i = 0; i < 1000; i++) accumulator.add({ model, task: 'code', success: i < 900, latency_s: 1.5 });
   return accumulator.take();
 }
 
@@ -91,11 +93,16 @@ async function main() {
     skippedMs += PERIOD_MS;
     const isForged = round === 2;
     const signals = accumulators.map(takeSignal).slice(0, isForged || round % 10 === 3 ? LAST : undefined);
-    const { signal, reason, invalidSenders } = await (isDirect ? runDirectRound : runRemoteRound)(signals, isForged);
+    const { signal, reason, withheld, invalidSenders } = await (isDirect ? runDirectRound : runRemoteRound)(
+      signals,
+      isForged,
+    );
     if (!signal) throw new Error(`round ${round} has no result: ${reason}`);
     results.push({
       routers: signal.participant_count,
       rate: signal.reward_signals['gpt-4:code'].success_rate,
+      published: Object.keys(signal.reward_signals),
+      closed: withheld.filter((entry) => entry.reason === 'few_routers').map(({ key }) => key),
       invalidSenders,
     });
   }
