@@ -1,5 +1,9 @@
 /** Tests backups of running services, and how a restored router, committee member and coordinator behave. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { eventually } from '@secagg/test-support/wait';
 import { bundled } from '@secagg/testbed/bundles';
 import { type HeldRound } from '@secagg/testbed/held-round';
@@ -71,6 +75,22 @@ it('backs up a node and the coordinator during a round', async () => {
   expect(listTables('router-3.backup')).not.toContain('epoch_secret');
   expect(readFileSync(at('router-3.backup')).includes('"latency_s"')).toBe(false);
   await expectPublished(round);
+});
+
+// SQLite before 3.51.3 can lose transactions if a second connection checkpoints the log (the WAL-reset bug). Closing a
+// connection also checkpoints, unless the service's shared lock on the file prevents it.
+it.each([
+  ['data-router-3/router.db', 'router-3/router-node.json', () => node('router-3').url],
+  ['data-coordinator/coordinator.db', 'fleet/parties/coordinator/coordinator.json', () => fleet.url],
+])('does not checkpoint %s in backup or doctor', async (file, config, getUrl) => {
+  const dataDir = at(dirname(file));
+  const env = { SECAGG_CONFIG: at(config), SECAGG_DATA_DIR: dataDir, SECAGG_PORT: new URL(getUrl()).port };
+  const before = readFileSync(at(file));
+  expect(await runCommand(['backup', dataDir, `${dataDir}.backup`], env)).toContain(`${dataDir}.backup`);
+  expect(await runCommand(['doctor'], env)).toContain('the service is running');
+  // The log has pages that a checkpoint would have copied to the file.
+  expect(statSync(at(`${file}-wal`)).size).toBeGreaterThan(0);
+  expect(readFileSync(at(file)).equals(before)).toBe(true);
 });
 
 it('restores a node without budget, pending observations or committee seat', async () => {
@@ -183,6 +203,18 @@ it('rejects invalid backups and restores that would bring back votes', async () 
   expect(existsSync(at('data-new', 'router.db'))).toBe(false);
   await expect(secagg('backup', '.', 'nothing')).rejects.toThrow('neither');
 });
+
+/** Runs the CLI as a process, because the driver may not close a connection until its process exits. */
+async function runCommand(args: readonly string[], settings: Readonly<Record<string, string>>): Promise<string> {
+  const env = { ...fleet.clock.environment, ...settings };
+  const child = spawn(process.execPath, [await bundled('cli'), ...args], {
+    cwd: fleet.root,
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const [output] = await Promise.all([text(child.stdout), once(child, 'close')]);
+  return output;
+}
 
 function listTables(file: string): string[] {
   const database = new Libsql(at(file));

@@ -68,6 +68,7 @@ export function makeBackup(dataDir: string, file: string) {
   const [{ service, file: name }] = found;
   const madeAtMs = Date.now();
   makeDurably(file, (draft) => {
+    // Never write or checkpoint here: before SQLite 3.51.3, a second connection that does so can corrupt the database.
     withDatabase(join(dataDir, name), (source) => source.prepare('VACUUM INTO ?').run([draft]));
     updateDurably(draft, (backup) => {
       backup.exec(MARK_TABLE);
