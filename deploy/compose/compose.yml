@@ -30,6 +30,8 @@ services:
   fleet:
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: secagg }
     image: secagg/secagg
+    # Otherwise, Compose would first try Docker Hub, where Secagg publishes no images.
+    pull_policy: build
     read_only: true
     cap_drop: [ALL]
     # Docker gives a new volume the owner of the mount point in the image.
@@ -54,6 +56,7 @@ services:
     <<: *service
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: coordinator }
     image: secagg/coordinator
+    pull_policy: build
     ports: ['127.0.0.1:8400:8400']
     volumes: ['coordinator-files:/etc/secagg:ro', 'coordinator:/var/lib/secagg']
     environment:

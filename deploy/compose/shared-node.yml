@@ -19,6 +19,8 @@ services:
   node:
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile, target: secagg }
     image: secagg/secagg
+    # Otherwise, Compose would first try Docker Hub, where Secagg publishes no images.
+    pull_policy: build
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]

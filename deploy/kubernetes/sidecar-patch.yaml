@@ -6,7 +6,8 @@ spec:
       securityContext: { fsGroup: 10001 }
       initContainers:
         - name: router-node
-          image: secagg/router-node:0.8.0
+          # Replace registry.example with the registry to which you pushed the image.
+          image: registry.example/secagg/router-node:0.8.0
           # Makes this a native sidecar, which starts before the other containers and stops after them.
           restartPolicy: Always
           # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.

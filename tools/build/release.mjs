@@ -39,7 +39,7 @@ write('package.json', read('package.json').replace(/^( {2}"version": ").*"/m, `$
 const chart = 'deploy/helm/secagg/Chart.yaml';
 write(chart, read(chart).replace(/^(version|appVersion): .*$/gm, `$1: ${version}`));
 const patch = 'deploy/kubernetes/sidecar-patch.yaml';
-write(patch, read(patch).replace(/(image: secagg\/router-node):.*/, `$1:${version}`));
+write(patch, read(patch).replace(/(image: \S+\/router-node):.*/, `$1:${version}`));
 console.log(`\n${title}\n\n${entries}`);
 
 function read(path) {

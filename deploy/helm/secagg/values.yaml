@@ -2,6 +2,7 @@
 # fleet with `secagg fleet init --owners` first (docs/reference/deploy.md, "On Kubernetes").
 
 image:
+  # The registry to which you pushed the images. Secagg publishes none, so never let Kubernetes use Docker Hub's.
   registry: ''
   # Defaults to the chart's appVersion.
   tag: ''
@@ -32,6 +33,22 @@ coordinator:
   database: { secret: secagg-database, key: url, port: 5432 }
   # Contents of the configuration file. See docs/reference/configuration.md, "Configuration".
   config: { clusters: [] }
+  # Lets nodes outside this Kubernetes cluster reach the coordinator over TLS.
+  ingress:
+    enabled: false
+    # The host name in the fleet's URL.
+    host: ''
+    # Defaults to the cluster's default IngressClass.
+    className: ''
+    # Name of the Secret with the certificate. Leave it empty if your controller gets the certificate elsewhere.
+    tlsSecret: ''
+    # Number of proxies that append to X-Forwarded-For, including the controller. It overrides limits.trustedProxies.
+    trustedProxies: 1
+    # Allow large bodies and long polls (docs/reference/deploy.md, "TLS"). Add the equivalents for your controller.
+    annotations:
+      nginx.ingress.kubernetes.io/proxy-body-size: 128m
+      nginx.ingress.kubernetes.io/proxy-read-timeout: '90'
+      nginx.ingress.kubernetes.io/proxy-request-buffering: 'off'
   resources: { requests: { cpu: 250m, memory: 320Mi }, limits: { memory: 1Gi } }
   # Additional volumes for the pod, and additional mounts for the coordinator's container.
   extraVolumes: []
@@ -48,6 +65,9 @@ maintainer:
 
 # One entry per node, including committee members. For example:
 # - id: router-0
+#   # Omit `id` if node.invitationsSecret contains only this node's own file, ID.txt. The chart then uses this value in
+#   # the names of the node's resources.
+#   name: node
 #   # Additional options for `secagg join`, such as [--several-senders].
 #   joinArgs: []
 #   # An invited node omits `cluster` and `identity`. A node without a fleet replaces `cluster` with `standalone: true`.
@@ -63,6 +83,8 @@ maintainer:
 #   shared:
 #     # Name of the Secret whose key `token` contains the node's token (at least 16 characters).
 #     tokenSecret: router-0-token
+#     # Creates that Secret with a random token. Do not use this with `helm template`, which cannot retain a token.
+#     generateToken: false
 #     # Number of pods that run `app`.
 #     replicas: 2
 #   # Additional environment variables for the node.

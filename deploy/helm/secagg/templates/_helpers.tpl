@@ -29,6 +29,17 @@ securityContext:
 {{ .Values.monitoring.tokenSecret | default (printf "%s-monitor" .Release.Name) }}
 {{- end }}
 
+{{/* A Secret with a random token, which an upgrade retains. */}}
+{{- define "secagg.tokenSecret" -}}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ .name }}
+  labels: {{- include "secagg.labels" .root | nindent 4 }}
+data:
+  token: {{ dig "data" "token" (randAlphaNum 43 | b64enc) (lookup "v1" "Secret" .root.Release.Namespace .name) | quote }}
+{{- end }}
+
 {{/* The Secret is optional. Without it, the monitor port shows results only inside the pod. */}}
 {{- define "secagg.monitorVolume" -}}
 { name: secagg-monitor, secret: { secretName: {{ include "secagg.monitorSecret" . }}, defaultMode: 0400, optional: true } }
@@ -65,9 +76,14 @@ characters, because Kubernetes appends 11 to the name of a StatefulSet to form a
 {{ regexReplaceAll "[^a-z0-9]+" (lower .) "-" | trunc 43 | trimAll "-" }}-{{ sha256sum . | trunc 8 }}
 {{- end }}
 
+{{/* A node's id, or its `name` if its invitation supplies the id. */}}
+{{- define "secagg.nodeKey" -}}
+{{ include "secagg.string" .id | default (include "secagg.string" .name) }}
+{{- end }}
+
 {{/* The name of a node's StatefulSet and Service. Valid names must not change, because they identify the volume. */}}
 {{- define "secagg.nodeName" -}}
-{{- $name := printf "%s-%s" .root.Release.Name (include "secagg.string" .node.id) }}
+{{- $name := printf "%s-%s" .root.Release.Name (include "secagg.nodeKey" .node) }}
 {{- if regexMatch "^[a-z0-9][-a-z0-9]{0,61}[a-z0-9]$" $name }}{{ $name }}
 {{- else }}{{ include "secagg.hashedName" $name }}
 {{- end }}
@@ -75,7 +91,7 @@ characters, because Kubernetes appends 11 to the name of a StatefulSet to form a
 
 {{/* A node's id as a label value, which must end with a letter or digit and have at most 63 characters. */}}
 {{- define "secagg.nodeLabel" -}}
-{{- $id := include "secagg.string" .id }}
+{{- $id := include "secagg.nodeKey" . }}
 {{- if regexMatch "^[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?$" $id }}{{ quote $id }}
 {{- else }}{{ include "secagg.hashedName" $id | quote }}
 {{- end }}

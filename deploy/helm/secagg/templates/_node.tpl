@@ -4,7 +4,9 @@
 
 {{/* The node's environment variables. Its own `env` overrides them. */}}
 {{- define "secagg.nodeEnv" -}}
-SECAGG_ID: {{ include "secagg.string" .node.id | quote }}
+{{- with include "secagg.string" .node.id }}
+SECAGG_ID: {{ quote . }}
+{{- end }}
 {{- if .node.standalone }}
 {{- if .node.cluster }}{{ fail "nodes[].cluster must not be set if standalone is true" }}{{ end }}
 SECAGG_STANDALONE: 'true'
@@ -45,6 +47,9 @@ name: router-node
 image: {{ include "secagg.image" (dict "root" .root "image" .root.Values.node.image) }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
 {{- if not .node.identity }}
+{{- /* Without an id, `secagg join` uses the name of the invitation file, which the chart does not know. */}}
+{{- $hasId := ne (include "secagg.string" .node.id) "" }}
+{{- $args := ternary `"$@"` `"$@" "@$(echo /etc/secagg/invitations/*.txt)"` $hasId }}
 # Kubernetes can make a volume's files group-writable when it mounts them, and the node rejects such keys.
 {{- if $isSidecar }}
 # The loop retries inside the container, because a pod whose sidecar has exited is not ready.
@@ -55,7 +60,7 @@ command:
     chmod -fR go= /var/lib/secagg/node
     trap 'kill $!; wait $!; exit $?' TERM INT
     while :; do
-      node /app/dist/tools/cli/main.js "$@" &
+      node /app/dist/tools/cli/main.js {{ $args }} &
       wait $!
       echo "the node exited with status $?; retrying in 10 s" >&2
       sleep 10 &
@@ -63,12 +68,14 @@ command:
     done
   - secagg
 {{- else }}
-command: [sh, -c, 'chmod -fR go= /var/lib/secagg/node; exec node /app/dist/tools/cli/main.js "$@"', secagg]
+command: [sh, -c, 'chmod -fR go= /var/lib/secagg/node; exec node /app/dist/tools/cli/main.js {{ $args }}', secagg]
 {{- end }}
 args:
   - join
   - {{ include "secagg.coordinatorUrl" .root }}
+  {{- if $hasId }}
   - '@/etc/secagg/invitations/invitations.txt'
+  {{- end }}
   - --dir
   - /var/lib/secagg/node
   - --start

@@ -52,6 +52,9 @@ spec:
             - { name: SECAGG_MONITOR_PORT, value: '9400' }
             - { name: SECAGG_MONITOR_TOKEN_FILE, value: /etc/secagg/monitor/token }
             - { name: SECAGG_GROUP_ACCESS, value: 'true' }
+            {{- if (.ingress).enabled }}
+            - { name: SECAGG_LIMITS_TRUSTED_PROXIES, value: {{ dig "trustedProxies" 1 .ingress | quote }} }
+            {{- end }}
             {{- if .directorySecret }}
             {{- if .sealed }}
             - { name: SECAGG_STORE_KEY_FILE, value: /etc/secagg/config/store.key }

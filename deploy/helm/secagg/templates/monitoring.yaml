@@ -1,14 +1,7 @@
 {{- if .Values.monitoring.enabled }}
 {{- $secret := include "secagg.monitorSecret" $ }}
 {{- if not .Values.monitoring.tokenSecret }}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ $secret }}
-  labels: {{- include "secagg.labels" $ | nindent 4 }}
-data:
-  # An upgrade retains the token.
-  token: {{ dig "data" "token" (randAlphaNum 43 | b64enc) (lookup "v1" "Secret" .Release.Namespace $secret) | quote }}
+{{ include "secagg.tokenSecret" (dict "root" $ "name" $secret) }}
 ---
 {{- end }}
 apiVersion: monitoring.coreos.com/v1

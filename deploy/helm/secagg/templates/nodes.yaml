@@ -12,6 +12,10 @@
 {{- else if hasKey ($node.env | default dict) "SECAGG_CONFIG" }}
 {{- fail "an invited node cannot use SECAGG_CONFIG, because `secagg join` writes its configuration: set each variable in nodes[].env" }}
 {{- end }}
+{{- if ($node.shared | default dict).generateToken }}
+---
+{{ include "secagg.tokenSecret" (dict "root" $ "name" $node.shared.tokenSecret) }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -1,7 +1,18 @@
 /** Renders the Helm chart and checks that every object matches the Kubernetes API, without unknown fields. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { chart, helm, listPods, maintainerValues, renderChart, type Resource, sharedValues, values } from './chart';
+import {
+  chart,
+  helm,
+  listPods,
+  maintainerValues,
+  memberValues,
+  operatorValues,
+  renderChart,
+  type Resource,
+  sharedValues,
+  values,
+} from './chart';
 import { run, workspace, readDeployYaml } from './files';
 
 const getModelModule = ({ apiVersion }: Resource): string =>
@@ -33,13 +44,16 @@ function typeCheck(resources: readonly Resource[]): string {
   });
 
   it('renders valid Kubernetes and Prometheus Operator objects', async () => {
-    const resources = [values, sharedValues, maintainerValues].flatMap((args) => renderChart(...args));
+    const resources = [values, sharedValues, maintainerValues, operatorValues, memberValues].flatMap((args) =>
+      renderChart(...args),
+    );
     const kinds = new Set(resources.map(({ kind }) => kind));
     for (const kind of [
       'Deployment',
       'StatefulSet',
       'PodDisruptionBudget',
       'NetworkPolicy',
+      'Ingress',
       'ServiceMonitor',
       'PrometheusRule',
     ])
@@ -104,6 +118,8 @@ function typeCheck(resources: readonly Resource[]): string {
   it.each([
     ['maintainer.enabled=true', 'apart from the coordinator'],
     ['coordinator.config.logLevel=debug', 'edit coordinator.json'],
+    ['coordinator.ingress.enabled=true', 'ingress.host is required'],
+    ['coordinator.ingress.enabled=true,coordinator.enabled=false', 'requires coordinator.enabled'],
     ['node.invitationsSecret=', 'identity is required'],
     ['node.maxCostRatio=null', 'writes a ceiling'],
     ['nodes[0].env.SECAGG_CONFIG=/own.json', 'cannot use SECAGG_CONFIG'],
@@ -114,7 +130,9 @@ function typeCheck(resources: readonly Resource[]): string {
 
   it('has the same image and command as the sidecar patch', () => {
     const [patched] = listPods([readDeployYaml('kubernetes/sidecar-patch.yaml') as Resource]);
-    const [{ image, command }] = listPods(renderChart(...values)).flatMap((pod) => pod.initContainers ?? []);
+    const [{ image, command }] = listPods(renderChart(...values, '--set', 'image.registry=registry.example')).flatMap(
+      (pod) => pod.initContainers ?? [],
+    );
     expect(patched.initContainers).toMatchObject([{ image, command }]);
   });
 

@@ -20,6 +20,13 @@ export const values = ['-f', deployPath('helm/example.yaml'), '--set', 'monitori
 /** Helm arguments for two proxy replicas that share a node. */
 export const sharedValues = ['-f', deployPath('helm/shared-node.yaml')];
 export const maintainerValues = ['-f', deployPath('helm/maintainer.yaml')];
+export const operatorValues = [
+  '-f',
+  deployPath('helm/operator.yaml'),
+  '--set',
+  'coordinator.ingress.host=secagg.example',
+];
+export const memberValues = ['-f', deployPath('helm/member.yaml')];
 export const releasedValues = ['-f', join(__dirname, 'released-values.yaml')];
 
 export function renderChart(...args: string[]): Resource[] {

@@ -51,7 +51,8 @@ it('builds each image in exactly one service', () => {
   expect(built.sort()).toEqual([...new Set(services.map(({ image }) => image))].sort());
 });
 
-it('never pulls an image that another service builds', () => {
-  for (const name of secaggServices.filter((name) => !compose.services[name].build))
-    expect([name, compose.services[name].pull_policy]).toEqual([name, 'never']);
+it.each([compose, sharedCompose])('$name never pulls a Secagg image', ({ services }) => {
+  for (const [name, { image, build, pull_policy: policy }] of Object.entries(services))
+    if (image.startsWith('secagg/'))
+      expect([name, policy]).toEqual([name, expect.stringMatching(build ? /^(build|never)$/ : /^never$/)]);
 });

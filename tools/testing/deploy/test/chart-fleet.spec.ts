@@ -1,4 +1,7 @@
-/** Runs the commands of the chart's pods and of the sidecar patch as processes, which must form a fleet. */
+/**
+ * Runs the commands of the chart's pods and of the sidecar patch as processes, which must form a fleet with several
+ * owners. Each party has only its own Secrets, and reaches the coordinator only over TLS.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,72 +11,97 @@ import { freePort } from '@secagg/test-support/ports';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, sendContributions } from '@secagg/testbed/held-round';
+import { canRunNginx } from '@secagg/testbed/nginx';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { helm, listPods, maintainerValues, type Pod, renderChart, type Resource, values } from '../src/chart';
+import {
+  helm,
+  listPods,
+  maintainerValues,
+  memberValues,
+  operatorValues,
+  type Pod,
+  renderChart,
+  type Resource,
+  values,
+} from '../src/chart';
 import { CLI_FUNCTION, deployPath, readCodeBlock, readDeployYaml } from '../src/files';
-import { PodRunner } from './support/pod-runner';
+import { IngressProxy } from './support/ingress-proxy';
+import { PodRunner, type Secrets } from './support/pod-runner';
 
 jest.setTimeout(600_000);
 
-const TOKEN = 'the-token-of-all-replicas';
-const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
-const postgres = helm === undefined ? undefined : TestPostgres.start();
+const NODES = ['berlin', 'lagos', 'lima', 'osaka'];
+const postgres = helm === undefined || !canRunNginx() ? undefined : TestPostgres.start();
 
-const getStatus = async (node: ServiceProcess): Promise<RouterNodeStatus> =>
-  (await (await fetch(`${await node.url}/v1/status`, { headers })).json()) as RouterNodeStatus;
-
-/** Returns the pods of the example, with one node behind a Deployment and one in a patched StatefulSet. */
-function renderPods(): Record<string, Pod> {
-  const [coordinator, sidecar, plain] = listPods(renderChart(...values));
-  const [shared] = listPods(
-    renderChart('-f', deployPath('helm/existing-deployment.yaml'), '--set', 'nodes[0].id=router-2'),
-  );
-  const [patched] = listPods([readDeployYaml('kubernetes/sidecar-patch.yaml') as Resource]);
-  const [maintainer] = listPods(renderChart(...maintainerValues));
-  return { coordinator, maintainer, 'router-0': sidecar, 'router-1': plain, 'router-2': shared, 'router-3': patched };
+/** Returns one node of each kind: a sidecar, a member's release, one behind a Deployment and a patched StatefulSet. */
+function renderNodes(member: readonly Resource[]): Record<string, Pod> {
+  const [, berlin] = listPods(renderChart(...values, '--set', 'nodes[0].id=berlin'));
+  const [lagos] = listPods(member);
+  const [lima] = listPods(renderChart('-f', deployPath('helm/existing-deployment.yaml'), '--set', 'nodes[0].id=lima'));
+  const [osaka] = listPods([readDeployYaml('kubernetes/sidecar-patch.yaml') as Resource]);
+  return { berlin, lagos, lima, osaka };
 }
 
 (postgres ? describe : describe.skip)("the chart's commands", () => {
   let directory: string;
+  let ingress: IngressProxy;
   let runner: PodRunner;
   let pods: Record<string, Pod>;
+  let secrets: Record<string, Secrets>;
+  let headers: Record<string, string>;
   let nodes: ServiceProcess[];
-  const start = (name: string): ServiceProcess => runner.start(name, pods[name]);
+  const start = (name: string): ServiceProcess => runner.start(name, pods[name], secrets[name] ?? {});
   const sh = (script: string): Buffer =>
     execFileSync('bash', ['-euc', `${CLI_FUNCTION}\n${runner.resolveService(script)}`], {
       cwd: directory,
+      env: { ...process.env, NODE_EXTRA_CA_CERTS: ingress.certificateFile },
       stdio: 'pipe',
     });
+  const getStatus = async (node: ServiceProcess): Promise<RouterNodeStatus> =>
+    (await (await fetch(`${await node.url}/v1/status`, { headers })).json()) as RouterNodeStatus;
+
+  /** Runs the documented `fleet init` with fewer nodes, and returns the coordinator's files. */
+  function createFleet(): Record<string, Buffer> {
+    const [init] = readCodeBlock('reference/deploy.md', 'Several owners', 'sh').split('\nkubectl');
+    // The first result needs a whole period, which is six hours by default.
+    sh(`${init.replace(/--nodes \S+/, `--nodes ${NODES.join()}`)} --every-s 30`);
+    const own = join(directory, 'fleet/parties/coordinator');
+    const config = JSON.parse(readFileSync(join(own, 'coordinator.json'), 'utf8')) as { clusters: object[] };
+    const plan = { ...config.clusters[0], durationMs: HELD_ROUND_MS, maxParticipants: NODES.length };
+    writeFileSync(join(own, 'coordinator.json'), JSON.stringify({ ...config, clusters: [plan] }));
+    return Object.fromEntries(readdirSync(own).map((name) => [name, readFileSync(join(own, name))]));
+  }
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'secagg-chart-fleet-'));
-    runner = new PodRunner(directory, await freePort());
-    pods = renderPods();
-    // The first result needs a whole period, which is six hours by default.
-    sh(`${readCodeBlock('reference/deploy.md', 'On Kubernetes', 'sh').split('\nkubectl')[0]} --every-s 30`);
-    const own = join(directory, 'fleet/parties/coordinator');
-    const config = JSON.parse(readFileSync(join(own, 'coordinator.json'), 'utf8')) as { clusters: object[] };
-    const plan = { ...config.clusters[0], durationMs: HELD_ROUND_MS, maxParticipants: 4 };
-    writeFileSync(join(own, 'coordinator.json'), JSON.stringify({ ...config, clusters: [plan] }));
-    runner.secrets
-      .set(
-        'secagg-coordinator',
-        Object.fromEntries(readdirSync(own).map((name) => [name, readFileSync(join(own, name))])),
-      )
-      .set('secagg-invitations', { 'invitations.txt': readFileSync(join(directory, 'fleet/invitations.txt')) })
-      .set('secagg-fleet', { 'fleet.tgz': sh('tar -czf - -C fleet .') })
-      .set('secagg-database', { url: (postgres as TestPostgres).createDatabase() })
-      .set('secagg-token', { token: TOKEN });
+    const [operator, member] = [renderChart(...operatorValues), renderChart(...memberValues)];
+    const port = await freePort();
+    ingress = await IngressProxy.start(directory, operator, port);
+    runner = new PodRunner(directory, port, ingress);
+    const [coordinator, maintainer] = listPods([...operator, ...renderChart(...maintainerValues)]);
+    pods = { coordinator, maintainer, ...renderNodes(member) };
+    const token = atob(member.find(({ kind }) => kind === 'Secret')?.data?.token ?? '');
+    headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    const url = (postgres as TestPostgres).createDatabase();
+    secrets = { coordinator: { 'secagg-coordinator': createFleet(), 'secagg-database': { url } } };
+    secrets.maintainer = { 'secagg-fleet': { 'fleet.tgz': sh('tar -czf - -C fleet .') } };
+    for (const name of NODES) {
+      // Only the member's release has no id, so it needs the file's original name.
+      const key = name === 'lagos' ? 'lagos.txt' : 'invitations.txt';
+      const invitation = { [key]: readFileSync(join(directory, `fleet/invitations/${name}.txt`)) };
+      secrets[name] = { 'secagg-invitations': invitation, 'secagg-token': { token } };
+    }
   });
   afterAll(async () => {
-    await runner.stopAll();
+    await runner?.stopAll();
+    await ingress?.stop();
     postgres?.stop();
     rmSync(directory, { recursive: true, force: true });
   });
 
   it('reach a result that every node verifies', async () => {
     await start('coordinator').port;
-    nodes = ['router-0', 'router-1', 'router-2', 'router-3'].map(start);
+    nodes = NODES.map(start);
     await Promise.all(nodes.map(({ port }) => port));
     const rows = Array.from({ length: 2000 }, (_, index) => ({
       model: 'large',
@@ -104,27 +132,48 @@ function renderPods(): Record<string, Pod> {
       );
     }
     expect(
-      JSON.parse(String(sh('cd maintainer/var/lib/secagg; secagg round result http://fleet-coordinator:8400'))),
+      JSON.parse(String(sh('cd maintainer/var/lib/secagg; secagg round result https://secagg.example'))),
     ).toMatchObject({
       signal: { reward_signals: { 'large:general': { success_rate: expect.closeTo(0.75, 0.5) as number } } },
     });
   });
 
+  it.each([
+    ['/', 302],
+    ['/dashboard/', 200],
+    ['/healthz', 200],
+    ['/metrics', 404],
+    ['/readyz', 404],
+  ])('respond to %s through the Ingress with %i', async (path, status) =>
+    expect(await ingress.fetchStatus(path)).toBe(status),
+  );
+
+  it('limit each client of the Ingress by its real address', async () => {
+    const logIn = (localAddress: string, claimed: string) => {
+      const own = { 'content-type': 'application/json', 'x-forwarded-for': claimed };
+      return ingress.fetchStatus('/v1/session', { method: 'POST', localAddress, headers: own }, '{"token":"wrong"}');
+    };
+    const statuses: unknown[] = [];
+    while (statuses.length < 200 && !statuses.includes(429))
+      statuses.push(await logIn('127.0.0.2', `192.0.2.${statuses.length}`));
+    expect([statuses.at(-1), await logIn('127.0.0.3', '127.0.0.2')]).toEqual([429, 401]);
+  });
+
   describe('after a remount without the one-time Secrets', () => {
     let before: RouterNodeStatus;
     beforeAll(async () => {
-      before = await getStatus(nodes[0]);
+      before = await getStatus(nodes[1]);
       await runner.stopAll();
-      for (const name of ['secagg-invitations', 'secagg-fleet']) runner.secrets.delete(name);
+      secrets = { coordinator: secrets.coordinator, lagos: { 'secagg-token': secrets.lagos['secagg-token'] } };
       sh('chmod -R g+rw */var/lib/secagg');
     });
 
-    it('restart a node with its ledger, without the coordinator', async () => {
-      expect((await getStatus(start('router-0'))).privacy?.spent_rho).toBe(before.privacy?.spent_rho);
+    it("restart a member's node with its ledger, without the coordinator", async () => {
+      expect((await getStatus(start('lagos'))).privacy?.spent_rho).toBe(before.privacy?.spent_rho);
     });
 
-    it.each(['router-0', 'router-3'])('keep the sidecar of %s running if it cannot join', async (name) => {
-      const sidecar = runner.start(`emptied-${name}`, pods[name]);
+    it.each(['berlin', 'osaka'])('keep the sidecar of %s running if it cannot join', async (name) => {
+      const sidecar = runner.start(`emptied-${name}`, pods[name], {});
       await eventually('a failed attempt', () => sidecar.lastWords().includes('retrying in 10 s'));
       expect(sidecar.isRunning).toBe(true);
       expect(await sidecar.stop()).toMatchObject({ signal: null });

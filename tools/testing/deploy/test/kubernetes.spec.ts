@@ -74,6 +74,53 @@ const PODS = {
     expect(kubernetes.sh("kubectl get pod gateway-0 -o 'jsonpath={.spec.initContainers[*].name}'")).toBe('router-node');
   });
 
+  describe('with several owners', () => {
+    /** Runs a script in an owner's namespace, and in a directory with the same name. */
+    const runAs = (owner: string, script: string): string =>
+      kubernetes.sh(`cd ${owner}
+        kubectl() { command kubectl -n ${owner} "$@"; }
+        helm() { command helm -n ${owner} "$@"; }
+        ${script}`);
+
+    beforeAll(() =>
+      kubernetes.sh(`for owner in operator member; do
+          mkdir $owner && ln -s ../deploy $owner
+          kubectl create namespace $owner
+          kubectl label namespace $owner pod-security.kubernetes.io/enforce=restricted
+        done
+        openssl req -x509 -newkey ed25519 -nodes -subj /CN=secagg.example -keyout operator/tls.key -out operator/tls.crt`),
+    );
+
+    it("creates the operator's Ingress", () => {
+      runAs('operator', readCommands('Several owners'));
+      expect(runAs('operator', 'kubectl get ingress fleet-coordinator')).toMatch(/secagg\.example\s+80, 443/);
+    });
+
+    it("creates a member's node from its invitation", async () => {
+      runAs('member', `cp ../operator/fleet/invitations/berlin.txt .\n${readCommands("A member's release")}`);
+      await eventually('the node', () => runAs('member', 'kubectl get pods').includes('secagg-node-0'));
+    });
+
+    it("retains the member's token in an upgrade", () => {
+      const readToken = () => runAs('member', "kubectl get secret secagg-token -o 'jsonpath={.data.token}'");
+      const before = readToken();
+      runAs('member', 'helm upgrade secagg deploy/helm/secagg --reuse-values --set image.tag=0.2.0');
+      expect([readToken(), atob(before)]).toEqual([before, expect.stringMatching(/^\w{43}$/)]);
+    });
+  });
+
+  it.each([
+    ['example', 'image.registry=', ['secagg/coordinator', 'secagg/router-node']],
+    ['example', 'coordinator.image=registry.example/coordinator', ['secagg/router-node']],
+    ['maintainer', 'image.registry=docker.io', ['secagg/secagg']],
+    ['example', 'image.registry=registry.example', []],
+    ['example', 'image.pullPolicy=Never', []],
+  ])('names the images from Docker Hub in %s.yaml with %s', (file, choice, images) => {
+    const install = `helm install trial deploy/helm/secagg --dry-run=client -f deploy/helm/${file}.yaml`;
+    const warning = /^WARNING: .*/m.exec(kubernetes.sh(`${install} --set ${choice}`))?.[0] ?? '';
+    expect(warning.match(/secagg\/[\w-]+/g) ?? []).toEqual(images);
+  });
+
   it('passes strict server-side field validation', () => {
     const check = 'kubectl create --dry-run=server --validate=strict -n strict -f -';
     kubernetes.sh('kubectl create namespace strict');

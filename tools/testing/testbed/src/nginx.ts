@@ -25,7 +25,7 @@ export function configureNginx(directory: string, changes: Readonly<Record<strin
   let sample = readFileSync(SAMPLE, 'utf8');
   for (const [from, to] of Object.entries({ ...files, ...changes })) {
     if (!sample.includes(from)) throw new Error(`the sample no longer contains ${from}`);
-    sample = sample.replace(from, to);
+    sample = sample.replace(from, () => to);
   }
   const file = join(directory, 'nginx.conf');
   const main = `pid ${directory}/nginx.pid;\nerror_log stderr;\nevents {}\nhttp {\naccess_log off;\n${sample}\n}\n`;
@@ -33,9 +33,18 @@ export function configureNginx(directory: string, changes: Readonly<Record<strin
   return ['-p', directory, '-c', file];
 }
 
-/** Forwards a loopback port to `upstream` (host:port), and returns a function that stops nginx. */
-export async function startNginx(directory: string, port: number, upstream: string): Promise<() => Promise<void>> {
+/**
+ * Forwards a loopback port to `upstream` (host:port), and returns a function that stops nginx.
+ * @param changes Further replacements in the sample.
+ */
+export async function startNginx(
+  directory: string,
+  port: number,
+  upstream: string,
+  changes: Readonly<Record<string, string>> = {},
+): Promise<() => Promise<void>> {
   const args = configureNginx(directory, {
+    ...changes,
     '127.0.0.1:8400': upstream,
     'listen 443': `listen 127.0.0.1:${port}`,
     'listen [::]:443 ssl http2;': '',

@@ -7,26 +7,30 @@ import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Container, type Pod } from '../../src/chart';
 import { workspace } from '../../src/files';
 import { getImageEnvironment, type ServiceImage } from '../../src/image-environment';
+import { type IngressProxy } from './ingress-proxy';
+
+/** The files of each Secret, by its name. */
+export type Secrets = Readonly<Record<string, Readonly<Record<string, string | Buffer>> | undefined>>;
 
 export class PodRunner {
-  readonly secrets = new Map<string, Readonly<Record<string, string | Buffer>>>();
   readonly clock = new ShiftedClock();
   private readonly processes: ServiceProcess[] = [];
 
   constructor(
     private readonly directory: string,
     private readonly coordinatorPort: number,
+    private readonly ingress: IngressProxy,
   ) {}
 
-  /** Replaces the name of the coordinator's Service with its local address. */
+  /** Replaces the coordinator's URL in a recipe with the URL of the Ingress. */
   resolveService(text: string): string {
-    return text.replace(/fleet-coordinator(\.default)?:8400/, `127.0.0.1:${this.coordinatorPort}`);
+    return text.replace(/https:\/\/secagg\.example|http:\/\/fleet-coordinator:8400/, this.ingress.url);
   }
 
   /** Starts a pod. A later pod with the same name finds the same data volume. */
-  start(name: string, pod: Pod): ServiceProcess {
+  start(name: string, pod: Pod, secrets: Secrets): ServiceProcess {
     const [container] = pod.initContainers ?? pod.containers;
-    const image = container.image.split(/[/:]/)[1] as ServiceImage | 'secagg';
+    const image = container.image.split(/[/:]/).at(-2) as ServiceImage | 'secagg';
     const root = join(this.directory, name);
     const relocate = (text: string): string =>
       this.resolveService(text).replace(/\/(app|etc\/secagg|var\/lib\/secagg)\b/g, (path) => root + path);
@@ -34,8 +38,11 @@ export class PodRunner {
     mkdirSync(join(root, 'app'), { recursive: true });
     symlinkSync(join(workspace, 'dist'), join(root, 'app/dist'));
     symlinkSync(`dist/${image === 'secagg' ? 'tools/cli' : `apps/${image}`}/main.js`, join(root, 'app/main.js'));
-    this.mountVolumes(root, pod, container);
-    const variables = { ...(image !== 'secagg' && getImageEnvironment(image)), ...this.readVariables(name, container) };
+    this.mountVolumes(root, pod, container, secrets);
+    const variables = {
+      ...(image !== 'secagg' && getImageEnvironment(image)),
+      ...this.readVariables(name, container, secrets),
+    };
     const { command = ['node', 'main.js'], args = [], workingDir = '/app' } = container;
     const started = new ServiceProcess({
       name,
@@ -45,6 +52,7 @@ export class PodRunner {
       environment: {
         ...Object.fromEntries(Object.entries(variables).map(([key, value]) => [key, relocate(value)])),
         PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
+        NODE_EXTRA_CA_CERTS: this.ingress.certificateFile,
         SECAGG_PORT: String(image === 'coordinator' ? this.coordinatorPort : 0),
         SECAGG_MONITOR_PORT: '',
         ...(image === 'router-node' && { ...HELD_SLOT, ...this.clock.environment }),
@@ -58,12 +66,12 @@ export class PodRunner {
     await Promise.all(this.processes.map((started) => started.stop()));
   }
 
-  private mountVolumes(root: string, { volumes }: Pod, { volumeMounts }: Container): void {
+  private mountVolumes(root: string, { volumes }: Pod, { volumeMounts }: Container, secrets: Secrets): void {
     for (const { name, mountPath } of volumeMounts) {
       mkdirSync(join(root, mountPath), { recursive: true });
       const secret = volumes.find((volume) => volume.name === name)?.secret;
       if (!secret) continue;
-      const files = this.secrets.get(secret.secretName);
+      const files = secrets[secret.secretName];
       if (!files && !secret.optional) throw new Error(`the Secret ${secret.secretName} is missing`);
       // With an fsGroup, Kubernetes lets the group read a Secret.
       for (const [key, content] of Object.entries(files ?? {}))
@@ -71,10 +79,10 @@ export class PodRunner {
     }
   }
 
-  private readVariables(podName: string, { env = [] }: Container): Record<string, string> {
+  private readVariables(podName: string, { env = [] }: Container, secrets: Secrets): Record<string, string> {
     return Object.fromEntries(
       env.map(({ name, value = '', valueFrom: { secretKeyRef, fieldRef } = {} }) => {
-        if (secretKeyRef) return [name, String(this.secrets.get(secretKeyRef.name)?.[secretKeyRef.key])];
+        if (secretKeyRef) return [name, String(secrets[secretKeyRef.name]?.[secretKeyRef.key])];
         return [name, fieldRef?.fieldPath === 'metadata.name' ? podName : value];
       }),
     );

@@ -1,0 +1,4 @@
+# Values for the operator of a fleet with several owners. See docs/reference/deploy.md, "Several owners".
+coordinator:
+  directorySecret: secagg-coordinator
+  ingress: { enabled: true, tlsSecret: secagg-tls }
