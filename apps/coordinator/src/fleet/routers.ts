@@ -110,6 +110,12 @@ type SerializedActivity = [
 const VERSION = /\bsecagg\/([\w.+-]{1,32})/;
 const ROUND_VERSION = /\bsecagg-round\/(\d{1,4})\b/;
 
+/** Returns true if the client identifies itself as a release of Secagg that does not know this version of the round. */
+export function predatesRoundVersion(userAgent: string | string[] | undefined, version: number): boolean {
+  const products = typeof userAgent === 'string' ? userAgent : '';
+  return VERSION.test(products) && Number(ROUND_VERSION.exec(products)?.[1] ?? 0) < version;
+}
+
 /**
  * Records, for operators, the activity of each router on the roster since this process started. Rejections, and the
  * polls of a router that does not sign them, are only hints.

@@ -29,7 +29,9 @@ import {
   freshnessProofMessage,
   SecaggError,
 } from '@secagg/schema';
+import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { z } from 'zod';
+import { predatesRoundVersion } from '../fleet/routers';
 import { type RuntimeState } from '../runtime-state';
 import { type RouteParts } from './route';
 
@@ -43,6 +45,13 @@ export const fleetRoutes = ({ journal, now }: RuntimeState, { misbehaviour }: Ro
       304: 'The documents match If-None-Match',
     },
     async handle(call) {
+      // Such a release cannot decode the policy, and would report that the coordinator belongs to another fleet.
+      const isTooOld = predatesRoundVersion(call.headers['user-agent'], LAYOUT_V2_ROUND_VERSION);
+      if (isTooOld && journal.state.view.policy.clusters.some(({ layout }) => layout?.version))
+        throw new SecaggError(
+          'unsupported_suite',
+          "this fleet's policy requires Secagg 0.8.0 or later; upgrade the secagg package on this machine",
+        );
       const { policy, roster } = journal.state.view.documents;
       const etag = computeFleetEtag({ policy, roster });
       if (call.headers['if-none-match'] === etag) return { status: 304, headers: { etag } };
