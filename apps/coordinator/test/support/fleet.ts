@@ -113,7 +113,8 @@ export class CoordinatorFleet extends TrialFleetDirectory {
 
   /** Signs new documents with another preset. */
   switchPreset(preset: PolicyPreset, otherTerms: Partial<ClusterPolicy>): FleetDocuments {
-    this.terms = createPresetTerms({ preset });
+    const { routers, committee, minParticipants } = this.options;
+    this.terms = createPresetTerms({ routers, committee, minParticipants, preset });
     return this.sign([], otherTerms);
   }
 

@@ -56,6 +56,7 @@ import {
   type Transcript,
   type WorkItem,
 } from '@secagg/schema';
+import { limitPresence } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { type CoordinatorFleet } from './fleet';
@@ -86,7 +87,9 @@ export const operatorRequest = (
 export function buildVector(round: VerifiedRound, requests: number, latency = 1): Float64Array {
   const request = { model: 'm1', task: 't1', success: true, latency_s: latency };
   // Adding zero turns a negative zero into the zero that a decrypted sum has.
-  return accumulate(round.config.layout, [request]).vector.map((value) => requests * value + 0);
+  const vector = accumulate(round.config.layout, [request]).vector.map((value) => requests * value + 0);
+  limitPresence(round.config.layout, vector);
+  return vector;
 }
 
 /** Replaces a party's random source and clock, to make a run deterministic. */

@@ -5,6 +5,7 @@
 import './support/without-checks';
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
 import { epochHash, openViews, type VerifiedRound, verifyEvidence } from '@secagg/protocol';
+import { suiteUnderTest } from '@secagg/sandbox/suite';
 import {
   type Bytes,
   type Contribution,
@@ -134,7 +135,11 @@ const announcements: Record<string, Attack> = {
     run: lure(() => privacy({ unit: 'router' })),
   },
   'a larger delta': { layers: ['policy.delta'], run: lure(() => privacy({ delta_inverse: 100 })) },
-  'too many groups': { layers: ['policy.groups', 'period.participants'], run: lure(() => ({ groups: 2 })) },
+  'too many groups': {
+    // The minimum per pair, which needs the suite `pad`, also excludes groups.
+    layers: ['policy.groups', ...(suiteUnderTest() === 'pad' ? ['policy.layout'] : []), 'period.participants'],
+    run: lure(() => ({ groups: 2 })),
+  },
   'pairs that the policy does not sign': {
     layers: ['policy.layout'],
     run: lure(() => ({ layout: { ...fair.config.layout, keys: ['m2:general'] } })),
