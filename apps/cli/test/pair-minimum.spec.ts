@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FleetDirectory } from '../src/authority/directory/fleet-directory';
-import { json, secagg } from './support/secagg';
+import { json, onTerminal, secagg } from './support/secagg';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-minimum-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -114,6 +114,11 @@ it.each([
 ])('rejects %s', async (options, message) => {
   const { status, err } = await secagg(...toArguments('rejected', `${INIT} ${options} --dry-run`));
   expect([status, err]).toEqual([2, expect.stringContaining(message)]);
+});
+
+it('is suggested by a privacy plan that lacks it', async () => {
+  const { out } = await onTerminal(...'privacy plan --epsilon 0.5 --input requests'.split(' '));
+  expect(out).toContain('add --min-routers-per-pair 3');
 });
 
 it('warns if one dishonest router can open a lone pair', async () => {

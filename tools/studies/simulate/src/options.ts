@@ -21,7 +21,11 @@ const command = () =>
       wholeNumber(1, 458_752),
       1024,
     )
-    .option('--pairs <p>', 'use the policy of --owners several, with this many model–task pairs', wholeNumber(1, 512))
+    .option(
+      '--pairs <p>',
+      'use the policy of --owners several without its minimum, and this many model–task pairs',
+      wholeNumber(1, 512),
+    )
     .option('--dropout <p>', 'fraction of routers that drop out after the announcement', numberFrom(0, 0.999), 0)
     .option(
       '--suite <s>',
