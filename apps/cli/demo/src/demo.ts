@@ -89,13 +89,8 @@ function introduce({ fleet: { options, plan }, logProgress }: Demo, rows: readon
     `${rows.length} observations (${input}) of ${plan.keys.length} model–task pairs across ${routers} ` +
       `routers; a round needs at least ${minParticipants}${plan.layout?.pairs?.proofs ? ' valid proofs' : ''}`,
   );
-  const pairs = plan.layout?.pairs;
-  if (pairs)
-    logProgress(
-      pairs.minimum
-        ? `a pair is decrypted only if ${pairs.minimum.routers} routers used it`
-        : 'these options allow no minimum of routers per pair, so even the model of a single router is decrypted',
-    );
+  if (plan.layout?.pairs && !plan.layout.pairs.minimum)
+    logProgress('these options allow no minimum of routers per pair, so even the model of one router is decrypted');
   const { latencyBoundSeconds, costBoundUsdPerToken } = plan.fieldOptions;
   if (plan.rowsPastBounds > 0)
     logProgress(
