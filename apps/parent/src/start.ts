@@ -1,4 +1,10 @@
-/** The parent service: follows its cohorts, adds up their published sums, and serves the totals. */
+/**
+ * The parent service: follows its cohorts, adds up their published sums, and serves the totals.
+ *
+ * It is a separate service, so that it does not compete with a coordinator's deadlines. It omits a node's own fleet
+ * from that node's totals, because the node may lack some of those rounds. It offers no long polls, which would exhaust
+ * its connections.
+ */
 import { join } from 'node:path';
 import { CoordinatorClient, pause } from '@secagg/client';
 import {

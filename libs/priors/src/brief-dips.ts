@@ -1,6 +1,10 @@
 /**
  * Finds rounds in which a model's success rate dropped only temporarily (docs/reference/priors.md, "Brief dips"). Such
  * a round reflects an outage that has ended, so it should not lower the model's priors.
+ *
+ * Rounds must retain an outage's failures. If a node omitted them while a circuit breaker is open, one request could
+ * change how many others are counted. A shorter half-life or a median over rounds would lose precision even without an
+ * outage.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';

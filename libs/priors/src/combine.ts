@@ -1,4 +1,9 @@
-/** Combines round results and the router's own requests into the prior for one model–task pair. */
+/**
+ * Combines round results and the router's own requests into the prior for one model–task pair.
+ *
+ * The likelihood of the noisy sums is integrated on a grid. Adding the counts to a Beta distribution would ignore the
+ * noise, the delta method fails for small counts, and Markov chain Monte Carlo is slow and non-deterministic.
+ */
 import { splitSignalKey } from '@secagg/schema';
 import { type HistogramMeasureName, findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
 import { type Catalogue } from './catalogue';

@@ -1,4 +1,9 @@
-/** The `fleet up` command, which creates a fleet if necessary, and runs its coordinator and its maintainer. */
+/**
+ * The `fleet up` command, which creates a fleet if necessary, and runs its coordinator and its maintainer.
+ *
+ * Both run in one process, so that a kill leaves no orphan on the port. A child process of the same user could read the
+ * authority's key too.
+ */
 import { resolve } from 'node:path';
 import { parseServiceUrl } from '@secagg/client';
 import { shellQuote } from '@secagg/host';

@@ -1,4 +1,8 @@
-/** Configures a node that has not joined a fleet. */
+/**
+ * Configures a node that has not joined a fleet.
+ *
+ * The setting `standalone` is explicit, so that a forgotten `coordinatorUrl` remains an error.
+ */
 import { type ComparisonOptions, setUpComparisons } from '../compare/node-set-up';
 import {
   isNodeRunning,

@@ -8,6 +8,9 @@
  * The decision uses only what the coordinator already knows: recent outcomes, the number of waiting routers, and the
  * remaining budget. It reveals nothing about a gateway's load beyond the published results (see
  * docs/reference/rounds.md).
+ *
+ * A round is not skipped merely because few routers are waiting. They may be between polls, and a failed round costs no
+ * budget.
  */
 import { type ClusterBudget, type Due } from '@secagg/client';
 import { availableAt, windowMs } from '@secagg/dp-noise';

@@ -1,4 +1,9 @@
-/** Stores round data on either database. Each write is durable when its promise resolves. */
+/**
+ * Stores round data on either database. Each write is durable when its promise resolves.
+ *
+ * Dashboards, scrapes and retention repeat their queries for as long as the service runs, so a query must read only the
+ * rounds that it returns. Partial indexes ensure this, because a cache would need invalidation between replicas.
+ */
 import { randomBytes } from 'node:crypto';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type ClusterRecord, type KeptRecord } from '@secagg/protocol';

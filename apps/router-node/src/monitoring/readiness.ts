@@ -1,4 +1,9 @@
-/** Determines whether this node is ready (docs/reference/troubleshooting.md, "Readiness and what to do"). */
+/**
+ * Determines whether this node is ready (docs/reference/troubleshooting.md, "Readiness and what to do").
+ *
+ * Readiness relies partly on unsigned responses, so the node's behaviour must never depend on it. Otherwise, an
+ * attacker could silence a node by disrupting a few requests.
+ */
 import { pause } from '@secagg/client';
 import { JOINING_MS, ReadinessLog } from '@secagg/host';
 import {

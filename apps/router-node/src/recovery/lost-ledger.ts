@@ -1,4 +1,10 @@
-/** Detects a lost privacy ledger by the marker next to the identity key, and maintains that marker. */
+/**
+ * Detects a lost privacy ledger by the marker next to the identity key, and maintains that marker.
+ *
+ * The marker is written after the ledger is durable, or an interrupted first start would spend the budget. The
+ * operator's bound on the lost spending is in the marker and is erased after use, because a setting would silently
+ * apply to the next loss too.
+ */
 import { statSync } from 'node:fs';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';

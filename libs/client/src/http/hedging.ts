@@ -1,6 +1,9 @@
 /**
  * Hedges a request that has a deadline: if no response begins in time, a copy is sent while the original continues. A
  * short timeout would also recover a lost request, but would never let a slow upload finish.
+ *
+ * The copy shares the link with the original, so an upload that needs more than three quarters of the remaining time
+ * can miss its deadline.
  */
 import { type Dispatcher } from 'undici';
 import { isBusyStatus } from './error-response';

@@ -1,4 +1,9 @@
-/** Performs one comparison: obtains the answers that the log lacks, and asks the judge in both orders. */
+/**
+ * Performs one comparison: obtains the answers that the log lacks, and asks the judge in both orders.
+ *
+ * A private test sends the application's parameters unchanged, because a recommendation is false if the test differs
+ * from the request that follows a switch.
+ */
 import { buildRepeat, callJudge, callWithLimit } from './added-fields';
 import { type CallFailure, type CallModel } from './call';
 import { type Answer, type ChatRequest, formatRequest, isInvalidJson } from './chat';

@@ -1,4 +1,9 @@
-/** Rates each challenger by how quickly a proof of its lead would pay for itself. */
+/**
+ * Rates each challenger by how quickly a proof of its lead would pay for itself.
+ *
+ * A deficit is halved instead of being offset by a second standard error, which would also make the proof of an equal
+ * model look cheap. Without either, the search misses some large leads.
+ */
 import { type Contest, countJudged, type Rules } from './contest';
 import { sumBy } from './counts';
 import { computeCost, type Prices } from './prices';

@@ -1,4 +1,9 @@
-/** Reads a judge's reply. This parser and the LiteLLM hook's are tested on deploy/litellm/tests/judge_replies.json. */
+/**
+ * Reads a judge's reply. This parser and the LiteLLM hook's are tested on deploy/litellm/tests/judge_replies.json.
+ *
+ * Unlike the hook, comparisons never rename the verdict's field, because a changed request would invalidate stored
+ * calls. The parser ignores quotations instead, so an answer can make a verdict unreadable, but cannot supply it.
+ */
 import { z } from 'zod';
 
 export interface Verdict {

@@ -1,4 +1,9 @@
-/** Authenticates operators by a bearer token, or by a session cookie that a browser obtains with a token. */
+/**
+ * Authenticates operators by a bearer token, or by a session cookie that a browser obtains with a token.
+ *
+ * Tokens have 256 random bits, so a plain SHA-256 protects them. The server stores no sessions, so a login works on
+ * every replica, but a copied cookie survives logout until it expires.
+ */
 import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 import { hashToken, type LoginEntry, loginRoles } from '@secagg/host';
 import { checkJsonStructure, SecaggError } from '@secagg/schema';

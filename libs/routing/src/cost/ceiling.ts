@@ -4,6 +4,8 @@
  * Each request earns credit in proportion to the default model's cost, and its own cost is deducted. The credit is
  * capped, so no period can exceed the ceiling by more than the cap, however much was saved before it. A shadow price,
  * `costWeight`, rises until routing wants no more than it earns, which directs the money to the best upgrades.
+ *
+ * Checking the last 24 hours instead would let early savings fund a burst that exceeds the next window's limit.
  */
 import { clamp } from '@secagg/priors/internal';
 import { type Bill } from './bills';

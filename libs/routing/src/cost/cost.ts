@@ -1,4 +1,10 @@
-/** Predicts what each candidate will bill, and what a correct answer is worth (docs/reference/spending.md). */
+/**
+ * Predicts what each candidate will bill, and what a correct answer is worth (docs/reference/spending.md).
+ *
+ * List prices alone misjudge caches, tiers and long conversations, and a model's mean bill describes only the requests
+ * that it happened to receive. The node therefore learns how the traffic uses tokens, and applies list prices to that.
+ * It never estimates tokens from an answer's text, because providers bill hidden reasoning.
+ */
 import { type Prior } from '@secagg/priors';
 import {
   ANSWER_USD_PER_TOKEN,

@@ -1,4 +1,10 @@
-/** The routing rules (docs/reference/routing.md, "Rules"). A rule only reads its arguments. */
+/**
+ * The routing rules (docs/reference/routing.md, "Rules"). A rule only reads its arguments.
+ *
+ * There are two lists, because the ceiling and health must also order the fallbacks, whereas a conversation or a probe
+ * selects one model. Passing specs are not enough to remove a rule or a margin: also rerun the study in
+ * docs/design/routing.md.
+ */
 import { type RouteReason, type RuleName } from '../schemas';
 import { demote, type Order, promote, type Row } from './row';
 import { type Snapshot } from './snapshot';

@@ -1,4 +1,9 @@
-/** Tracks which models are failing right now. */
+/**
+ * Tracks which models are failing right now.
+ *
+ * Normal failure rates range from 0.1% to 50%, so each breaker compares with its model's prior instead of a fixed
+ * ratio. A missing report does not indicate a hanging call, because a gateway may report only a sample.
+ */
 import { type PriorIndex } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
 import { BoundedMap } from '../bounded-map';

@@ -1,6 +1,9 @@
 /**
  * Derives 95% intervals from a noisy histogram. The rules are empirical, because noise can hide an arbitrarily
  * slow tail. docs/reference/measures.md, "Intervals", states their tested coverage.
+ *
+ * The allowance for percentiles is tuned on recorded agent calls, whose p95 was otherwise often above its interval at
+ * 1,000 to 1,500 requests.
  */
 import { type KeyDetails } from './decode';
 import { decodeHistogram, estimateQuantile, type HistogramEstimate, KNOTS } from './histogram';

@@ -1,6 +1,9 @@
 /**
  * Removes values that are mostly noise from a result before it is handed to a consumer of the plain signal, which has
  * no field for a standard error. Transcripts and `signal.json` contain the result before this step.
+ *
+ * An entry with a noisy latency remains, because a router may rank a missing pair first. The unit `router` still
+ * removes it, because its released consumers would store a placeholder as a measurement.
  */
 import { MEASURES, type MeasureSpec, OPTIONAL_MEASURES } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';

@@ -1,4 +1,9 @@
-/** Prepares a decoded result for routers and people. This is post-processing, so it costs no privacy budget. */
+/**
+ * Prepares a decoded result for routers and people. This is post-processing, so it costs no privacy budget.
+ *
+ * Auditors of every release compare the bytes of `signal.json`, so these changes must follow the audit. Regressions and
+ * priors read the values before this step, because discarding low estimates would bias them.
+ */
 import { type DecodedSums } from './decode';
 import { type ScreenedResult, withholdNoisyValues } from './noisy-values';
 import { addRounds, readKnotTotals, selectCompatible, type StoredRound } from './pool-rounds';

@@ -1,6 +1,9 @@
 /**
  * Selects the rows that a router counts under a limit per pair (docs/design/privacy-analysis.md, "A limit per pair").
  * Each pair is a bottom-k sample (Cohen and Kaplan, "Summarizing data using bottom-k sketches", PODC 2007).
+ *
+ * Equally large pairs give way in the order of their names, because comparing their draws would make the size of a
+ * sample depend on the draws.
  */
 import { compareKeys } from '../signal/key';
 import { getPairLimit } from './signed-pairs';

@@ -1,4 +1,9 @@
-/** What the authority tells a node about the earlier nodes of its name (docs/design/protocol.md, "Replaced nodes"). */
+/**
+ * What the authority tells a node about the earlier nodes of its name (docs/design/protocol.md, "Replaced nodes").
+ *
+ * The statement travels in the invitation, which the coordinator never sees. If it were a signed document, the
+ * coordinator could relay an older one that understates the spending.
+ */
 import { z } from 'zod';
 
 const count = z.int().min(0);

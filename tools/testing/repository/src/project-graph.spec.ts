@@ -1,4 +1,9 @@
-/** Checks that `nx affected` selects the tests that a change can break, and skips unrelated libraries. */
+/**
+ * Checks that `nx affected` selects the tests that a change can break, and skips unrelated libraries.
+ *
+ * Nx counts a spec's imports as dependencies of its project, so a library whose specs imported the sandbox would depend
+ * on almost every other library, and `nx affected` would select nearly everything.
+ */
 import { execFileSync } from 'node:child_process';
 import { posix } from 'node:path';
 import { root, readText, trackedFiles } from './tree';

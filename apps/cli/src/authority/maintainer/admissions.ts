@@ -1,4 +1,11 @@
-/** Decides which certificate requests the maintainer approves. The caller must hold the directory's lock. */
+/**
+ * Decides which certificate requests the maintainer approves. The caller must hold the directory's lock.
+ *
+ * Each named node has its own invitation, because a reusable token would let one compromised node create enough routers
+ * to surround a victim. The directory must have recorded the invitation, because the operator's key may be on the
+ * coordinator's machine. The maintainer never retires or promotes a node, because the coordinator controls which nodes
+ * appear absent.
+ */
 import { renewsAt } from '@secagg/protocol';
 import { type Certificate, SecaggError } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../signing/documents';

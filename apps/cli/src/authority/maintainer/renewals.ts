@@ -1,4 +1,9 @@
-/** Renews whatever is about to expire in a fleet directory. The caller must hold the directory's lock. */
+/**
+ * Renews whatever is about to expire in a fleet directory. The caller must hold the directory's lock.
+ *
+ * Certificates are renewed without a request, because a coordinator could otherwise shrink the roster by withholding
+ * requests.
+ */
 import { documentHash, isRenewalDue, sameBytes } from '@secagg/protocol';
 import { type Freshness, freshnessMessage, type Roster, rosterMessage } from '@secagg/schema';
 import {

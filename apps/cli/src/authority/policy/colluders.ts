@@ -1,6 +1,10 @@
 /**
  * Counts the routers whose noise a cluster cannot rely on: corrupt committee members that may be among its routers,
  * plus any other colluders that the operator assumes.
+ *
+ * The policy determines which candidates may be routers, because a later roster can change their roles. If it assumes
+ * too few colluders, parties reject only its rounds with noise. Rejecting the policy would leave them on an older
+ * roster.
  */
 import { type ClusterTerms, corruptCandidates } from '@secagg/protocol';
 import { type ClusterPolicy, type FleetPolicy } from '@secagg/schema';

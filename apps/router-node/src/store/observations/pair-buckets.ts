@@ -1,4 +1,10 @@
-/** Stores the pairs that the policy signs. They divide the waiting rows into the buckets that share a full store. */
+/**
+ * Stores the pairs that the policy signs. They divide the waiting rows into the buckets that share a full store.
+ *
+ * The store does not evict at a pair's limit. Otherwise, a coordinator could stall the rounds until old rows had
+ * displaced those of the period that it then announces. Unlisted names share one bucket, so that inventing names gains
+ * no space.
+ */
 import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Database } from '@secagg/journal/sqlite';
 import { type DrawnRow, isWatchKey, listSignedKeys, type SignedPairs, trimLargest } from '@secagg/schema/internal';

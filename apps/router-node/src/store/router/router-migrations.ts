@@ -1,5 +1,8 @@
 /**
  * The schema of `router.db`, which holds the journal, ledger and round results. Released migrations must never change.
+ *
+ * Large rows belong in ordinary tables, with the large columns last. In a `WITHOUT ROWID` table, a search reads the
+ * whole of every row that it compares.
  */
 import { type Migration } from '@secagg/journal/sqlite';
 

@@ -1,6 +1,9 @@
 /**
  * Marks the calls that the node makes through its gateway. They depend on private state, so their reports must never
  * enter a round. A mark is authenticated, so that a caller cannot invent one to hide its own requests.
+ *
+ * The hash of the node's key could not replace a mark, because an application may share that key. A person who can read
+ * the gateway's log can still copy a mark.
  */
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
 import { CALL_MARK } from '@secagg/gateway-formats/internal-calls';

@@ -1,4 +1,9 @@
-/** Validates and stores the body of `PUT /v1/signal`, on the observation store's thread. */
+/**
+ * Validates and stores the body of `PUT /v1/signal`, on the observation store's thread.
+ *
+ * The node cannot see a signal's requests, so the producer clips each one and declares the bound. A bound in the node's
+ * configuration would not be enough, because the coordinator can choose a round's layout.
+ */
 import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
 import { BareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { decodeText, parseJson } from '@secagg/host';

@@ -1,4 +1,10 @@
-/** Ensures that no signal counts twice (docs/design/privacy-analysis.md, "Several senders and retries"). */
+/**
+ * Ensures that no signal counts twice (docs/design/privacy-analysis.md, "Several senders and retries").
+ *
+ * The node compares digests, because tracking each sender would need a stable id, which GAP-371 signals and autoscaled
+ * replicas lack. A known key with different `reward_signals` is an error, because workers that number their keys would
+ * otherwise lose signals silently.
+ */
 import { type RequestSignal, SecaggError } from '@secagg/schema';
 import { checkPeriod, MAX_SIGNAL_SKEW_MS, type SignalDeclarations } from '@secagg/schema/internal';
 import { type SignalDigests } from '../../store/observations/accepted-signals';

@@ -1,6 +1,9 @@
 /**
  * Performs one shared comparison. Both models answer afresh and are treated alike, so the result does not depend on
  * the model that served the request. No state is shared with any other comparison.
+ *
+ * Unlike private tests, these requests retain `drop_params` and a fixed output limit. Changing them could look like a
+ * regression while a fleet upgrades.
  */
 import {
   buildSharedRepeat,

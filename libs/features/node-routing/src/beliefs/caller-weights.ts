@@ -1,6 +1,8 @@
 /**
  * Weighs the callers that reported one quantity of one model–task pair, so that no caller can move the mean far from
  * what the others reported (docs/reference/priors.md, "Callers").
+ *
+ * A fixed cap on a caller's share would be either too weak, or too strict for a busy, honest caller.
  */
 import { type Summary } from '@secagg/priors';
 import { addSummaries, NO_VALUES } from '@secagg/priors/internal';

@@ -1,4 +1,8 @@
-/** Identifies the spans that the Vercel AI SDK exports for the attempts of one step. */
+/**
+ * Identifies the spans that the Vercel AI SDK exports for the attempts of one step.
+ *
+ * A shared parent span is not enough to link attempts, because in `ai` 6 the siblings include all steps of a tool loop.
+ */
 import { hash } from 'node:crypto';
 import { type JsonObject } from '../fields';
 import { type CallAttempt, type CallTimes } from '../rows';

@@ -1,4 +1,9 @@
-/** Decides whether the span of a model call is a success, a failure, or no evidence about the model. */
+/**
+ * Decides whether the span of a model call is a success, a failure, or no evidence about the model.
+ *
+ * A span without a finish reason is a stopped stream in some instrumentations, and a complete answer in others. The
+ * decision therefore depends on the instrumentation's scope, and only for the scopes that CI runs.
+ */
 import { classifyError, type ReportedError } from '../error-kinds';
 import { isCutByRequest, isUseless, listFinishReasons } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';

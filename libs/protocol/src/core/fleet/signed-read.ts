@@ -1,4 +1,10 @@
-/** Signs GET requests to a coordinator (docs/design/protocol.md, "Signed reads"). */
+/**
+ * Signs GET requests to a coordinator (docs/design/protocol.md, "Signed reads").
+ *
+ * A shared token would have to change with every revocation, and client certificates end at the reverse proxy. The
+ * signature has its own header, because a proxy may need `Authorization`. It has no nonce, because that would cost a
+ * database write for each poll.
+ */
 import { identityPublicKey, type MessageDomain, signMessage, verifyMessage } from '@secagg/crypto';
 import { type Bytes, encodeCanonical, type PartyId, type Signed, unlessRefused } from '@secagg/schema';
 import { type ReadProof, readProofMessage } from '@secagg/schema/internal';

@@ -1,6 +1,10 @@
 /**
  * A member's report, its single vote per round, and its verification of the decision (docs/design/protocol.md,
  * "Deciding").
+ *
+ * A member reports and votes only on requests that the coordinator signed, so that an on-path attacker cannot waste its
+ * one report or vote. Abort votes count regardless of their reasons, because a restored coordinator gives a new reason
+ * that could split the quorum.
  */
 import {
   type AbortReason,

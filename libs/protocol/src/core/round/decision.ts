@@ -1,5 +1,8 @@
 /**
  * Verifies contribution headers, reports and votes, and derives the decided set (docs/design/protocol.md, "Deciding").
+ *
+ * Deriving the set from signed reports prevents the coordinator from choosing among several lists. A proposal does not
+ * need more reports, because one invalid box could then block every round in which a member is absent.
  */
 import { domainHash, merkleRoot } from '@secagg/crypto';
 import {

@@ -1,4 +1,10 @@
-/** Creates and checks the proof of one contribution (docs/design/verified-inputs.md, "Messages"). */
+/**
+ * Creates and checks the proof of one contribution (docs/design/verified-inputs.md, "Messages").
+ *
+ * The router publishes all verifier shares, and each member confirms its own. The round therefore needs no exchange
+ * between members, and evidence needs no honest majority. If members reported the shares instead, every voter would
+ * need all ciphertexts.
+ */
 import {
   boxPlaintext,
   type ContributionContext,

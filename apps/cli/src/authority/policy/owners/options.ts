@@ -1,4 +1,9 @@
-/** The option `--owners`, which selects the recommended fleet (docs/reference/fleet.md, "The recommended fleet"). */
+/**
+ * The option `--owners`, which selects the recommended fleet (docs/reference/fleet.md, "The recommended fleet").
+ *
+ * Services never see this option, only its results in the policy. A later release can therefore recommend other values
+ * without changing a running fleet.
+ */
 import { type Owners } from '@secagg/protocol/internal';
 import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { groupedCount } from '../../../compare/options';
