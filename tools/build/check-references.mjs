@@ -1,4 +1,4 @@
-/** Checks that the links and paths in Markdown files, and the citations of documents in source code, are not broken. */
+/** Checks the links, paths and names of code in Markdown files, and the citations of documents in source code. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -37,16 +37,42 @@ const isDecision = ([, number, name]) =>
     ? isFile(`docs/design/adr/${number}${name}.md`)
     : files.some((file) => file.startsWith(`docs/design/adr/${number}-`));
 
+/** Accepts a path relative to the README that names it. Other pages may mean the sources of any project. */
+function isProjectPath([, target], path) {
+  if (!path.endsWith('/README.md') || path.startsWith('docs/')) return isPathSuffix(target);
+  const resolved = join(dirname(path), target);
+  return isFile(resolved) || isDirectory(resolved);
+}
+
+const isPathSuffix = (suffix) => files.some((file) => `/${file}/`.includes(join('/', suffix, '/')));
+
+const sources = files.filter((file) => /\.(ts|mjs)$/.test(file)).map((file) => readFileSync(file, 'utf8'));
+
+/** Accepts a member of a built-in object, or a word in a file that declares the owner. */
+function isMember([, owner, member]) {
+  if (owner in globalThis) return true;
+  const declaration = new RegExp(String.raw`\b(?:class|const|interface|type) ${owner}\b`);
+  return sources.some((source) => declaration.test(source) && new RegExp(String.raw`\b${member}\b`).test(source));
+}
+
 // A citation is a path with an optional list of quoted headings, and may wrap onto the next line of its comment.
 const SPACE = String.raw`(?:\s*\n\s*(?:\*|\/\/)\s*|\s+)`;
 const HEADINGS = String.raw`"[^"\n]+"(?:(?:,| and| to)${SPACE}"[^"\n]+")*`;
 const CITATION = new RegExp(String.raw`(docs\/[\w./-]+\.md)(?:,${SPACE}(${HEADINGS}))?`, 'g');
 const PATH = /`((?:libs|apps|e2e|tools|docs|vectors)\/[\w./-]+)`/g;
+const PROJECT_PATH = /`((?:src|test)\/[\w./-]+)`/g;
+const SOURCE_FILE = /`(\w[\w./-]*\.ts)`/g;
+const MEMBER = /`([A-Z][a-z]\w*)\.(?!js\b)([a-z]\w*)[`(]/g;
+/** The changelog may name code that no longer exists. */
+const CURRENT_PAGE = /(?<!CHANGELOG)\.md$/;
 
 /** Each rule has the files that it applies to, the text that it finds, a check of that text, and an error message. */
 const RULES = [
   [/\.md$/, /\]\((?![a-z]+:)([^)\s]+)\)/g, isValidLink, 'broken link'],
   [/\.md$/, PATH, ([, path]) => isFile(path) || isDirectory(path), 'no such path'],
+  [CURRENT_PAGE, PROJECT_PATH, isProjectPath, 'no such path in the project'],
+  [CURRENT_PAGE, SOURCE_FILE, ([, path]) => isPathSuffix(path), 'no such source file'],
+  [CURRENT_PAGE, MEMBER, isMember, 'no such class or member'],
   [/\.(ts|mjs)$/, CITATION, isValidCitation, 'no such document or heading'],
   [/\.(ts|mjs|md)$/, /(?:docs\/design\/adr\/|\bADR )(\d{4})([\w-]*)/g, isDecision, 'no such decision record'],
   [/\.(ts|mjs)$/, /(?:PROTOCOL|\.md,?)\s+(?:sections?|§)\s*\d[\d.]*/g, () => false, 'cite a heading, not a number'],

@@ -2,7 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { root } from './tree';
 
 it('reports each kind of broken reference, and no valid one', () => {
@@ -11,10 +11,16 @@ it('reports each kind of broken reference, and no valid one', () => {
   const docs = 'docs';
   const files = {
     [`${docs}/a.md`]: '# 1. One\n[valid](#1-one) [anchor](a.md#two) [file](b.md) `docs/` `libs/none`',
+    'app/README.md':
+      '`src/b.ts` `src/gone` `b.ts` `gone.ts` `Service.start()` `Service.stop` `Gone.start` `Array.from`',
+    'app/src/b.ts': 'class Service { start() {} }',
+    'other/src/gone/c.ts': '',
     'a.ts': `// ${docs}/a.md, "One"\n// ${docs}/a.md, "One" and\n// "Two"\n// ${docs}/design/adr/0001, ${docs}/a.md ${'section'} 1`,
   };
-  mkdirSync(join(cwd, docs));
-  for (const [path, text] of Object.entries(files)) writeFileSync(join(cwd, path), text);
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(cwd, path)), { recursive: true });
+    writeFileSync(join(cwd, path), text);
+  }
   execFileSync('sh', ['-c', 'git init -q && git add .'], { cwd, stdio: 'ignore' });
   const script = join(root, 'tools/build/check-references.mjs');
   const { status, stderr } = spawnSync(process.execPath, [script], { cwd, encoding: 'utf8' });
@@ -24,6 +30,10 @@ it('reports each kind of broken reference, and no valid one', () => {
     'broken link',
     'broken link',
     'no such path',
+    'no such path in the project',
+    'no such source file',
+    'no such class or member',
+    'no such class or member',
     'no such document or heading',
     'no such decision record',
     'cite a heading, not a number',
