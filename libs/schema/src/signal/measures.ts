@@ -1,4 +1,4 @@
-/** Declares each measure that a round can aggregate. CONTRIBUTING.md, "Add a measure", explains how to extend it. */
+/** Declares each measure that a round can aggregate. To extend it, see docs/design/changes.md, "Add a measure". */
 import { costPerToken, countOutputTokens, type RewardObservation } from './observation';
 import { type RewardSignal } from './signal';
 

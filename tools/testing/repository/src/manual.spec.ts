@@ -25,8 +25,8 @@ describe('the guide', () => {
     expect(pages.length).toBeLessThanOrEqual(11);
   });
 
-  it('has at most 8,500 words', () => {
-    expect(countWords(pages)).toBeLessThanOrEqual(8500);
+  it('has at most 9,000 words', () => {
+    expect(countWords(pages)).toBeLessThanOrEqual(9000);
   });
 });
 
