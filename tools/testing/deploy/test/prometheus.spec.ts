@@ -33,8 +33,14 @@ const WATCHED = [
   'SecaggFailedAuthentications',
   'SecaggObservationsLost',
 ];
-/** Panels that have no data for a healthy fleet that has only just started, and whose round has no scores. */
-const EMPTY_PANELS = ['Services not ready', 'Rejections and failures per hour', 'Unhealthy models', 'Quality by model'];
+/** Panels that have no data for a healthy fleet that has only just started, and whose round has no scores or speeds. */
+const EMPTY_PANELS = [
+  'Services not ready',
+  'Rejections and failures per hour',
+  'Unhealthy models',
+  'Quality by model',
+  'Median speed by model and task',
+];
 
 let directory: string;
 let services: Service[];
