@@ -264,7 +264,7 @@ export default tseslint.config(
     },
   },
   {
-    // Pure libraries receive time, randomness and storage as arguments (docs/design/adr/0001).
+    // Pure libraries receive time, randomness and storage as arguments.
     files: [...pureLibraries.map((path) => `${path}/src/**/*.ts`), 'libs/features/node-feature/src/pair-draw/*.ts'],
     ignores: ['**/*.spec.ts'],
     rules: {

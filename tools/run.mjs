@@ -5,7 +5,7 @@
  *
  * It installs the dependencies if they are missing, runs the Nx target, and then runs the script with Node.js. Without
  * a script, the arguments go to Nx. Nx does not start the script itself, because it would pass the arguments through a
- * shell, write its own messages to stdout and replace the exit status (docs/design/adr/0062).
+ * shell, write its own messages to stdout and replace the exit status.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';

@@ -1,6 +1,9 @@
 /**
- * Measures the event loop's delay without waking an idle process 100 times a second (docs/design/adr/0143). As with
- * `monitorEventLoopDelay`, a sample is the time between two runs of a 10 ms timer, so it includes those 10 ms.
+ * Measures the event loop's delay without waking an idle process 100 times a second. As with `monitorEventLoopDelay`, a
+ * sample is the time between two runs of a 10 ms timer, so it includes those 10 ms.
+ *
+ * A coarser timer would miss short stalls and raise every sample, so the monitor slows down only while the process is
+ * idle. It can then overstate a stall, but does not miss one.
  */
 import { createHistogram, performance, type RecordableHistogram } from 'node:perf_hooks';
 

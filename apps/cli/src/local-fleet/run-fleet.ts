@@ -1,4 +1,9 @@
-/** Runs a fleet's coordinator, nodes and maintainer on this machine (docs/design/adr/0147). */
+/**
+ * Runs a fleet's coordinator, nodes and maintainer on this machine.
+ *
+ * The coordinator is a child process too, because a service ends its process on a signal, and the supervisor must wait
+ * for the nodes. An existing fleet cannot become local, because that would use the invitations of other owners.
+ */
 import { resolve as resolvePath } from 'node:path';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { maintainUntil } from '../authority/maintainer/loop';

@@ -1,6 +1,8 @@
 /**
- * Lets a round's minimum number of routers follow the size of the fleet (docs/design/adr/0066). Each router adds enough
- * noise for a round of the minimum size, so a minimum far below the actual participation wastes accuracy.
+ * Lets a round's minimum number of routers follow the size of the fleet. Each router adds enough noise for a round of
+ * the minimum size, so a minimum far below the actual participation wastes accuracy.
+ *
+ * Privacy is unchanged, because participation is public and nodes compute the cost from the announcement.
  */
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { getAdaptiveMinimum } from '@secagg/schema';

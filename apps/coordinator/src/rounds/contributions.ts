@@ -1,4 +1,9 @@
-/** Handles incoming contributions: size limits, the claimed sender, and storage. */
+/**
+ * Handles incoming contributions: size limits, the claimed sender, and storage.
+ *
+ * Contributions are verified on the main thread. A signature takes about 60 µs of the 700 to 900 µs for each one, so
+ * worker threads would add at most 8% throughput, and a round could close between a contribution's checks.
+ */
 import {
   type AcceptedElsewhere,
   type CheckedContribution,

@@ -1,4 +1,10 @@
-/** Lets `maxParticipants` follow the roster, and reports a limit that excludes routers (docs/design/adr/0144). */
+/**
+ * Lets `maxParticipants` follow the roster, and reports a limit that excludes routers.
+ *
+ * The machine that admits a node usually cannot edit the coordinator's configuration, so the limit is derived for each
+ * round. It is at least 1,000 if that fits, so that small fleets retain their word sizes and deadlines. A configured
+ * value is honoured, because closing a round early can be deliberate.
+ */
 import { type FleetView } from '@secagg/protocol';
 import { unlessRefused } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';

@@ -1,6 +1,9 @@
 /**
- * The rules by which the schedule of a vector cluster differs from other schedules (docs/design/adr/0093). Trainers
- * compute each vector from the previous result, so a round that starts before they have that result sums only noise.
+ * The rules by which the schedule of a vector cluster differs from other schedules. Trainers compute each vector from
+ * the previous result, so a round that starts before they have that result sums only noise.
+ *
+ * A node without a vector sends zeros, so the coordinator cannot know whether vectors are ready. The interval therefore
+ * starts at the previous result. `maxRounds` counts published rounds, because round numbers include aborts.
  */
 import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol';
 import { type ClusterPlan, type Trigger } from '../cluster-config';

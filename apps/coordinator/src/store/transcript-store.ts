@@ -1,6 +1,10 @@
 /**
- * Stores each transcript as one row per ciphertext, so that writing or serving it needs little memory
- * (docs/design/adr/0140). The rows, concatenated in order, are the encoded transcript.
+ * Stores each transcript as one row per ciphertext, so that writing or serving it needs little memory. The rows,
+ * concatenated in order, are the encoded transcript.
+ *
+ * Rows are deleted in short transactions, starting with the first row, and a transcript without that row is never
+ * served. A download holds no transaction, because a slow client would block SQLite's only connection. Transcripts of
+ * earlier releases remain single values until they expire, because rewriting them would delay the upgrade.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type Download } from '@secagg/http';

@@ -1,4 +1,8 @@
-/** Tracks the latest fleet documents and freshness statement. Both are trusted only if the authority signed them. */
+/**
+ * Tracks the latest fleet documents and freshness statement. Both are trusted only if the authority signed them.
+ *
+ * Polls are conditional. A false 304 is no worse than a replay of old documents, which freshness statements detect.
+ */
 import { type CoordinatorClient } from '@secagg/client';
 import {
   type FleetDocuments,

@@ -1,4 +1,9 @@
-/** Reads a response body into one buffer. */
+/**
+ * Reads a response body into one buffer.
+ *
+ * The default timeouts restart after every 16 KiB of a response. If any byte counted as progress, a service could hold
+ * a request open almost indefinitely at no cost.
+ */
 import { SecaggError } from '@secagg/schema';
 import { type Dispatcher } from 'undici';
 

@@ -1,4 +1,10 @@
-/** Finds the signed pair under which a reported name counts. The result depends only on that name and the lists. */
+/**
+ * Finds the signed pair under which a reported name counts. The result depends only on that name and the lists.
+ *
+ * A false match corrupts a result, whereas a missed match is reported, so two different dates never match, and `1.5b`
+ * differs from `15b`. Names are matched when a round selects its rows. If a node renamed rows on arrival, a coordinator
+ * could delay a policy at all nodes but one, and so isolate that node's requests.
+ */
 import { joinKey, type RoundLayout, splitSignalKey } from '@secagg/schema';
 import { GENERAL_TASK, isWatchKey, type SignedPairs } from '@secagg/schema/internal';
 import { foldName, parseModelId } from './normalise-name';

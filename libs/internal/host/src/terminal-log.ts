@@ -1,4 +1,9 @@
-/** Formats a service's JSON log for a person at a terminal (docs/design/adr/0146). */
+/**
+ * Formats a service's JSON log for a person at a terminal.
+ *
+ * Services always produce the same JSON records, because collectors depend on them. The formatter runs on the main
+ * thread, because a pino transport would need another worker.
+ */
 
 type LogRecord = Readonly<Record<string, unknown>>;
 

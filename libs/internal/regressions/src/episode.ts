@@ -1,4 +1,9 @@
-/** Follows one regression against its frozen baseline until it ends. */
+/**
+ * Follows one regression against its frozen baseline until it ends.
+ *
+ * Services store the frozen baseline, because a rule that read only the retained rounds would forget a long regression
+ * once its healthy rounds were deleted. The rounds of a regression never enter a later baseline.
+ */
 import { isCollapsed } from './collapse';
 import { type Baseline, type Fall, type FrozenBaseline, MAX_WINDOW, measureFall, type Stratum, WINDOWS } from './score';
 import { type Table } from './series';

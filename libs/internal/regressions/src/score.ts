@@ -1,4 +1,11 @@
-/** Compares a window of recent rounds with the baseline before it (docs/design/regressions.md, "The rule"). */
+/**
+ * Compares a window of recent rounds with the baseline before it (docs/design/regressions.md, "The rule").
+ *
+ * The limits are tuned on recorded traffic. With an assumed variance of 1/8 instead of 1/6 for a comparison, false
+ * alarms exceeded a tenth of four-week runs with three watched models, and with 300 gateways. The baseline omits
+ * earlier regressions, so an unsteady model is compared with its best rounds, and its small falls must also be below
+ * the recent median.
+ */
 import { hasSteadyMedian } from './median-shift';
 import {
   addTotals,

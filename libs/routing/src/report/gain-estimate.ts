@@ -3,6 +3,9 @@
  * and Learning", 2011): the gain that the node believed in, corrected by how wrong its beliefs were on randomised
  * requests. The default model and the other models are each normalised by the weights of their own scores, so a model
  * that loses more of its scores does not bias the result.
+ *
+ * Grading choices by the beliefs that made them would show a gain even among equal models. Using only trial requests
+ * would double the margin.
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';
 import { clamp } from '@secagg/priors/internal';

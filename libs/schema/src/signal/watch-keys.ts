@@ -2,6 +2,8 @@
  * Catalogue keys that announce a fleet's watched pairs and its judge. They are ordinary keys with a reserved task, so
  * nodes that predate them contribute only noise to them. The model part is a JSON array, which is unambiguous for any
  * name and never equals the name of a real model.
+ *
+ * Hashes would allow longer names, but a transcript would then no longer name the models.
  */
 import { SecaggError } from '../problems';
 import { compareKeys, joinKey, MAX_KEY_LENGTH, modelSchema } from './key';

@@ -1,7 +1,10 @@
 /**
  * Stores the hashed names of reports in order of arrival. An index on disk would write one random page for each name,
  * so the index is in memory and is rebuilt at startup. Every hit is checked against its row, so a rollback needs no
- * undo (docs/design/adr/0138-request-names-are-a-log.md).
+ * undo.
+ *
+ * A span has up to nine names, and the index needs eight bytes for each. For the same reason, any other index that
+ * every report writes should start with the report's id or time.
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId } from '@secagg/node-feature/sealed-rows';

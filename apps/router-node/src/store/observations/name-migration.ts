@@ -2,6 +2,8 @@
  * Moves the names that releases up to 0.6 stored in `reported_request` to `request_names`. A full store has millions of
  * names, which are too many for one transaction. Each step is one atomic statement, and the database's contents
  * determine the next step, so the migration resumes after a kill.
+ *
+ * It finishes before the node accepts reports. Otherwise, every lookup, merge and deletion would handle two tables.
  */
 import { type Database } from '@secagg/journal/sqlite';
 

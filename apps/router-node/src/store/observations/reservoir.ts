@@ -7,6 +7,9 @@
  * the store holds, and an aborted round can return its rows. The selection never depends on a row's values.
  *
  * If the policy signs pairs, each bucket is such a sample, and a full store evicts from the largest bucket.
+ *
+ * Retaining the oldest rows instead would build a backlog, and the latest would describe only a few minutes. Scaling
+ * all rows down would let each request change every other request's weight.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';

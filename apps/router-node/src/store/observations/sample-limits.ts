@@ -1,4 +1,10 @@
-/** Derives the size of the store's sample from the node's settings. No announcement can change it. */
+/**
+ * Derives the size of the store's sample from the node's settings. No announcement can change it.
+ *
+ * Draws are random, so an eviction rewrites almost every page of the sample, however few rows it removes. A full store
+ * therefore evicts a third of its rows, up to 100,000, over several commits. A round ignores every row that an eviction
+ * would remove, so its selection does not depend on the eviction's progress.
+ */
 export interface SampleLimits {
   readonly maxObservations: number;
   /** Without it, a round may use the whole sample. */

@@ -1,6 +1,8 @@
 /**
  * A row's served key has the model behind the gateway's label. Rounds with signed pairs use it, and everything else uses
  * the row's key. Every node stores it, because the coordinator decides when a node learns that its fleet signs pairs.
+ *
+ * Priors, breakers and trials use the label, because a gateway routes by it, and one label can have several models.
  */
 import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
 import { type ObservationRow } from '@secagg/gateway-formats/rows';

@@ -1,6 +1,9 @@
 /**
- * Compares this node's contribution with the rest of a published sum, to find wrong units and inverted outcomes
- * (docs/design/adr/0128-latency-of-successes-and-wrong-units.md). Only the node's status may use the findings.
+ * Compares this node's contribution with the rest of a published sum, to find wrong units and inverted outcomes. Only
+ * the node's status may use the findings.
+ *
+ * If one router supplies nearly all the other requests of a pair with wrong but plausible values, a sum cannot show
+ * which side is right, and the healthy node may be warned.
  */
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type Warning } from '@secagg/node-feature/warning';

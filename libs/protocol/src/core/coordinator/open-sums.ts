@@ -1,6 +1,10 @@
 /**
  * Opens the sums of a decided round: collects answers, finds the hash that t holders agree on, and selects the holder
  * that sends each piece sum (docs/design/protocol.md, "Answering" and "Publishing and auditing").
+ *
+ * The parties cannot agree on which members are live, so every member signs the hashes of all its pieces, and any
+ * holder can be asked for one. The coordinator starts with the first 2t-1 voters, because at least t of them hold each
+ * piece. It queries the others after a grace period, or immediately if a member could not use a box.
  */
 import { type CiphertextSum, holds } from '@secagg/crypto';
 import {

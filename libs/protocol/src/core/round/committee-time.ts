@@ -1,4 +1,8 @@
-/** Scales the waits for the committee with the size of a round (docs/design/adr/0144). */
+/**
+ * Scales the waits for the committee with the size of a round.
+ *
+ * The waits end as soon as the members respond, so a generous estimate costs time only if a member fails.
+ */
 import { layoutDimension, type RoundConfig } from '@secagg/schema';
 import { PREPARATION_MS } from './preparation-time';
 

@@ -1,4 +1,10 @@
-/** Measures what a report costs a node with a full store, over whole cycles of eviction and expiry. */
+/**
+ * Measures what a report costs a node with a full store, over whole cycles of eviction and expiry.
+ *
+ * A node defers work to evictions and cleanups, so a short measurement can miss most of its cost. Written bytes are
+ * those that the process passes to the kernel (`wchar`), so they do not depend on the file system. No round empties the
+ * store, so the sample admits only a minority of the measured reports, as it does late in a busy node's period.
+ */
 import { type BusyNode, SCALE, type Usage } from './busy-node';
 
 /** A node that receives 100 reports per second receives this many between two cleanups. */

@@ -1,4 +1,10 @@
-/** Bundles the real services and loads them with every impure module and global supplied by the simulator. */
+/**
+ * Bundles the real services and loads them with every impure module and global supplied by the simulator.
+ *
+ * Injecting dependencies instead would burden every constructor, and miss the timers inside packages. All parties share
+ * the loaded code, so module-level state must consist only of caches, and everything that a party awaits must come
+ * through the simulator's event queue.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
