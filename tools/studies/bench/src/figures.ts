@@ -46,7 +46,7 @@ const longMemberTargets = timesFloor(1.8, 1.2, inSeconds(memberFloor(300, 4096))
 /** The floor is the cost of writing the sum, at 35 bits per word. */
 const accumulationTargets: Targets = { target: 0.6, stretch: 0.3, floor: ({ copy }) => 0.4375 * copy };
 /**
- * Unless the replicas and the database each have a core, replicas can add little throughput (docs/design/scaling.md).
+ * Unless the replicas and the database each have a core, replicas can add little throughput (see ../README.md).
  */
 const replicaTargets = { target: availableParallelism() >= 4 ? 1.2 : 1, stretch: 1.5, rising: true } as const;
 /** By default, a node waits five to six seconds before it sends a vector of this length. */

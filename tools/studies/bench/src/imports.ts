@@ -45,5 +45,5 @@ const compareImport = (library: 'crypto' | 'metrics', target: number, stretch: n
   measure: (bench) => measureImports(bench)[library] / measureImports(bench).reference,
 });
 
-/** The limit for crypto is twice the time of jose, which the workspace does not install (docs/design/scaling.md). */
+/** The limit for crypto is twice the time of jose, which the workspace does not install (see ../README.md). */
 export const importBenchmarks: Benchmark[] = [compareImport('crypto', 1.7, 1), compareImport('metrics', 1.5, 1.1)];
