@@ -303,7 +303,7 @@ export default tseslint.config(
     },
   },
   {
-    // These libraries also run in browsers and edge workers (docs/design/adr/0043).
+    // These libraries also run in browsers and edge workers.
     files: portableLibraries.map((name) => `libs/${name}/src/**/*.ts`),
     ignores: ['**/*.spec.ts'],
     rules: {

@@ -1,6 +1,9 @@
 /**
  * Backs up and restores the main database in a service's data directory. Backups never include `committee.db`, because
  * votes and epoch secrets must not be restored (docs/design/protocol.md, "Epochs").
+ *
+ * The marker of a restore is written into the backup, because copying the file would bypass a safeguard in the restore
+ * command.
  */
 import { closeSync, copyFileSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';

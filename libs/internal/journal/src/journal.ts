@@ -1,6 +1,9 @@
 /**
- * Event sourcing for all protocol roles (docs/design/adr/0002). The in-memory state is derived from a journal of
- * events. Each step computes events from the state, applies them and makes them durable, and only then replies.
+ * Event sourcing for all protocol roles. The in-memory state is derived from a journal of events. Each step computes
+ * events from the state, applies them and makes them durable, and only then replies.
+ *
+ * Steps do not return a new immutable state, because that would copy ten thousand entries for each of ten thousand
+ * contributions. A restart replays the events, so recovery needs no separate code.
  */
 import { SecaggError } from '@secagg/schema';
 

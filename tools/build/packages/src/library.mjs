@@ -1,7 +1,12 @@
 /**
- * Builds a library for publication (docs/design/adr/0043). Each package has a single CommonJS implementation, so that a
- * process never loads two copies of a class or cache, and entry points that re-export its public names. Portable
- * libraries also have a separate build for browsers, which Node.js never loads.
+ * Builds a library for publication. Each package has a single CommonJS implementation, so that a process never loads
+ * two copies of a class or cache, and entry points that re-export its public names. Portable libraries also have a
+ * separate build for browsers, which Node.js never loads.
+ *
+ * The implementation is CommonJS so that Jest can load it. The `@noble` packages exist only as ES modules and are
+ * bundled, so a fix in them requires a new release. A bundler that targets Node.js cannot remove unused parts, and a
+ * browser bundle that both imports and requires a library contains two copies unless the bundler sets the export
+ * condition `module`.
  */
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,9 @@
-/** Rotates the authority's key, and signs every document with the new key. */
+/**
+ * Rotates the authority's key, and signs every document with the new key.
+ *
+ * The roster carries every hand-over, so a party can catch up however long it was offline. Replacing `authority.pub`
+ * manually would stop each party that does so too early or too late.
+ */
 import { shellQuote } from '@secagg/host';
 import { hex, isSignedBy, signDocument } from '@secagg/protocol';
 import { certificateMessage, freshnessKeyMessage, type Message, rosterMessage, type Signed } from '@secagg/schema';

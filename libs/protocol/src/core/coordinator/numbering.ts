@@ -3,6 +3,9 @@
  * "Numbers and backups"). A coordinator restored from a backup does not know which numbers were used after the backup.
  * Announcements are therefore rate-limited per cluster, so that a restored coordinator can skip past every number that
  * could have been used.
+ *
+ * Asking the fleet for the highest number would rely on routers that may be unreachable or malicious, and numbers
+ * derived from the time would break quarantines, which count rounds.
  */
 import { identityPublicKey } from '@secagg/crypto';
 import { type AbortReason, type RoundConfig, roundConfigMessage, SecaggError, type Signed } from '@secagg/schema';

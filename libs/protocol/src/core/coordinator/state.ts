@@ -1,7 +1,7 @@
 /**
  * The coordinator's state and events. Only `evolve` changes the state. The message handlers (`receive*`, `tick`) return
  * the events to persist and a reply, which may be sent only once those events are durable. After a crash, replaying the
- * persisted events rebuilds the state (docs/design/adr/0002). role.ts lists the allowed phase transitions.
+ * persisted events rebuilds the state. role.ts lists the allowed phase transitions.
  */
 import { type CiphertextSum } from '@secagg/crypto';
 import { type LedgerState } from '@secagg/dp-noise';

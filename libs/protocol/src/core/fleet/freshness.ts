@@ -2,6 +2,9 @@
  * Freshness statements name the current policy and roster, like the timestamp role in The Update Framework
  * (docs/design/protocol.md, "Freshness"). A coordinator that withholds newer documents cannot present a new statement,
  * and parties stop taking part once their statement is too old.
+ *
+ * Statements are ordered by time, so the authority and an online key need no shared counter. Parties reject statements
+ * from the future, so that a stolen key cannot exhaust the timestamps.
  */
 import { domainHash } from '@secagg/crypto';
 import {
