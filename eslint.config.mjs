@@ -200,7 +200,7 @@ const impureModules = [
     '@secagg/journal/sqlite',
   ]);
 
-/** The adversary tests of both apps replace protocol modules with these doubles (docs/design/adr/0031). */
+/** The adversary tests of both apps replace protocol modules with these doubles. */
 const adversaryDoubles = ['libs/protocol/test/support/(doubles|disabled-checks)$'];
 
 export default tseslint.config(
@@ -323,7 +323,7 @@ export default tseslint.config(
     },
   },
   {
-    // A released export can never be removed, so entry points name each one (docs/design/adr/0085).
+    // A released export can never be removed, so entry points name each one.
     files: ['{apps,libs,libs/internal}/*/src/{index,internal}.ts', 'libs/internal/journal/src/sqlite/index.ts'],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
@@ -331,7 +331,7 @@ export default tseslint.config(
     },
   },
   {
-    // The node's core reaches its features only through the lists in `features` (docs/design/adr/0103).
+    // The node's core reaches its features only through the lists in `features`.
     files: ['apps/router-node/src/**/*.ts'],
     ignores: ['**/*.spec.ts', 'apps/router-node/src/features/{main,settings,worker}.ts'],
     rules: {

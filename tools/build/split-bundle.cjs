@@ -1,11 +1,17 @@
-/** esbuild options for the programs in the `secagg` package. */
+/**
+ * esbuild options for the programs in the `secagg` package.
+ *
+ * Large packages such as OpenTelemetry are bundled, because optional peer dependencies would break upgrades. A fix in
+ * them needs a new release, and `npm audit` does not see them, so native and cryptographic packages remain
+ * dependencies.
+ */
 const { existsSync, readFileSync, writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const { dependencies, optionalDependencies, version } = require('../../package.json');
 const { copyLicences } = require('./bundled-licences.cjs');
 
 /**
- * Bundles the used parts of every package that is not installed with `secagg` (docs/design/adr/0085). Nx would
+ * Bundles the used parts of every package that is not installed with `secagg`. Nx would
  * otherwise leave all packages external.
  *
  * This replaces the options `thirdParty` and `external`. The services still set both, because Nx then lists only the

@@ -1,4 +1,14 @@
-/** The worker thread that runs the observation store (docs/design/adr/0015). */
+/**
+ * The worker thread that runs the observation store.
+ *
+ * If the thread that polls the coordinator also handled observations, its delays would reveal the gateway's traffic.
+ * Working in slices on that thread would not help, because their number is observable. The main thread still runs the
+ * HTTP server, which can delay a poll by less than a millisecond.
+ *
+ * The worker has its own database file, because SQLite allows one writer at a time, and a waiting ledger write would
+ * also reveal traffic. Two files cannot share a transaction, so a round first claims its observations (see
+ * store/observations/claims.ts).
+ */
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { collectGarbage, collectRegularly, enableFailpoints, serveStore } from '@secagg/host';

@@ -1,6 +1,9 @@
 /**
  * Chooses the period of a cluster's next round from the marks that its nodes report (docs/reference/rounds.md,
  * "Periods"). The marks are only hints: a wrong choice makes nodes decline the round, and never weakens privacy.
+ *
+ * A period normally starts at the last published round. If too few nodes accept that, the coordinator selects the
+ * earliest start that enough nodes accept, and moves it up to ten minutes later to include more.
  */
 import { type CoordinatorState, type FleetView, pastRounds } from '@secagg/protocol';
 import { getPeriodMinimum } from '@secagg/protocol/internal';

@@ -1,6 +1,10 @@
 /**
  * The part of a feature that runs on the observation store's thread. Every method must return well within a second,
  * because a round may be waiting for the thread.
+ *
+ * Features share the core's database, transactions and migrations. A separate database would need a second sync, and
+ * could disagree with the core after a crash. A feature could therefore write to the core's tables, which is why the
+ * closed-loop sensitivity test remains necessary.
  */
 import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
 import { type Row, type RowOutcome } from '@secagg/gateway-formats/rows';

@@ -1,7 +1,9 @@
 /**
- * Connects published libraries that import `@secagg/NAME/internal` from each other (docs/design/adr/0085). No package
- * has that path. The code is reached through a path that contains the version and has no types, so that no other
- * program can come to depend on it.
+ * Connects published libraries that import `@secagg/NAME/internal` from each other. No package has that path. The code
+ * is reached through a path that contains the version and has no types, so that no other program can come to depend on
+ * it.
+ *
+ * Copying that code into each package instead would duplicate classes and caches.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -68,7 +68,7 @@ export class Claims {
       until_id: coverage?.until ?? 0,
       unmarked_keys: coverage ? JSON.stringify(coverage.keys) : null,
     };
-    // A conflict is possible only in the adversary tests, which disable the check above (docs/design/adr/0031).
+    // A conflict is possible only in the adversary tests, which disable the check above.
     const onConflict = 'ON CONFLICT (round_key) DO UPDATE SET observations = observations + excluded.observations';
     this.database.insert('claim', claim, onConflict);
   }

@@ -1,4 +1,10 @@
-/** Helpers that tag each rejection with the name of the check that failed. */
+/**
+ * Helpers that tag each rejection with the name of the check that failed.
+ *
+ * Many checks share a problem code, and the adversary tests disable each one by name. Production code has no switch for
+ * this. In test bundles, a file in a `without-checks` directory replaces exports of the module at the same path, so you
+ * must move both together. Only the adversary tests detect when the two diverge.
+ */
 import { type Bytes, type Message, type ProblemCode, SecaggError, type Signed } from '@secagg/schema';
 import { openDocument } from '../wire/documents';
 import { type CheckName } from './names';
