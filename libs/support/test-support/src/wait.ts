@@ -9,13 +9,16 @@ type Condition = () => boolean | Promise<boolean>;
 const LIMIT_MS = 60_000;
 /** The polling interval grows, because polling takes CPU time away from the work being awaited. */
 const POLL_MS = { first: 10, last: 80, growth: 1.2 };
+/** A long wait polls even less often, but a pause never exceeds this share of the time that has already passed. */
+const LONG_WAIT = { share: 0.05, maxPollMs: 250 };
 
 /** Returns whether the condition becomes true within `limitMs`. */
 export async function pollUntil(condition: Condition, limitMs: number): Promise<boolean> {
-  const end = performance.now() + limitMs;
+  const startMs = performance.now();
   for (let pollMs = POLL_MS.first; !(await condition()); pollMs = Math.min(POLL_MS.last, POLL_MS.growth * pollMs)) {
-    if (performance.now() >= end) return false;
-    await pause(pollMs);
+    const elapsedMs = performance.now() - startMs;
+    if (elapsedMs >= limitMs) return false;
+    await pause(Math.max(pollMs, Math.min(LONG_WAIT.maxPollMs, LONG_WAIT.share * elapsedMs)));
   }
   return true;
 }
