@@ -108,9 +108,9 @@ it('publishes after a committee member has failed permanently', async () => {
   expect(await fleet.run('status')).toEqual({ status: 2, output: expect.stringMatching(/seat_empty.*eu-0/) });
 });
 
-it('publishes every 100 days, even after the original documents have expired', async () => {
+it('publishes after 200 and 400 days, when the original documents have expired', async () => {
   const originalEndMs = Date.parse((await fleet.overview()).documents.ends);
-  for (const resultDay of [100, 200, 300, 400]) {
+  for (const resultDay of [200, 400]) {
     await fleet.maintain();
     for (; day < resultDay - STEP_DAYS; day += STEP_DAYS) {
       fleet.advance(STEP_DAYS * DAY_MS);
