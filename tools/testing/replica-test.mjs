@@ -1,9 +1,13 @@
 /** Runs apps/coordinator/test/replicas.spec.ts at full scale. Run `npm run replica-test -- --help` for usage. */
+import { realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { run } from 'jest';
 import { scriptCommand } from '../build/command.mjs';
 import { root } from '../build/declarations.mjs';
+
+/** This throws if the spec has moved, even with `--help`. */
+const spec = realpathSync(join(root, 'apps/coordinator/test/replicas.spec.ts'));
 
 const positive = (text) => {
   if (!/^[1-9]\d{0,6}$/.test(text)) throw new InvalidArgumentError('Expected a positive integer.');
@@ -35,4 +39,4 @@ Object.assign(process.env, {
   ...(suite === undefined ? {} : { TEST_SUITE: suite }),
   ...(json === undefined ? {} : { TEST_REPLICA_JSON: resolve(json) }),
 });
-await run(['--config', join(root, 'jest.config.cjs'), join(root, 'apps/coordinator/test/replicas.spec.ts')]);
+await run(['--config', join(root, 'jest.config.cjs'), spec]);

@@ -22,7 +22,8 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
     args: '--evaluate --prompts tools/testing/repository/test/prompts.jsonl',
     prints: /test: 1 prompts/,
   },
-  'replica-test': { args: '--routers 12 --rounds 1 --seed 1 --sending-ms 2000', prints: /Tests: +\d+ passed/ },
+  // The script only passes its options to replicas.spec.ts, which CI runs with 80 routers.
+  'replica-test': { args: '--help', prints: /Usage: / },
   'crash-test': { args: '--kills 1 --seed 1', prints: /^failures +0$/m },
   // simulator.spec.ts runs seeds with the same program.
   simulator: { args: '--help', prints: /Usage: / },
