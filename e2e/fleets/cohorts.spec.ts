@@ -1,4 +1,4 @@
-/** Runs two fleets and their parent, and kills the parent's process partway through. */
+/** Runs two recommended fleets and their parent, and kills the parent's process partway through. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,10 +10,12 @@ import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
-const [east, west] = ['east', 'west'].map((name) => new TrialFleet(['router-0', 'router-1'], name));
+const [east, west] = ['east', 'west'].map((name) => new Fleet(['router-0', 'router-1', 'router-2'], name));
 const folder = mkdtempSync(join(tmpdir(), 'secagg-parent-'));
+const PARENT_TOKEN = 'the-token-of-the-parent';
+const parentTokenFile = join(folder, 'token.key');
 let parentKey: Uint8Array;
 let parentUrl: string;
 let parent: ServiceProcess | undefined;
@@ -24,23 +26,24 @@ const readAuthority = (fleet: string): string =>
 
 async function startParent(): Promise<void> {
   const script = await bundled('parent');
-  const environment = { SECAGG_CONFIG: 'parent.json' };
+  const environment = { ...east.clock.environment, SECAGG_CONFIG: 'parent.json', SECAGG_TOKEN_FILE: parentTokenFile };
   parent = new ServiceProcess({ name: 'parent', script, cwd: folder, environment });
   await parent.url;
 }
 
 beforeAll(async () => {
   for (const fleet of [east, west]) {
-    const terms = ['--committee', '1', '--threshold', '1', '--candidates', 'router-0', '--min-participants', '2'];
-    const plan = { keys: ['m:chat', 'n:chat'], minParticipantsPerGroup: 2, privacy: { rho: 'unsafe-none' } };
-    await fleet.create([...terms, '--assumed-colluders', '0', '--unsafe-no-noise'], plan);
-    await fleet.startCoordinator();
+    await fleet.initialise({ options: '--models m,n --tasks chat --committee 3', isExact: true, minRouters: 3 });
+    const { token } = await fleet.operate('login add parent --file logins');
+    writeFileSync(fleet.at('login.key'), String(token), { mode: 0o600 });
+    await fleet.startCoordinator({ SECAGG_LOGINS_FILE: fleet.at('logins') });
+    await fleet.enrol();
   }
   const made = await east.secagg('identity', 'create', join(folder, 'parent.key'));
   parentKey = new Uint8Array(Buffer.from(made.public_key as string, 'hex'));
   const port = await freePort();
   parentUrl = `http://127.0.0.1:${port}`;
-  client = new ParentClient({ url: parentUrl });
+  client = new ParentClient({ url: parentUrl, token: PARENT_TOKEN });
   // Use the configuration from docs/reference/cohorts.md, with these fleets' values.
   const page = readFileSync(join(__dirname, '../../docs/reference/cohorts.md'), 'utf8');
   const values = [east, west].flatMap(({ name, cluster, url }) => [
@@ -52,12 +55,15 @@ beforeAll(async () => {
     (text, [shown, value]) => text.replace(shown, value),
     /```json\n(.*?)```/s.exec(page)?.[1] ?? '',
   );
-  writeFileSync(join(folder, 'parent.json'), settings);
+  const config = JSON.parse(settings) as { cohorts: object[] };
+  const cohorts = [east, west].map((fleet, i) => ({ ...config.cohorts[i], tokenFile: fleet.at('login.key') }));
+  writeFileSync(join(folder, 'parent.json'), JSON.stringify({ ...config, cohorts }));
+  writeFileSync(parentTokenFile, PARENT_TOKEN, { mode: 0o600 });
   await startParent();
   for (const fleet of [east, west]) {
     const environment = {
-      SECAGG_UNSAFE_NO_NOISE: 'true',
       SECAGG_PARENT_URL: parentUrl,
+      SECAGG_PARENT_TOKEN_FILE: parentTokenFile,
       SECAGG_PARENT_POLL_MS: '500',
       SECAGG_PARENT_KEY: Buffer.from(parentKey).toString('hex'),
     };
@@ -72,7 +78,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-async function publish(fleet: TrialFleet, model: string, requests: number): Promise<void> {
+async function publish(fleet: Fleet, model: string, requests: number): Promise<void> {
   const row = { model, task: 'chat', success: true, latency_s: 1 };
   await fleet.node('router-1').client.postObservations(Array.from({ length: requests }, () => row));
   await fleet.runRound();
@@ -90,20 +96,23 @@ async function totals(without?: string): Promise<Total[]> {
 }
 
 /** Verifies the totals using only the authorities' keys. */
-const check = (authorities: readonly TrialFleet[]) =>
+const check = (authorities: readonly Fleet[]) =>
   east.secagg(
-    ...['total', parentUrl, '--json', '--parent-key', Buffer.from(parentKey).toString('hex'), '--authority'],
+    ...['total', parentUrl, '--json', '--token-file', parentTokenFile],
+    ...['--parent-key', Buffer.from(parentKey).toString('hex'), '--authority'],
     ...authorities.map((fleet, i) => `${['east', 'west'][i]}=${fleet.at('fleet/authority.pub')}`),
   );
 
 /** Sums the requests per model–task pair over all totals, which reveals any double counting. */
 const requestsIn = (all: readonly Total[]): number[] =>
-  [0, 1].map((key) => all.reduce((sum, { sums, fields }) => sum + sums[key * fields.length] / fields[0].scale, 0));
+  ['m:chat', 'n:chat'].map((key) =>
+    all.reduce((sum, { keys, sums, fields }) => sum + sums[keys.indexOf(key) * fields.length] / fields[0].scale, 0),
+  );
 
 /** Returns the weight, in requests, of a node's published and private priors for a model. */
-async function getPriorWeights(fleet: TrialFleet, model: string): Promise<number[]> {
+async function getPriorWeights(fleet: Fleet, model: string): Promise<number[]> {
   const kinds = ['published', 'private'] as const;
-  const packs = await Promise.all(kinds.map((kind) => fleet.node('router-0').client.priors({ kind })));
+  const packs = await Promise.all(kinds.map((kind) => fleet.node('router-0').client.priors({ kind, task: 'chat' })));
   return packs.map((found) => Math.round(found?.pack.priors.find((prior) => prior.model === model)?.mass ?? 0));
 }
 
@@ -146,7 +155,7 @@ it('counts each round in exactly one verifiable total despite crashes', async ()
   await publish(west, 'm', 5);
   await eventually('the other one is counted', async () => requestsIn(await totals()).join() === '35,57');
   await eventually('the parent to report the outage', async () => (await fetch(`${parentUrl}/readyz`)).status === 503);
-  const { status, out } = await secagg('status', parentUrl);
+  const { status, out } = await secagg('status', parentUrl, '--token-file', parentTokenFile);
   expect(status).toBe(2);
   expect(out).toMatch(/^parent of 2 cohorts: degraded$/m);
   expect(out).toMatch(/^cohort {5}east {2}round \d+, received .* UTC; left out: unavailable: cannot reach/m);
