@@ -19,9 +19,9 @@ const REQUESTS_PER_MODEL = 800;
 const STARTUP_WAIT_S = 60;
 /** The true means, which you can compare with the fleet's result. */
 const MODELS = [
-  { model: 'small', successRate: 0.9, quality: 0.6, latencyS: 0.8, usdPerMillionTokens: 0.4 },
-  { model: 'large', successRate: 0.98, quality: 0.8, latencyS: 4.5, usdPerMillionTokens: 6 },
-  { model: 'reasoning', successRate: 0.95, quality: 0.9, latencyS: 40, usdPerMillionTokens: 30 },
+  { model: 'small', successRate: 0.9, quality: 0.6, latencyS: 0.8, tokensPerS: 250, usdPerMillionTokens: 0.4 },
+  { model: 'large', successRate: 0.98, quality: 0.8, latencyS: 4.5, tokensPerS: 90, usdPerMillionTokens: 6 },
+  { model: 'reasoning', successRate: 0.95, quality: 0.9, latencyS: 40, tokensPerS: 45, usdPerMillionTokens: 30 },
 ];
 /** Other names reuse these means in turn. */
 const models =
@@ -36,15 +36,18 @@ function drawLogNormal(mean, sigma) {
   return mean * Math.exp(sigma * normal - sigma ** 2 / 2);
 }
 
-function inventRequest({ model, successRate, quality, latencyS, usdPerMillionTokens }) {
-  const tokens = Math.ceil(drawLogNormal(1000, 0.5));
+function inventRequest({ model, successRate, quality, latencyS, tokensPerS, usdPerMillionTokens }) {
+  const latency = drawLogNormal(latencyS, 0.6);
+  const outputTokens = Math.ceil(latency * drawLogNormal(tokensPerS, 0.2));
+  const tokens = Math.ceil(drawLogNormal(1000, 0.5)) + outputTokens;
   return {
     model,
     task: values.local ? 'general' : 'writing',
     success: Math.random() < successRate,
     quality: quality + 0.2 * (Math.random() - 0.5),
-    latency_s: drawLogNormal(latencyS, 0.6),
+    latency_s: latency,
     tokens,
+    output_tokens: outputTokens,
     cost_usd: (tokens * drawLogNormal(usdPerMillionTokens, 0.2)) / 1e6,
   };
 }

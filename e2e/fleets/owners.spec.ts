@@ -248,6 +248,7 @@ describe('fleet upgrade --owners', () => {
         max_requests: 2500,
         proofs: true,
       });
+      expect(clusters[0].layout?.measures).not.toContain('speed');
       expect([committee, clusters[0].periods]).toEqual([before.committee, before.clusters[0].periods]);
       expect(await applyPlan({ models: ['m', 'n'] })).toMatchObject({ status: 0 });
       expect((await fleet.json('routers invite a --preapprove')).file).toBe(locateFile('a'));
@@ -272,6 +273,18 @@ describe('fleet upgrade --owners', () => {
     await start(options);
     configureLimit(1000);
     expect((await fleet.run('fleet upgrade --owners one --verified-inputs off')).err).toContain(remedy);
+  });
+});
+
+it('adds speed with --measures only after it has named the old nodes', async () => {
+  await start('--owners one --measures success');
+  await fleet.admit('a');
+  const command = 'fleet upgrade --measures success,speed';
+  expect((await fleet.run(command)).err).toMatch(/older than 0\.8\.0.*: a;/);
+  await fleet.json(`${command} --force`);
+  expect((await fleet.fetchPublished()).policy.clusters[0].layout).toMatchObject({
+    version: 2,
+    measures: ['success', 'speed'],
   });
 });
 

@@ -114,7 +114,7 @@ it("repeats the guide's command for LiteLLM in the README", () => {
   expect(readGuideBlocks('README', 'Comparisons and routing', 'sh')).toEqual([start]);
 });
 
-it("ends the README's first start with a table of all four measures", async () => {
+it("ends the README's first start with a table of every measure", async () => {
   fleet = paste(firstRound[0]);
   await fleet.waitFor(/#login=[^]*Ctrl-C/);
   expect(fleet.text).toContain(`  ${adaptCommand(firstRound[1])}\n  ${firstRound[2]}\n`);
@@ -130,8 +130,11 @@ it("ends the README's first start with a table of all four measures", async () =
   await second.exited;
   const table = second.text;
   expect(table).toMatch(/round 1: collecting[^]*Round 1, verified/);
-  expect(table).toMatch(/^model:task +requests +success % +quality +median s +p95 s +mean latency s +USD\/1M tokens$/m);
-  const row = /^\w+:general( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2}( +[\d.]+ ±[\d.]+){2}$/gm;
+  expect(table).toMatch(
+    /^model:task +requests +success % +quality +median s +p95 s +mean latency s +USD\/1M tokens +tokens\/s$/m,
+  );
+  const row =
+    /^\w+:general( +[\d.]+ ±[\d.]+){3}( +[\d.]+ \([\d.]+–[\d.]+\)){2}( +[\d.]+ ±[\d.]+\*?){2} +[\d.]+ \([\d.]+–[\d.]+\)$/gm;
   expect(table.match(row)).toHaveLength(MODELS.length);
 }, 600_000);
 

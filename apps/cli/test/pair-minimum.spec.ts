@@ -77,20 +77,20 @@ describe('a default fleet of several owners', () => {
 
   it('signs the minimum, and states the traffic that a pair needs', async () => {
     const { minimum } = await run(`${INIT} --owners several`);
-    expect(minimum).toMatch(/more than about 1076 requests in a round, of which each router supplies at most 403/);
-    expect(readMinimum()).toEqual({ routers: 3, requests: 403 });
+    expect(minimum).toMatch(/more than about 1116 requests in a round, of which each router supplies at most 418/);
+    expect(readMinimum()).toEqual({ routers: 3, requests: 418 });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
   it('agrees with privacy plan', async () => {
     const options = '--epsilon 0.5 --input requests --routers 6 --min-routers-per-pair 3 --json';
     const plan = await json('privacy', 'plan', ...options.split(' '));
-    expect(plan).toMatchObject({ closed_below_requests: 1076, counted_requests_per_router: 403 });
+    expect(plan).toMatchObject({ closed_below_requests: 1116, counted_requests_per_router: 418 });
   });
 
   it('retains the minimum, and adapts it to more noise', async () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
-    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(770, -2) });
+    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(800, -2) });
   });
 
   it('warns if a lower limit would close the pairs of three routers', async () => {

@@ -17,6 +17,20 @@ const toArguments = (name: string, command: string): string[] => [
   join(root, name),
 ];
 
+it.each([
+  ['--owners one', true],
+  ['--owners several', true],
+  ['--owners several --verified-inputs off', true],
+  ['--owners several --input signals', false],
+  ['--owners one --measures success,cost', false],
+  ['--input requests', false],
+])('a new fleet with %s has speed: %s', async (options, expected) => {
+  const name = options.replaceAll(' ', '');
+  await json(...toArguments(name, `${INIT} ${options}`));
+  const { layout } = new FleetDirectory(join(root, name)).policy().clusters[0];
+  expect(layout?.measures.includes('speed')).toBe(expected);
+});
+
 describe('an existing fleet without speed', () => {
   const run = (command: string) => json(...toArguments('existing', command));
   const readPolicy = () => new FleetDirectory(join(root, 'existing')).policy();

@@ -23,7 +23,7 @@ export function withSignedPairs(plan: DemoPlan, rows: readonly RewardObservation
   const { routers, committee: size, threshold, drop, dropCommittee } = options;
   const largest = countLargestPair(rows, routers);
   const plain = createPairLayout({
-    measures: plan.layout.measures,
+    measures: [...plan.layout.measures, 'speed'],
     models: rows.map(({ model }) => model),
     tasks: rows.map(({ task }) => task),
     // A round with a dropped router waits for its deadline, which grows with the limit.

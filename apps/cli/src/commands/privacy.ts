@@ -118,7 +118,11 @@ const planOptions = () =>
       'use the layout of `fleet init --input`, which has the same noise with --owners: requests or signals',
       oneOf('requests', 'signals'),
     )
-    .option('--measures <names>', 'with --input, the measures to publish (default: success,latency,quality,cost)', list)
+    .option(
+      '--measures <names>',
+      'with --input, the measures to publish (default: success,latency,quality,cost, and speed with a minimum)',
+      list,
+    )
     .option(
       '--min-routers-per-pair <n>',
       'with --input, decrypt a pair only if this many routers used it',

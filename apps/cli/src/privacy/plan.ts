@@ -12,7 +12,7 @@ import {
   unitsToRho,
 } from '@secagg/dp-noise';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { HONEST_BY_DEFAULT, planPairMinimum } from '@secagg/protocol/internal';
+import { HONEST_BY_DEFAULT, planPairMinimum, recommendTerms } from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
 import {
   getChangedRequestFactor,
@@ -57,7 +57,15 @@ interface PlanOptions {
 }
 
 /** The names and limits of the pairs do not affect the noise. */
-function createLayout({ input, measures, latencyBound, minRoutersPerPair: routers = 1 }: PlanOptions): SignedLayout {
+function createLayout({
+  input,
+  measures: given,
+  latencyBound,
+  minRoutersPerPair: routers = 1,
+}: PlanOptions): SignedLayout {
+  // Only a fleet with --owners has a minimum, so the plan then has the measures of such a fleet.
+  const measures =
+    given ?? (routers > 1 ? recommendTerms({ owners: 'several', nodes: routers, input }).measures : undefined);
   const minimum = routers > 1 ? { routers, requests: 1 } : undefined;
   const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum };
   return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });

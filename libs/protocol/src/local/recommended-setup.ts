@@ -27,6 +27,7 @@ export function createRecommendedSetup(n: number, owners: Owners, options: Secur
   checkOptions(owners, options);
   const { committee, privacy = {}, unsafeNoNoise } = options;
   const terms = recommendTerms({
+    input: 'signals',
     owners,
     nodes: n,
     committeeSize: committee?.size,

@@ -25,7 +25,7 @@ interface PairOptions {
 }
 
 /** Returns a layout with signed pairs. It requires proofs unless `TEST_SUITE` names a lattice suite, which has none. */
-export function createPairLayout({ measures, ...names }: PairOptions): SignedLayout {
+export function createPairLayout({ measures = TERMS.measures, ...names }: PairOptions): SignedLayout {
   const suite = suiteUnderTest();
   const pairs = { maxRequests: TERMS.pairs.maxRequests, ...names, proofs: suite === 'pad' };
   return createSignedLayout({ measures, suites: [suite], pairs });

@@ -3,7 +3,6 @@ import { epsilonToRho } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
 import { addRecommendedMinimum, createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { type ClusterPolicy } from '@secagg/schema';
-import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { recommendTerms } from '@secagg/protocol/internal';
 
 /**
@@ -57,9 +56,8 @@ export function createPresetTerms(
   const colluders = Math.min(overrides.min_assumed_colluders ?? threshold - 1, minParticipants - 1);
   const added =
     terms.layout && addRecommendedMinimum(terms.layout, { nodes, threshold, minParticipants, colluders, rho });
-  const versions = [...RECOMMENDED_FLEET_TERMS.protocol_versions, ...(added ? [LAYOUT_V2_ROUND_VERSION] : [])];
   return {
-    fleet: { ...RECOMMENDED_FLEET_TERMS, protocol_versions: [...new Set(versions)] },
+    fleet: RECOMMENDED_FLEET_TERMS,
     cluster: { ...terms, ...(added && { layout: added.layout }), unsafe_no_noise: false },
     rho,
   };

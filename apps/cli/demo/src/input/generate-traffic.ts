@@ -69,6 +69,7 @@ export function generateTraffic(rows: number, routers: number, seed = 1): Reward
       latency_s: rounded(Math.min(TIMEOUT_S, spread(model.first, 0.4) + model.perToken * tokensOut), 3),
       cost_usd: rounded((tokensIn * model.priceIn + tokensOut * model.priceOut) / 1e6, 7),
       tokens: tokensIn + tokensOut,
+      output_tokens: tokensOut,
     };
   });
 }

@@ -17,6 +17,7 @@ function recommend(options: InitOptions): RecommendedTerms | undefined {
     ...resolveChoices(nodes, options).choices,
     owners,
     periods: !options.dev,
+    input: options.input,
     requestsPerPair: options.requestsPerPair,
     proofs: options.verifiedInputs !== 'off',
     epsilon: options.epsilon,
@@ -30,6 +31,8 @@ export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> 
   const { tasks = [] } = options;
   return {
     tasks: [...new Set([...tasks, GENERAL_TASK])],
+    input: options.input ?? 'requests',
+    measures: options.measures ?? [...terms.measures],
     readers: options.readers ?? terms.policy.readers,
     requestsPerPair: terms.pairs.maxRequests,
     budgetEpsilon: options.budgetEpsilon ?? terms.budget.epsilon,

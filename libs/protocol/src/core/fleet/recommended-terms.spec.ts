@@ -17,6 +17,14 @@ describe('recommendTerms', () => {
     expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({ maxRequests: 2500, proofs: true });
   });
 
+  it.each([
+    [undefined, ['speed', 5]],
+    ['signals', ['cost', 4]],
+  ] as const)('lists the measures and the round versions for the input %s', (input, last) => {
+    const { measures, policy } = recommendTerms({ owners: 'one', nodes: 6, input });
+    expect([measures.at(-1), policy.protocol_versions.at(-1)]).toEqual(last);
+  });
+
   it('retains explicit choices, and derives the other terms from them', () => {
     const choices = { threshold: 4, otherColluders: 0, requestsPerPair: 7, proofs: false, epsilon: 2 };
     expect(recommendTerms({ owners: 'several', nodes: 12, ...choices })).toMatchObject({

@@ -4,7 +4,15 @@
  * follow from it. The functions do not validate the choices, because `signPolicy` rejects a fleet that is not viable.
  */
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { PAIRS_ROUND_VERSION, REQUESTS_PER_PAIR, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
+import {
+  DEFAULT_MEASURES,
+  LAYOUT_V2_ROUND_VERSION,
+  PAIRS_ROUND_VERSION,
+  REQUESTS_PER_PAIR,
+  SIGNED_MEASURES,
+  SIGNED_ROUND_VERSION,
+  type SignedLayout,
+} from '@secagg/schema/internal';
 import { getPeriodQuorum } from '../round/periods';
 
 /** How many organisations own a fleet's routers. */
@@ -39,6 +47,8 @@ export interface FleetChoices {
   readonly minParticipants?: number | 'all';
   /** Whether rounds have periods, which require three quarters of the routers. Defaults to true. */
   readonly periods?: boolean;
+  /** Defaults to `requests`. */
+  readonly input?: SignedLayout['input'];
   readonly requestsPerPair?: number;
   readonly proofs?: boolean;
   readonly epsilon?: number;
@@ -56,6 +66,8 @@ export interface RecommendedQuorum {
 
 export interface RecommendedTerms extends RecommendedQuorum {
   readonly committee: { readonly size: number; readonly threshold: number };
+  /** Includes speed if the routers report requests. */
+  readonly measures: readonly string[];
   /** The options of `createSignedLayout` for signed pairs, apart from their names. */
   readonly pairs: { readonly maxRequests: number; readonly proofs: boolean };
   /**
@@ -67,7 +79,7 @@ export interface RecommendedTerms extends RecommendedQuorum {
   readonly epsilon: number;
   /** The limit on the total cost of all rounds in a sliding window. */
   readonly budget: { readonly epsilon: number; readonly days: number };
-  /** The fields of the fleet's policy that signed pairs and private results need. */
+  /** The fields of the fleet's policy that signed pairs, the measures and private results need. */
   readonly policy: { protocol_versions: number[]; readers: 'members' };
 }
 
@@ -114,13 +126,16 @@ export function recommendRoutersPerPair(choices: FleetChoices): number | undefin
 /** Returns the terms that `owners` selects. */
 export function recommendTerms(choices: FleetChoices & { readonly owners: Owners }): RecommendedTerms {
   const { owners, requestsPerPair = REQUESTS_PER_PAIR[owners], proofs = true } = choices;
+  const hasSpeed = choices.input !== 'signals';
+  const versions = [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, ...(hasSpeed ? [LAYOUT_V2_ROUND_VERSION] : [])];
   return {
     committee: recommendCommittee(choices),
     ...recommendQuorum(choices),
+    measures: hasSpeed ? SIGNED_MEASURES : DEFAULT_MEASURES,
     pairs: { maxRequests: requestsPerPair, proofs },
     routersPerPair: recommendRoutersPerPair(choices),
     epsilon: choices.epsilon ?? DEFAULT_ROUND_PLAN.epsilon,
     budget: { ...BUDGET },
-    policy: { protocol_versions: [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION], readers: 'members' },
+    policy: { protocol_versions: versions, readers: 'members' },
   };
 }
