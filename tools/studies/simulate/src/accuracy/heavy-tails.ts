@@ -21,6 +21,7 @@ export function generateTraffic(random: Uniform): RewardObservation[] {
         quality: random() ** (1 - size / 2),
         cost_usd: 1e-4 * 300 ** size * Math.exp(0.3 * normal()),
         tokens: 1000,
+        output_tokens: 500,
       })),
     );
   });

@@ -30,7 +30,10 @@ function measureRecorded(volume: number, ...args: string[]): Record<string, numb
 
 it('publishes accurate values for generated traffic', () => {
   const result = measure('--repetitions', '5');
-  expect(result.pairs_published).toBeGreaterThan(0.98);
+  expect(result.pairs_published).toBeGreaterThan(0.75);
+  expect(result.pairs_dominated).toBe(0);
+  expect(result.published_speed_error).toBeLessThan(0.06);
+  expect(result.attacked_latency_error).toBeLessThan(40);
   expect(result.success_error_points).toBeLessThan(0.5);
   expect(result.latency_error).toBeLessThan(0.05);
   expect(result.interval_coverage).toBeGreaterThan(0.9);
@@ -38,8 +41,8 @@ it('publishes accurate values for generated traffic', () => {
 
 describe('when every router reaches every limit', () => {
   it.each([
-    [6, 127],
-    [40, 38],
+    [6, 141],
+    [40, 43],
   ])('matches the formulas for %i routers', (routers, allowance) => {
     const result = measureRecorded(1e9, '--routers', String(routers));
     const [requests, forged] = [2500 * routers, 2500 + allowance / Math.SQRT2];
@@ -49,6 +52,21 @@ describe('when every router reaches every limit', () => {
     expect(result.success_error_points / ((100 * Math.hypot(0.5, 0.47) * countError) / requests)).toBeCloseTo(1, 0.5);
     expect(result.attacked_success_error_points / ((97 * forged) / requests)).toBeCloseTo(1, 1.5);
   });
+});
+
+it('publishes pairs that one router dominates only without a minimum', () => {
+  const [several, one] = ['several', 'one'].map((owners) =>
+    measure('--repetitions', '2', '--traffic', '0.2', '--owners', owners),
+  );
+  expect(several).toMatchObject({ min_routers_per_pair: 3, pairs_dominated: 0 });
+  expect(one.pairs_dominated).toBeGreaterThan(0);
+});
+
+it("states a member's own error by its number of requests", () => {
+  const { own_errors: own, fleet_success_error_points: fleet } = measureRecorded(1e9);
+  // A rate of 97% has a standard deviation of 17.06 points, and the only recorded latency has none.
+  expect(own).toContainEqual({ requests: 100, success_error_points: expect.closeTo(1.706, 3), latency_error: 0 });
+  expect(fleet).toBeLessThan(0.5);
 });
 
 it('counts a withheld latency as an error of 100%', () => {

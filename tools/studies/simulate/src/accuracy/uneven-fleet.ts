@@ -1,36 +1,31 @@
 /** Measures what one round of the recommended fleet displays, if its routers have uneven traffic. */
-import { type Rows, sumRows } from '@secagg/sandbox/regressions/noisy-round';
-import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
+import { type Owners } from '@secagg/protocol/internal';
+import { type Rows } from '@secagg/sandbox/regressions/noisy-round';
 import { getMean, sum } from '@secagg/sandbox/statistics';
-import {
-  costPerToken,
-  decodeSums,
-  joinKey,
-  type RandomBytes,
-  type RewardObservation,
-  type RoundLayout,
-} from '@secagg/schema';
-import {
-  type DisplayedQuantity,
-  type DisplayedValue,
-  GENERAL_TASK,
-  presentResult,
-  readDisplayedValue,
-  readMeasure,
-  REQUESTS_PER_PAIR,
-} from '@secagg/schema/internal';
+import { costPerToken, type RewardObservation } from '@secagg/schema';
+import { type DisplayedQuantity, type DisplayedValue, readMeasure } from '@secagg/schema/internal';
 import { hashSeed, shuffle, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { table } from '../publish';
 import { buildAttacks } from './attacks';
-import { getQuantile, getRms, HEADER } from './new-fleet';
-import { createSelector, drawRequests, type TrafficSource } from './uneven-traffic';
+import { getQuantile, getRms } from './new-fleet';
+import {
+  formatSourceErrors,
+  getMeanLatency,
+  listOwnErrors,
+  measureMixedWorkloads,
+  type SourceErrors,
+} from './own-errors';
+import { type Display, planRound, publishPair, sumPair } from './recommended-round';
+import { createSelector, drawRequests, SUCCESS_RATE, type TrafficSource } from './uneven-traffic';
 
-const KEYS = Array.from({ length: 12 }, (_, m) => joinKey(`model-${m}`, GENERAL_TASK));
+const MODELS = Array.from({ length: 12 }, (_, m) => `model-${m}`);
+/** A pair is dominated if one router has more than this share of its counted requests. */
+const DOMINANT_SHARE = 0.9;
 const NOISE_DRAWS = 20;
 
 interface StudyOptions {
   readonly routers: number;
-  readonly owners: keyof typeof REQUESTS_PER_PAIR;
+  readonly owners: Owners;
   /** Multiplies every router's volume. */
   readonly traffic: number;
   /** The number of fleets. */
@@ -38,16 +33,6 @@ interface StudyOptions {
   readonly seed: string;
 }
 
-/** The terms of a round, reduced to one pair. */
-interface PairRound {
-  readonly layout: RoundLayout;
-  readonly routers: number;
-  readonly shareVariance: number;
-  readonly noise: RandomBytes;
-}
-
-/** Returns undefined for a withheld value. */
-type Display = (quantity: DisplayedQuantity) => DisplayedValue | undefined;
 /** A statistic is NaN if no request has such a value. */
 type Statistics = Record<DisplayedQuantity, number>;
 type Figures = Record<string, number | null>;
@@ -56,6 +41,14 @@ interface Trial {
   readonly truth: Statistics;
   readonly displays: readonly Display[];
 }
+
+interface HonestTrial extends Trial {
+  readonly isDominated: boolean;
+  /** The values from which the requests were drawn. */
+  readonly expected: Pick<Statistics, 'success_rate' | 'avg_latency'>;
+}
+
+type StudyResult = SourceErrors & { readonly [name: string]: unknown };
 
 /** @param tallies values in ascending order, each with its number of requests */
 function findRank(tallies: readonly (readonly [number, number])[], rank: number): number {
@@ -95,21 +88,6 @@ function computeStatistics(rows: Rows): Statistics {
   };
 }
 
-/** @param forged the contribution of one of the routers, which then adds no noise */
-function publishPair(round: PairRound, exact: Float64Array, forged?: readonly number[]): Display {
-  const { layout, routers, shareVariance } = round;
-  const noiseVariance = routers * shareVariance;
-  const noise = sumRows(layout, [], noiseVariance - (forged ? shareVariance : 0), round.noise).sums;
-  const sums = exact.map((value, f) => value + noise[f] + (forged?.[f] ?? 0));
-  const decoded = { ...decodeSums(layout, sums, { noiseVariance, header: HEADER }), privacy: { unit: 'request' } };
-  const source = { kind: 'sums', sums, noiseVariance } as const;
-  const result = presentResult(decoded, [{ round: 1, timeMs: 0, participants: routers, layout, source }]);
-  return (quantity) => {
-    const shown = readDisplayedValue(result, layout.keys[0], quantity);
-    return shown?.isWithheld ? undefined : shown;
-  };
-}
-
 function findQuantile(values: readonly number[], rank = 0.5): number | null {
   const finite = values.filter(Number.isFinite);
   return finite.length > 0 ? getQuantile(finite, rank) : null;
@@ -144,28 +122,46 @@ function getShare(
   return getMean(results);
 }
 
-function summariseHonest(trials: readonly Trial[]): Figures {
+const selectPublished = (trials: readonly Trial[], quantity: DisplayedQuantity): Trial[] =>
+  trials.map(({ truth, displays }) => ({ truth, displays: displays.filter((display) => display(quantity)) }));
+
+function summariseHonest(trials: readonly HonestTrial[]): Figures {
   const getCoverage = (quantity: DisplayedQuantity): number =>
     getShare(trials, quantity, ({ low, high }, truth) => low <= truth && truth <= high) / getShare(trials, quantity);
-  const scored = trials.map(({ truth, displays }) => ({
-    truth,
-    displays: displays.filter((display) => display('quality_score')),
-  }));
+  const countPublished = (some: readonly Trial[]): number =>
+    sum(selectPublished(some, 'success_rate').map(({ displays }) => displays.length));
+  const dominated = trials.filter(({ isDominated }) => isDominated);
+  const listPublishedErrors = (quantity: DisplayedQuantity): number[] =>
+    listErrors(selectPublished(trials, quantity), quantity);
   return {
     median_pair_requests: findQuantile(trials.map(({ truth }) => truth.total_samples)),
     pairs_published: getShare(trials, 'success_rate'),
+    pairs_dominated: countPublished(dominated) / Math.max(1, countPublished(trials)),
     success_error_points: findQuantile(listErrors(trials, 'success_rate')),
     success_error_points_p90: findQuantile(listErrors(trials, 'success_rate'), 0.9),
     latency_error: findQuantile(listErrors(trials, 'avg_latency')),
     latency_error_p90: findQuantile(listErrors(trials, 'avg_latency'), 0.9),
+    latency_means_limited: getShare(trials, 'avg_latency', ({ unlimited }) => unlimited !== undefined),
     median_latency_error: findQuantile(listErrors(trials, 'latency_p50')),
     cost_error: findQuantile(listErrors(trials, 'cost_efficiency')),
+    speed_published: getShare(trials, 'speed_p50'),
+    published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
     quality_published: getShare(trials, 'quality_score'),
-    published_quality_error_points: findQuantile(listErrors(scored, 'quality_score')),
+    published_quality_error_points: findQuantile(listPublishedErrors('quality_score')),
     interval_coverage: findQuantile(
-      (['success_rate', 'avg_latency', 'latency_p50', 'latency_p95'] as const).map(getCoverage),
+      (['success_rate', 'avg_latency', 'latency_p50', 'latency_p95', 'speed_p50'] as const).map(getCoverage),
       0,
     ),
+  };
+}
+
+function compareSources(trials: readonly HonestTrial[], profiles: TrafficSource['profiles']): SourceErrors {
+  const predictions = trials.map(({ truth, expected, displays }) => ({ truth: { ...truth, ...expected }, displays }));
+  return {
+    own_errors: listOwnErrors(profiles),
+    fleet_success_error_points: findQuantile(listErrors(predictions, 'success_rate')),
+    fleet_latency_error: findQuantile(listErrors(predictions, 'avg_latency')),
+    mixed_workloads_latency_error: measureMixedWorkloads(profiles),
   };
 }
 
@@ -174,6 +170,8 @@ function summariseAttacks({ failures, slowness, erasure }: Record<string, readon
     attacked_success_error_points: findQuantile(listErrors(failures, 'success_rate')),
     attacked_quality_error_points: findQuantile(listErrors(failures, 'quality_score')),
     attacked_latency_error: findQuantile(listErrors(slowness, 'avg_latency')),
+    attacked_latency_error_p90: findQuantile(listErrors(slowness, 'avg_latency'), 0.9),
+    attacked_published_latency_error: findQuantile(listErrors(selectPublished(slowness, 'avg_latency'), 'avg_latency')),
     attacked_median_latency_error: findQuantile(listErrors(slowness, 'latency_p50')),
     attacked_medians_doubled: getShare(slowness, 'latency_p50', ({ value }, truth) => value >= 2 * truth),
     attacked_pairs_published: getShare(erasure, 'total_samples'),
@@ -181,14 +179,14 @@ function summariseAttacks({ failures, slowness, erasure }: Record<string, readon
 }
 
 /** Errors are against the counted requests. An attacker replaces one router, and the others' requests are the truth. */
-export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options: StudyOptions): Figures {
+export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options: StudyOptions): StudyResult {
   const { routers, owners, traffic, repetitions: fleets, seed } = options;
   const [random, noise] = [uniform(hashSeed(`${seed}/fleets`)), unsafeSeededRandom(seed)];
-  const layout = createOwnersLayout(KEYS, REQUESTS_PER_PAIR[owners]);
-  const shareVariance = planOwnersShare(layout, routers);
+  const planned = planRound(MODELS, owners, routers, noise);
+  const { layout, shareVariance } = planned;
   const { vectors, allowanceRequests } = buildAttacks(layout, shareVariance);
   const select = createSelector(layout, random);
-  const honest: Trial[] = [];
+  const honest: HonestTrial[] = [];
   const attacked: Record<string, Trial[]> = {};
   for (let fleet = 0; fleet < fleets; fleet++) {
     const counts = Array.from({ length: routers }, () =>
@@ -196,13 +194,16 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     );
     const shuffled = shuffle([...profiles], random);
     for (const [k, key] of layout.keys.entries()) {
-      const round = { layout: { ...layout, keys: [key] }, routers, shareVariance, noise };
-      const [all, others] = [counts, counts.slice(1)].map((members) => {
-        const rows = drawRequests(key, shuffled[k % shuffled.length], sum(members.map((byPair) => byPair[k])), random);
-        return { truth: computeStatistics(rows), sums: sumRows(round.layout, rows, 0, noise).sums };
+      const round = { ...planned, layout: { ...layout, keys: [key] } };
+      const [profile, requests] = [shuffled[k % shuffled.length], counts.map((byPair) => byPair[k])];
+      const [all, others] = [requests, requests.slice(1)].map((members) => {
+        const rows = drawRequests(key, profile, sum(members), random);
+        return { truth: computeStatistics(rows), sums: sumPair(round, rows, members) };
       });
       honest.push({
         truth: all.truth,
+        isDominated: Math.max(...requests) > DOMINANT_SHARE * sum(requests),
+        expected: { success_rate: SUCCESS_RATE, avg_latency: getMeanLatency(profile) },
         displays: Array.from({ length: NOISE_DRAWS }, () => publishPair(round, all.sums)),
       });
       for (const [name, vector] of Object.entries(vectors))
@@ -213,15 +214,18 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     routers,
     fleets,
     traffic,
-    requests_per_pair: REQUESTS_PER_PAIR[owners],
+    requests_per_pair: layout.max_requests_per_pair,
+    min_routers_per_pair: layout.pair_minimum?.routers ?? 1,
     ...summariseHonest(honest),
     noise_allowance_requests: allowanceRequests,
     ...summariseAttacks(attacked),
+    ...compareSources(honest, profiles),
   };
 }
 
-export function formatUnevenFleet(figures: Figures): string {
-  const rows = Object.entries(figures).map(([name, value]) => [
+export function formatUnevenFleet(result: StudyResult): string {
+  const { own_errors: _own, ...figures } = result;
+  const rows = Object.entries(figures as Figures).map(([name, value]) => [
     name,
     value === null ? 'none' : String(Number(value.toPrecision(4))),
   ]);
@@ -229,5 +233,9 @@ export function formatUnevenFleet(figures: Figures): string {
     'Errors describe the median pair, and are fractions unless they are in points. A withheld value counts as 100%.',
     '',
     table(['statistic', 'value'], rows),
+    '',
+    "A member's own requests and the fleet, as estimates of the model's expected values:",
+    '',
+    formatSourceErrors(result),
   ].join('\n');
 }

@@ -10,7 +10,7 @@ import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { readClientRounds } from '../regressions/recordings';
 import { generateTraffic } from './heavy-tails';
 
-const SUCCESS_RATE = 0.97;
+export const SUCCESS_RATE = 0.97;
 const SCORED_SHARE = 0.02;
 const GOOD_SHARE = 0.8;
 /** The standard deviation of the logarithm of a router's preference for a model. */
@@ -82,9 +82,9 @@ export function drawRequests(key: string, profile: readonly RewardObservation[],
   const rows: Rows[number][] = [];
   tallies.forEach((tally, i) => {
     if (tally === 0) return;
-    const { latency_s, cost_usd, tokens } = profile[Math.floor(i / outcomes.length)];
+    const { latency_s, cost_usd, tokens, output_tokens } = profile[Math.floor(i / outcomes.length)];
     const { success, quality } = outcomes[i % outcomes.length];
-    rows.push([{ model, task, success, quality, latency_s, cost_usd, tokens }, tally]);
+    rows.push([{ model, task, success, quality, latency_s, cost_usd, tokens, output_tokens }, tally]);
   });
   return rows;
 }

@@ -1,0 +1,96 @@
+/** Publishes one pair of a round under the terms that `secagg fleet init --owners` signs, but without encryption. */
+import { epsilonToRho } from '@secagg/dp-noise';
+import { getPresenceThreshold, type Owners, recommendTerms } from '@secagg/protocol/internal';
+import { addRecommendedMinimum } from '@secagg/sandbox/recommended';
+import { createSignedRoundLayout, type Rows, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import { planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
+import { sum } from '@secagg/sandbox/statistics';
+import { decodeSums, type RandomBytes, type RoundLayout } from '@secagg/schema';
+import {
+  createSignedLayout,
+  type DisplayedQuantity,
+  type DisplayedValue,
+  findPresence,
+  listSignedKeys,
+  presentResult,
+  readDisplayedValue,
+  type SignedPairs,
+  sumPairLimits,
+} from '@secagg/schema/internal';
+import { DELTA_INVERSE } from '../checked-fleet';
+import { HEADER } from './new-fleet';
+
+export interface RecommendedRound {
+  readonly layout: RoundLayout;
+  readonly routers: number;
+  readonly shareVariance: number;
+  readonly noise: RandomBytes;
+}
+
+/** Returns undefined for a withheld value. */
+export type Display = (quantity: DisplayedQuantity) => DisplayedValue | undefined;
+
+export function planRound(
+  models: readonly string[],
+  owners: Owners,
+  routers: number,
+  noise: RandomBytes,
+): RecommendedRound {
+  const {
+    measures,
+    pairs: limits,
+    routersPerPair,
+    committee,
+    minParticipants,
+    colluders,
+    epsilon,
+  } = recommendTerms({ owners, nodes: routers });
+  const base = createSignedLayout({ measures, pairs: { models, ...limits } });
+  const rho = epsilonToRho(epsilon, 1 / DELTA_INVERSE);
+  const choices = { nodes: routers, threshold: committee.threshold, minParticipants, colluders, rho };
+  const signed = (routersPerPair ? addRecommendedMinimum(base, choices)?.layout : undefined) ?? base;
+  const pairs = signed.pairs as SignedPairs;
+  const keys = listSignedKeys(pairs);
+  const layout = {
+    ...createSignedRoundLayout(keys, signed),
+    max_requests_per_pair: pairs.max_requests,
+    max_requests_per_router: sumPairLimits(keys, pairs.max_requests),
+    pair_minimum: pairs.minimum,
+  };
+  return { layout, routers, shareVariance: planOwnersShare(layout, routers), noise };
+}
+
+/** @param counts the number of the rows that each router contributes */
+export function sumPair({ layout, noise }: RecommendedRound, rows: Rows, counts: readonly number[]): Float64Array {
+  const { sums } = sumRows(layout, rows, 0, noise);
+  const [cap, offset] = [layout.pair_minimum?.requests, findPresence(layout.fields)];
+  if (cap) sums[offset] = layout.fields[offset].scale * sum(counts.map((count) => Math.min(count, cap)));
+  return sums;
+}
+
+function isOpen(
+  { layout: { fields, pair_minimum: minimum }, routers, shareVariance }: RecommendedRound,
+  sums: Float64Array,
+): boolean {
+  const [offset, variance] = [findPresence(fields), { numerator: Math.ceil(shareVariance), denominator: 1 }];
+  return !minimum || sums[offset] > getPresenceThreshold(minimum, fields[offset].scale, variance, routers);
+}
+
+/**
+ * @param round a round whose layout has only this pair
+ * @param forged the contribution of one of the routers, which then adds no noise
+ */
+export function publishPair(round: RecommendedRound, exact: Float64Array, forged?: readonly number[]): Display {
+  const { layout, routers, shareVariance } = round;
+  const noiseVariance = routers * shareVariance;
+  const noise = sumRows(layout, [], noiseVariance - (forged ? shareVariance : 0), round.noise).sums;
+  const sums = exact.map((value, f) => value + noise[f] + (forged?.[f] ?? 0));
+  if (!isOpen(round, sums)) return () => undefined;
+  const decoded = { ...decodeSums(layout, sums, { noiseVariance, header: HEADER }), privacy: { unit: 'request' } };
+  const source = { kind: 'sums', sums, noiseVariance } as const;
+  const result = presentResult(decoded, [{ round: 1, timeMs: 0, participants: routers, layout, source }]);
+  return (quantity) => {
+    const shown = readDisplayedValue(result, layout.keys[0], quantity);
+    return shown?.isWithheld ? undefined : shown;
+  };
+}
