@@ -18,6 +18,7 @@ import { findPresence } from '@secagg/schema/internal';
 import { auditTranscript, evidenceOfLiars, type LocalCoordinator, settleAborted, verifyEvidence } from '../src';
 import { auditAfterPresence, auditPresence, runSteps } from '../src/auditor/audit-round';
 import { checkOf } from '../src/core/checks/check';
+import { getRoundTimings } from '../src/core/coordinator/round-timings';
 import { type CommitteeDesk } from '../src/local/local-member';
 import { MaliciousMember } from './support/malicious-member';
 import { MinimumRound, REQUESTS } from './support/minimum-round';
@@ -151,6 +152,14 @@ describe('a malicious router', () => {
 });
 
 describe('the committee', () => {
+  it('gets twice as long for its second answers', () => {
+    const round = new MinimumRound().contribute();
+    const getGraceMs = () => getRoundTimings(round.round, round.fleet.coordinator.context).answerGraceMs;
+    const firstMs = getGraceMs();
+    round.openPresence();
+    expect(getGraceMs()).toBe(2 * firstMs);
+  });
+
   it('finishes if a member leaves between the openings', () => {
     const round = new MinimumRound().contribute().openPresence();
     expect(round.finish(round.fleet.members.slice(1)).listOpenModels()).toEqual(OPEN);

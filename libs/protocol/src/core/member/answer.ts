@@ -33,13 +33,14 @@ import {
 import { ensure } from '../checks/check';
 import { type AuditedRound } from '../result/audited-round';
 import { type Step } from '../role';
-import { type ContributionSet, type DecidedGroup, type VerifiedDecision } from '../round/decision';
+import { type ContributionSet, type VerifiedDecision } from '../round/decision';
 import { eraseClosed, getOpening, type VerifiedPresence } from '../round/openings';
 import { openOnDecision } from '../round/statements';
 import { roundBinding, type VerifiedRound } from '../round/verified-round';
 import { commitmentContext, pieceHash, pieceKey, sealingInfo, sumsHash } from '../wire/bindings';
 import { sameBytes, signDocument } from '../wire/documents';
 import { type OpenedViews } from './check-views';
+import { getKeystreamSums } from './keystream-sums';
 import { type MemberEvent, type MemberState } from './state';
 import { ensureOnce, voteSecret } from './vote';
 
@@ -178,16 +179,13 @@ export function answer(
   const isAudited = !presence || sameBytes(presence.decisionHash, decision.hash);
   ensure('presence.audited', isAudited, 'no_decision', 'the first opening belongs to a different decision', round.at);
   const opening = getOpening(round, decision, presence?.open);
-  const index = new Map(opened.headers.map((entry, i) => [entry.header.router, i]));
   const asked = new Set(wanted.map(({ group, piece }) => pieceKey(group, piece)));
-  const held = round.epoch.pieces.filter((piece) => holds(member, piece));
   const hashes: Answer['hashes'] = [];
   const pieces: PieceSum[] = [];
   for (const group of decided.set.groups) {
-    for (const [piece, masks] of keystreamSums(opened, group, index, held)) {
+    for (const [piece, masks] of getKeystreamSums(opened, decision.hash, group)) {
       // Erase before hashing. A hash of the full sum would let the coordinator test guesses of a closed pair's values.
       const words = eraseClosed(round.config.layout, opening, masks, round.cipher().keyBits);
-      if (words !== masks) wipe(masks);
       const hash = pieceHash(round, opening.hash, group.group, piece, words);
       hashes.push({ group: group.group, piece, hash });
       if (asked.has(pieceKey(group.group, piece))) pieces.push({ group: group.group, piece, words });
@@ -199,44 +197,6 @@ export function answer(
     events: [{ type: 'answered', key: round.key, epoch: round.config.epoch, decision: decision.hash }],
     reply: { answer: signed, pieces },
   };
-}
-
-/**
- * Routers are processed in batches of this size, so that each sum stays in the CPU cache and few keys are in memory at
- * once.
- */
-const ROUTERS_PER_BATCH = 64;
-
-function keystreamSums(
-  opened: OpenedViews,
-  group: DecidedGroup,
-  index: ReadonlyMap<PartyId, number>,
-  held: readonly SubsetMask[],
-): [SubsetMask, Bytes][] {
-  const { round } = opened;
-  const cipher = round.cipher();
-  const sums = held.map(() => cipher.newKeystreamSum());
-  for (let next = 0; next < group.members.length; next += ROUTERS_PER_BATCH) {
-    const keys = group.members.slice(next, next + ROUTERS_PER_BATCH).map(({ header: { router } }) => {
-      const seeds = opened.seeds[index.get(router) as number];
-      return round.pad(router).streamKeys(
-        held,
-        held.map((piece) => {
-          const seed = seeds?.get(piece);
-          if (seed) return seed;
-          const at = { party: router, round: round.config.round };
-          throw new SecaggError('recovery_failed', `the seeds of ${router} are missing`, at);
-        }),
-      );
-    });
-    sums.forEach((sum, i) => sum.addKeystreams(keys.map((routerKeys) => routerKeys[i])));
-    wipe(...keys.flat());
-  }
-  return held.map((piece, i) => {
-    const words = sums[i].toPacked();
-    sums[i].wipe();
-    return [piece, words];
-  });
 }
 
 /**

@@ -39,6 +39,8 @@ export interface OpenedViews {
   readonly faults: ReadonlyMap<PartyId, CheckName>;
   /** The seeds of the contributions whose verifier shares are false, by position in `headers`. */
   readonly disputed?: ReadonlyMap<number, Bytes>;
+  /** The sums that the second opening reuses. They include the masks of closed pairs, and are wiped with the seeds. */
+  readonly keystreamSums?: Map<string, readonly (readonly [SubsetMask, Bytes])[]>;
 }
 
 /**
@@ -126,11 +128,14 @@ export function openViews(
     seeds: checked.map(({ seeds }) => seeds),
     faults: new Map(checked.flatMap(({ header, fault }) => (fault ? [[header.header.router, fault]] : []))),
     disputed: new Map(checked.flatMap(({ dispute }, index) => (dispute ? [[index, dispute]] : []))),
+    keystreamSums: new Map(),
   };
 }
 
 export function wipeSeeds(opened: OpenedViews): void {
   for (const seeds of opened.seeds) wipe(...(seeds?.values() ?? []));
+  for (const sums of opened.keystreamSums?.values() ?? []) wipe(...sums.map(([, words]) => words));
+  opened.keystreamSums?.clear();
 }
 
 /**

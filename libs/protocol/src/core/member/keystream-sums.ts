@@ -1,0 +1,54 @@
+/** Adds up the keystreams of a decided group, once for both openings of a round. */
+import { holds, wipe } from '@secagg/crypto';
+import { type Bytes, SecaggError, type SubsetMask } from '@secagg/schema';
+import { type DecidedGroup } from '../round/decision';
+import { hasPairMinimum } from '../round/openings';
+import { hex } from '../wire/documents';
+import { type OpenedViews } from './check-views';
+
+type PieceSums = readonly (readonly [SubsetMask, Bytes])[];
+
+/** Routers are processed in batches, so that each sum stays in the CPU cache and few keys are in memory. */
+const ROUTERS_PER_BATCH = 64;
+
+/**
+ * Returns the packed sum for each piece that the member holds. With a minimum per pair, the sums are cached in `opened`,
+ * and the caller must reveal only erased copies of them.
+ * @throws SecaggError `recovery_failed`, naming a router whose seeds are missing.
+ */
+export function getKeystreamSums(opened: OpenedViews, decisionHash: Bytes, group: DecidedGroup): PieceSums {
+  const cache = hasPairMinimum(opened.round) ? opened.keystreamSums : undefined;
+  const key = `${hex(decisionHash)}/${group.group}`;
+  const sums = cache?.get(key) ?? sumKeystreams(opened, group);
+  cache?.set(key, sums);
+  return sums;
+}
+
+function sumKeystreams(opened: OpenedViews, group: DecidedGroup): PieceSums {
+  const { round, member } = opened;
+  const index = new Map(opened.headers.map((entry, i) => [entry.header.router, i]));
+  const held = round.epoch.pieces.filter((piece) => holds(member, piece));
+  const cipher = round.cipher();
+  const sums = held.map(() => cipher.newKeystreamSum());
+  for (let next = 0; next < group.members.length; next += ROUTERS_PER_BATCH) {
+    const keys = group.members.slice(next, next + ROUTERS_PER_BATCH).map(({ header: { router } }) => {
+      const seeds = opened.seeds[index.get(router) as number];
+      return round.pad(router).streamKeys(
+        held,
+        held.map((piece) => {
+          const seed = seeds?.get(piece);
+          if (seed) return seed;
+          const at = { party: router, round: round.config.round };
+          throw new SecaggError('recovery_failed', `the seeds of ${router} are missing`, at);
+        }),
+      );
+    });
+    sums.forEach((sum, i) => sum.addKeystreams(keys.map((routerKeys) => routerKeys[i])));
+    wipe(...keys.flat());
+  }
+  return held.map((piece, i) => {
+    const words = sums[i].toPacked();
+    sums[i].wipe();
+    return [piece, words];
+  });
+}
