@@ -18,6 +18,8 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { until } from '@secagg/test-support/wait';
@@ -37,6 +39,8 @@ const SENDING_MS = number('TEST_REPLICA_SENDING_MS', 7000);
 const KILL_DATABASE = process.env.TEST_REPLICA_KILL_DATABASE === '1';
 const KILL_EVERY_MS = 2000;
 const REPLICAS = 3;
+/** A lattice suite has no proofs, and therefore only one opening. */
+const MINIMUM = suiteUnderTest() === 'pad' ? { routers: 3, requests: 7 } : undefined;
 
 jest.setTimeout(120_000 + ROUNDS * (SENDING_MS + 120_000));
 
@@ -74,6 +78,12 @@ function seeded(seed: string): () => number {
     useDatabases(() => (server as TestPostgres).createDatabase());
     fleet = new CoordinatorFleet({
       preset: 'recommended-exact',
+      ...(MINIMUM && {
+        policy: {
+          layout: createSignedLayout({ pairs: { models: ['m1'], tasks: ['t1'], maxRequests: 2500, minimum: MINIMUM } }),
+        },
+        fleetPolicy: { protocol_versions: [1, 5] },
+      }),
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
     });
@@ -187,7 +197,7 @@ function seeded(seed: string): () => number {
       const started = Date.now();
       const open = await startRound(expected);
       const config = roundConfigMessage.decode(open.announcement.body);
-      expect(config).toMatchObject({ v: 4, min_participants_per_group: Math.ceil(0.75 * ROUTERS) });
+      expect(config).toMatchObject({ v: MINIMUM ? 5 : 4, min_participants_per_group: Math.ceil(0.75 * ROUTERS) });
       const { round } = config;
       expect(round).toBe(expected);
       // Build the view only once, because it verifies every certificate on the roster.
@@ -224,6 +234,7 @@ function seeded(seed: string): () => number {
         participant_count: ROUTERS,
         reward_signals: { 'm1:t1': { total_samples: requests } },
       });
+      expect(signal?.withheld).toContainEqual({ key: 'm1:general', reason: MINIMUM ? 'few_routers' : 'no_samples' });
       const ids = transcript.contributions.map(({ header }) => headerMessage.decode(header.body).router as string);
       expect(ids).toEqual(fleet.routers.map(({ id }) => id as string).sort());
       // Each receipt matches the contribution in the transcript, and any replica returns the same receipt again.
@@ -245,11 +256,17 @@ function seeded(seed: string): () => number {
       const key = `${fleet.cluster}/${round}`;
       expect(
         await query(
-          "SELECT type, count(*)::int AS n FROM journal WHERE round_key = $1 AND type LIKE 'round-%' GROUP BY type ORDER BY type",
+          "SELECT type, count(*)::int AS n FROM journal WHERE round_key = $1 AND type ~ '^(round|presence)-' GROUP BY type ORDER BY type",
           [key],
         ),
       ).toEqual(
-        ['round-announced', 'round-closed', 'round-proposed', 'round-published'].map((type) => ({ type, n: 1 })),
+        [
+          ...(MINIMUM ? ['presence-opened'] : []),
+          'round-announced',
+          'round-closed',
+          'round-proposed',
+          'round-published',
+        ].map((type) => ({ type, n: 1 })),
       );
       expect(
         await query(

@@ -9,7 +9,7 @@ import {
   signalFromObservations,
   type SignalHeader,
 } from '@secagg/schema';
-import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, type PairMinimum, type SignedLayout } from '@secagg/schema/internal';
 import { suiteUnderTest } from './suite';
 
 /** The policy's fields and the limit per pair are the same for any number of nodes. */
@@ -22,6 +22,7 @@ interface PairOptions {
   readonly tasks: readonly string[];
   readonly maxRequests?: number;
   readonly measures?: readonly string[];
+  readonly minimum?: PairMinimum | undefined;
 }
 
 /** Returns a layout with signed pairs. It requires proofs unless `TEST_SUITE` names a lattice suite, which has none. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { createProgressPrinter } from '@secagg/sandbox/report';
-import { DEFAULT_KIND, type FleetKind } from '@secagg/testbed/crashes/terms';
+import { DEFAULT_KIND, type FleetKind, getPairMinimum } from '@secagg/testbed/crashes/terms';
 import { matrixOrders, randomOrders } from './kills/order';
 import { type CrashTestCommand } from './options';
 import { type CrashPoint, crashPoints, type Need } from './points';
@@ -57,7 +57,9 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
 
 /** Plans one kill at every named crash point. Only the points that the recommended policy excludes use another. */
 function planMatrix(only = '') {
-  const wanted = crashPoints.filter(({ role, name }) => `${role} ${name}`.includes(only));
+  // A lattice suite has no proofs, and therefore only one opening.
+  const reachable = crashPoints.filter(({ need }) => need !== 'presence' || getPairMinimum(DEFAULT_KIND));
+  const wanted = reachable.filter(({ role, name }) => `${role} ${name}`.includes(only));
   const select = (...needs: Need[]) => wanted.filter(({ need }) => needs.includes(need));
   // Split the points over several fleets, so that a failure is not buried in hundreds of rounds.
   const rest = wanted.filter(({ need }) => !['birth', 'undecided', 'signal', 'observe'].includes(need));

@@ -138,9 +138,10 @@ async function driveRounds(fixture: Fixture, killer: Killer): Promise<void> {
 
 function chooseRound({ fleet, draw }: Fixture, wanted: ReadonlySet<Need>): RoundKind {
   const kinds = [...wanted].flatMap((need) => SPECIAL_ROUNDS.filter((kind) => kind === need));
-  if (kinds.length > 0 && (draw.chance(0.7) || !wanted.has('round'))) return draw.pick(kinds);
+  const needsOrdinary = wanted.has('round') || wanted.has('presence');
+  if (kinds.length > 0 && (draw.chance(0.7) || !needsOrdinary)) return draw.pick(kinds);
   // Prefer ordinary rounds, because a crash in an aborted round puts less data at risk.
-  if (wanted.has('round') || !draw.chance(VARIETY)) return 'ordinary';
+  if (needsOrdinary || !draw.chance(VARIETY)) return 'ordinary';
   const acceptsSignals = fleetTerms(fleet.kind).privacyUnit === 'router';
   return draw.pick<RoundKind>(['abort', 'transfer', 'observe', acceptsSignals ? 'signal' : 'ordinary']);
 }

@@ -209,6 +209,12 @@ export const mutations: readonly Mutation[] = [
     find: 'accuseMember(author, index, { commitments });',
     replace: '',
   },
+  {
+    name: 'a pair opens although only one router used it',
+    file: 'libs/protocol/src/core/round/pair-minimum.ts',
+    find: '(routers - 1) * requests * scale',
+    replace: '(routers - 3) * requests * scale',
+  },
 ];
 
 export const listPatches = (mutation: Mutation): Patch[] =>

@@ -5,11 +5,12 @@
  */
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type RoundPhase } from '@secagg/schema';
+import { type RoundPhase, SecaggError } from '@secagg/schema';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
 import { retryUntil, fetchStatus, isSettled, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
+import { getPairMinimum } from '@secagg/testbed/crashes/terms';
 import { type Stage } from './stage';
 
 type Scene = (fixture: Fixture, stage: Stage) => Promise<void>;
@@ -142,19 +143,20 @@ const backup: Scene = (fixture, { lose, image }) =>
   });
 
 /**
- * A round receives no answers and a new epoch is missing a seat. The whole fleet then stays down until the epochs and
- * their secrets have expired. Nodes must abandon rounds whose outcome can no longer be proven.
+ * A round stops before its last opening, and a new epoch is missing a seat. The whole fleet then stays down until the
+ * epochs and their secrets have expired. Nodes must abandon rounds whose outcome can no longer be proven, without a
+ * refund and without reusing their observations.
  */
 const daysOff: Scene = async (fixture, { lose }) => {
   const { fleet, subjects } = fixture;
   const all = [...subjects.values()];
   // Settle earlier rounds first, so that the test knows which observations this round uses.
   await waitUntilSettled(fixture, fleet.routers);
-  const answered = lose({ messages: ['POST answers'] });
+  const answered = holdLastOpening(fixture, lose);
   const seated = lose({ messages: ['POST seats'], from: [fleet.members[0]] });
   const acknowledged = lose({ messages: ['POST contributions'], from: [fleet.routers[4]], trouble: 'reply-lost' });
   await runRound(fixture, 'ordinary', async ({ round }) => {
-    await until(fixture, round, 'answering');
+    await untilLastOpening(fixture, round);
     await requestEpoch(fixture);
     await pause(5000);
     await Promise.all(all.map((service) => service.kill()));
@@ -215,6 +217,22 @@ export const scenes: Readonly<Record<string, Scene>> = {
   'clocks-ahead': clocksAhead,
   'many-rosters': manyRosters,
 };
+
+/** Members give no second answer until they have fetched the first opening. */
+const holdLastOpening = ({ fleet }: Fixture, lose: Stage['lose']): (() => void) =>
+  lose({ messages: [getPairMinimum(fleet.kind) ? 'GET presence' : 'POST answers'] });
+
+async function untilLastOpening(fixture: Fixture, round: number): Promise<void> {
+  const { coordinator, fleet } = fixture;
+  await until(fixture, round, 'answering');
+  if (!getPairMinimum(fleet.kind)) return;
+  await retryUntil(`the first opening of round ${round}`, PHASE_LIMIT_MS, () =>
+    coordinator.presence(fleet.cluster, round).catch((error: unknown) => {
+      if (error instanceof SecaggError && error.code === 'no_decision') return undefined;
+      throw error;
+    }),
+  );
+}
 
 const until = ({ coordinator, fleet }: Fixture, round: number, ...phases: RoundPhase[]): Promise<unknown> =>
   retryUntil(`round ${round} to be ${phases.join(' or ')}`, PHASE_LIMIT_MS, async () => {

@@ -34,7 +34,7 @@ describe('with random faults', () => {
 });
 
 describe('the recommended fleet', () => {
-  it('recovers from downtime long enough for nodes to abandon a round', async () => {
+  it('abandons a round that stops between its openings for days', async () => {
     expect((await run({ seed: 110, scene: 'days-off' })).rounds).toMatchObject({ undecided: 1 });
   });
 

@@ -5,10 +5,9 @@ import { around, type CrashPoint, type Need, points, serving } from './crash-poi
 /**
  * Events that this test does not trigger. `contributions-listed` is written only by coordinators that share a database
  * (see apps/coordinator/test/replicas.spec.ts), and `restored` only after restoring a backup (see
- * e2e/fleets/backup.spec.ts). `presence-opened` needs a minimum of routers per pair, which would close the pairs that
- * identify each node's batches (see apps/coordinator/test/killed-between-openings.spec.ts).
+ * e2e/fleets/backup.spec.ts).
  */
-type Elsewhere = 'contributions-listed' | 'restored' | 'presence-opened';
+type Elsewhere = 'contributions-listed' | 'restored';
 
 /** Every journal event of the coordinator. The type makes compilation fail if a new event is not listed. */
 const events: Readonly<Record<Exclude<CoordinatorEvent['type'], Elsewhere>, Need>> = {
@@ -27,6 +26,7 @@ const events: Readonly<Record<Exclude<CoordinatorEvent['type'], Elsewhere>, Need
   'vote-received': 'round',
   'transfer-received': 'transfer',
   'answer-received': 'round',
+  'presence-opened': 'presence',
   'round-published': 'round',
   'round-undecided': 'undecided',
   // Rounds are released one or two seconds after they finish.
@@ -57,6 +57,7 @@ const operations: Readonly<Record<string, Need>> = {
   'get-round-status': 'round',
   'get-views': 'round',
   'get-arrivals': 'round',
+  'get-presence': 'presence',
   'get-transcript': 'round',
   'get-outcome': 'probe',
   'post-report': 'round',

@@ -6,6 +6,7 @@ export type Need =
   | 'birth' // the first start of the process
   | 'start' // any start
   | 'round' // an ordinary round
+  | 'presence' // an ordinary round with a minimum of routers per pair
   | 'abort' // a round with too few contributions
   | 'undecided' // a round whose committee is unreachable
   | 'transfer' // a round with a box that a member cannot decrypt

@@ -65,6 +65,7 @@ const memberReads: Readonly<Record<string, Need>> = {
   work: 'start',
   views: 'round',
   arrivals: 'round',
+  presence: 'presence',
   transcript: 'round',
 };
 

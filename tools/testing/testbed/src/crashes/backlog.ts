@@ -2,15 +2,18 @@
  * Tracks the batches given to each node and the round that published them. Each batch must appear in exactly one round,
  * unless the node abandoned the round that held it, or missed the batch's period.
  */
+import { sum } from '@secagg/sandbox/statistics';
 import { type RewardObservation } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/test-support/random';
-import { getSlotKey, LATENCY_BOUND_S, SLOTS } from './terms';
+import { getSlotKey, LATENCY_BOUND_S, MAX_REQUESTS_PER_PAIR, SHARED_PAIR, SLOTS } from './terms';
 
 export interface Batch {
   readonly id: string;
   readonly router: string;
   readonly slot: number;
   readonly observations: readonly RewardObservation[];
+  /** The number of observations in the slot's pair. The others are in the shared pair. */
+  readonly size: number;
   /** Whether the batch is an uploaded signal, which is contributed on its own and before any observations. */
   readonly isSignal: boolean;
   /** Whether the node may have contributed the batch to an earlier round that it has not settled yet. */
@@ -27,25 +30,32 @@ export interface Batch {
   isExpired: boolean;
 }
 
+export const countShared = (batches: readonly Batch[]): number =>
+  sum(batches.map(({ observations, size }) => observations.length - size));
+
 export class Backlog {
   readonly batches: Batch[] = [];
   /** The lowest slot used for new batches. It increases as models are replaced. */
   private first = 0;
   private readonly nextSlot = new Map<string, number>();
 
-  /** Generates a batch for a node, or returns undefined if the node's next slot is still in use. */
+  /**
+   * Generates a batch for a node, or returns undefined if the node's next slot is still in use.
+   * @param shared the number of further observations in the shared pair, as far as the node's limit per pair allows
+   */
   draw(
     draw: UnsafeDraw,
     router: string,
     [fewest, most]: readonly [number, number],
-    isSignal = false,
+    { isSignal = false, shared = 0 } = {},
   ): Batch | undefined {
     const slot = Math.max(this.first, this.nextSlot.get(router) ?? 0);
     if (this.waitingIn(router, slot)) return undefined;
     this.nextSlot.set(router, slot + 1 < this.first + SLOTS ? slot + 1 : this.first);
     const size = fewest + draw.below(most - fewest + 1);
-    const observations = Array.from({ length: size }, () => ({
-      ...getSlotKey(router, slot),
+    const capacity = MAX_REQUESTS_PER_PAIR - countShared(this.waiting(router));
+    const observations = Array.from({ length: size + Math.min(shared, capacity) }, (_, i) => ({
+      ...(i < size ? getSlotKey(router, slot) : SHARED_PAIR),
       success: draw.chance(0.6),
       latency_s: draw.below(LATENCY_BOUND_S * 1000) / 1000,
     }));
@@ -54,6 +64,7 @@ export class Backlog {
       router,
       slot,
       observations,
+      size,
       isSignal,
       mayBeHeld: false,
       undecidedIn: [],

@@ -2,6 +2,7 @@
 import { type Forgery } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
+import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { createAttributionTerms, createPrivacyTerms } from './policy';
@@ -9,6 +10,7 @@ import {
   FIRST_SLOTS,
   type FleetKind,
   fleetTerms,
+  getPairMinimum,
   getSlotKey,
   isRecommended,
   isVerified,
@@ -17,6 +19,7 @@ import {
   PERIOD_MS,
 } from './terms';
 
+const VERSIONS = [...RECOMMENDED_FLEET_TERMS.protocol_versions, LAYOUT_V2_ROUND_VERSION];
 const ROUTERS = 6;
 /** A period needs three quarters of the roster, which includes the saboteur. One of seven nodes may be absent. */
 const ROUTERS_WITH_PERIODS = 7;
@@ -81,7 +84,7 @@ export class CrashFleet extends TrialFleetDirectory {
           }),
         }),
       ],
-      ...(isRecommended(this.kind) && RECOMMENDED_FLEET_TERMS),
+      ...(isRecommended(this.kind) && { ...RECOMMENDED_FLEET_TERMS, protocol_versions: VERSIONS }),
       committee: { candidates: [...this.members], ...COMMITTEE },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
     };
@@ -91,6 +94,7 @@ export class CrashFleet extends TrialFleetDirectory {
   private createPairTerms(): Partial<ClusterPolicy> {
     const { routers, signedSlots } = this;
     const tasks = signedSlots.map((slot) => getSlotKey(routers[0], slot).task);
-    return createAttributionTerms({ routers, tasks, periodMs: PERIOD_MS, maxRequests: MAX_REQUESTS_PER_PAIR });
+    const limits = { maxRequests: MAX_REQUESTS_PER_PAIR, minimum: getPairMinimum(this.kind) };
+    return createAttributionTerms({ routers, tasks, periodMs: PERIOD_MS, ...limits });
   }
 }

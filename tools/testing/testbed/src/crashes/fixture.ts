@@ -28,6 +28,8 @@ export interface FinishedRound {
   readonly outcome: 'published' | 'aborted' | 'undecided';
   readonly config?: RoundConfig;
   readonly result?: PublishedResult;
+  /** The sum of presence of each pair, in requests, if the round has a minimum per pair. */
+  readonly presence?: Readonly<Record<string, number>> | undefined;
   /** The signal that the services must serve for this round. */
   readonly served?: PublishedResult['signal'];
   readonly participants: readonly string[];

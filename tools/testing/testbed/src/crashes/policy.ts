@@ -2,6 +2,7 @@
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createRecommendedTerms } from '@secagg/sandbox/recommended';
 import { type ClusterPolicy } from '@secagg/schema';
+import { type PairMinimum } from '@secagg/schema/internal';
 import { type FleetKind, fleetTerms } from './terms';
 
 export const MEASURES = ['success', 'latency'];
@@ -12,11 +13,13 @@ interface AttributionOptions {
   readonly periodMs: number;
   /** The limit per pair. Defaults to the recommended limit. */
   readonly maxRequests?: number;
+  /** Closes each router's own pairs, so that only their presence shows its requests. Defaults to none. */
+  readonly minimum?: PairMinimum | undefined;
 }
 
 /**
  * Returns the recommended terms for a fleet in which each router reports a model of its own, so that a result shows
- * whose requests it contains. If a recommended term withholds such a model, turn it off here and nowhere else.
+ * whose requests it contains.
  */
 export const createAttributionTerms = ({ routers, periodMs, ...pairs }: AttributionOptions): Partial<ClusterPolicy> =>
   createRecommendedTerms({ ...pairs, models: routers, measures: MEASURES }, periodMs);

@@ -1,7 +1,7 @@
 /** Submits observations to the nodes as a gateway would, retrying until they are acknowledged. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { signalFromObservations } from '@secagg/schema';
-import { fleetTerms } from './terms';
+import { fleetTerms, getPairMinimum } from './terms';
 import { retryUntil, fetchStatus, isSettled, type Fixture } from './fixture';
 import { type Batch } from './backlog';
 
@@ -14,9 +14,10 @@ const SETTLE_LIMIT_MS = 1500;
  */
 export async function postBatches(fixture: Fixture, asSignals = false): Promise<void> {
   const { fleet, draw, backlog } = fixture;
+  const options = { isSignal: asSignals, shared: getPairMinimum(fleet.kind)?.requests };
   const batches = fleet.routers
     .filter((router) => !(asSignals && backlog.waiting(router).some(({ isSignal }) => isSignal)))
-    .flatMap((router) => backlog.draw(draw, router, fleetTerms(fleet.kind).batch, asSignals) ?? []);
+    .flatMap((router) => backlog.draw(draw, router, fleetTerms(fleet.kind).batch, options) ?? []);
   await Promise.all(batches.map((batch) => post(fixture, batch)));
 }
 

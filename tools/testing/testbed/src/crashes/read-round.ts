@@ -1,6 +1,6 @@
 /** Verifies a finished round as a third party would, using only its transcript and the authority's key. */
 import { domainHash } from '@secagg/crypto';
-import { auditFiles, auditTranscript, hex, publishedResult, splitTranscript } from '@secagg/protocol';
+import { auditFiles, auditTranscript, hex, type OpenedRound, publishedResult, splitTranscript } from '@secagg/protocol';
 import { screenResult } from '@secagg/protocol/internal';
 import {
   encodeCanonical,
@@ -10,6 +10,7 @@ import {
   type Transcript,
   voteBodyMessage,
 } from '@secagg/schema';
+import { findPresence } from '@secagg/schema/internal';
 import { QUORUM } from './crash-fleet';
 import { type FinishedRound, retryUntil, type Fixture } from './fixture';
 
@@ -81,6 +82,14 @@ function verifyRound(
     listed: new Set(opened ? transcript.contributions.map(({ header }) => hex(opened.hashOf(header))) : []),
     decision: hex(transcript.decision.body),
     result,
+    presence: opened && readPresence(opened),
     served: opened && screenResult(opened).signal,
   };
+}
+
+function readPresence({ round, sums: [{ values }] }: OpenedRound): FinishedRound['presence'] {
+  const { keys, fields } = round.config.layout;
+  const offset = findPresence(fields);
+  if (offset < 0) return undefined;
+  return Object.fromEntries(keys.map((key, k) => [key, values[k * fields.length + offset] / fields[offset].scale]));
 }

@@ -15,6 +15,7 @@ import { sealingSuite } from '@secagg/crypto';
 import { computePairSignal } from '@secagg/sandbox/recommended';
 import { hasMissedPeriod, isDatedBefore, type Period } from './periods';
 import { submit, verifyOpenRound } from './inject';
+import { checkOpenings } from './openings';
 import { awaitSettled, postBatches } from './post';
 import { type StartedRound, startRound } from './operator';
 import { readRound } from './read-round';
@@ -23,11 +24,13 @@ import {
   type FleetKind,
   fleetTerms,
   getSlotKey,
+  isCount,
   isRecommended,
   LATENCY_BOUND_S,
+  SHARED_PAIR,
   UNITS_PER_REQUEST,
 } from './terms';
-import { retryUntil, subject, type Fixture } from './fixture';
+import { type FinishedRound, retryUntil, subject, type Fixture } from './fixture';
 import { random } from '@secagg/test-support/random';
 import { type Backlog, type Batch } from './backlog';
 
@@ -95,20 +98,16 @@ export async function runRound(
   const finished = await readRound(fixture, status, started.config ?? fixture.witness.configs.get(round));
   rounds.set(round, finished);
   if (finished.result) {
-    const { included, problems } = attribute(
-      fleet.kind,
-      backlog,
-      fleet.routers,
-      round,
-      finished.result,
-      due,
-      finished.config,
-    );
-    const observations = included.flatMap((batch) => batch.observations);
-    const { timestamp } = finished.result.signal;
-    const header = { aggregation_round: round, cluster_hash: fleet.cluster, timestamp };
+    const { result, presence, config } = finished;
+    const published = { ...result, presence };
+    const { included, problems } = attribute(fleet.kind, backlog, fleet.routers, round, published, due, config);
+    const observations = included
+      .flatMap((batch) => batch.observations)
+      .filter(({ model, task }) => !presence || signalKey(model, task) in result.signal.reward_signals);
+    const header = { aggregation_round: round, cluster_hash: fleet.cluster, timestamp: result.signal.timestamp };
     const truth = (isRecommended(fleet.kind) ? computePairSignal : signalFromObservations)(observations, header);
-    for (const problem of [...problems, ...differences(finished.result, truth, finished.config?.layout.fields)])
+    const inOpenings = checkOpenings(fleet.kind, published, included);
+    for (const problem of [...problems, ...inOpenings, ...differences(result, truth, config?.layout.fields)])
       fail(`round ${round}: ${problem}`);
   }
   if (finished.outcome === 'undecided')
@@ -224,23 +223,26 @@ export function attribute(
   backlog: Backlog,
   routers: readonly string[],
   round: number,
-  result: PublishedResult,
+  result: PublishedResult & Pick<FinishedRound, 'presence'>,
   due: readonly Batch[],
   period?: Period,
 ): Attribution {
   const included: Batch[] = [];
   const problems: string[] = [];
+  const countRequests = (key: string): number =>
+    (result.presence ? result.presence[key] : result.signal.reward_signals[key]?.total_samples) ?? 0;
   for (const router of routers) {
     // A node counts a batch as `general` if the policy no longer lists its task.
-    const unattributed = result.signal.reward_signals[signalKey(router, GENERAL_TASK)]?.total_samples ?? 0;
-    if (!isCount(kind, unattributed, 0))
+    const unattributed = countRequests(signalKey(router, GENERAL_TASK));
+    const isShared = result.presence !== undefined && router === SHARED_PAIR.model;
+    if (!isShared && !isCount(kind, unattributed, 0))
       problems.push(`round ${round} contains ${unattributed} observations of ${router} that belong to no slot`);
     for (let slot = 0; slot < backlog.slots; slot++) {
       const { model, task } = getSlotKey(router, slot);
-      const count = result.signal.reward_signals[signalKey(model, task)]?.total_samples ?? 0;
+      const count = countRequests(signalKey(model, task));
       if (isCount(kind, count, 0)) continue;
       const batch = backlog.waitingIn(router, slot);
-      const size = batch?.observations.length ?? 0;
+      const size = batch?.size ?? 0;
       if (!batch)
         problems.push(
           `round ${round} contains ${count} observations of ${router} in slot ${slot} ` +
@@ -265,15 +267,6 @@ export function attribute(
         `although ${batch.router} took part`,
     );
   return { included, problems };
-}
-
-/**
- * Returns whether a count matches a batch size. Batch sizes are many standard errors apart, so noise cannot confuse
- * them.
- */
-function isCount(kind: FleetKind, count: number, size: number): boolean {
-  const { noise, batch } = fleetTerms(kind);
-  return noise ? Math.abs(count - size) < batch[0] / 2 : count === size;
 }
 
 /** An uploaded signal is contributed on its own, so the node's observations wait for the next round. */

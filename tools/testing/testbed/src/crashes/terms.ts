@@ -1,10 +1,11 @@
 /** Round parameters for the crash tests. */
 import { suiteUnderTest } from '@secagg/sandbox/suite';
+import { GENERAL_TASK, type PairMinimum } from '@secagg/schema/internal';
 
 /**
  * The kinds of test fleet:
- * - `recommended-noisy` is the default. It has signed pairs, proofs, periods and noise, and only members can read
- *   results. Batches can still be identified, because their sizes are many standard errors apart.
+ * - `recommended-noisy` is the default. It has signed pairs, proofs, a minimum per pair, periods and noise, and only
+ *   members can read results. Batches can still be identified, because their sizes are many standard errors apart.
  * - `recommended` adds no noise, so every value must match the truth to within its resolution.
  * - `undecided` is like the default, but gives up on rounds after a few seconds.
  * - `exact` and `noisy` have the basic policy of the first releases. `exact` adds no noise, and uses the privacy unit
@@ -59,6 +60,25 @@ export const fleetTerms = (kind: FleetKind) => ({
   durationMs: isRecommended(kind) ? 2 * DURATION_MS : DURATION_MS,
   undecidedTimeoutMs: kind === 'undecided' ? 6000 : 120_000,
 });
+
+/**
+ * Returns whether a count matches a batch size. Batch sizes are many standard errors apart, so noise cannot confuse
+ * them.
+ */
+export function isCount(kind: FleetKind, count: number, size: number): boolean {
+  const { noise, batch } = fleetTerms(kind);
+  return noise ? Math.abs(count - size) < batch[0] / 2 : count === size;
+}
+
+/**
+ * Returns the fleet's minimum of routers per pair, if it has one. The cap is the size of the largest batch, so the
+ * presence of a slot's closed pair equals the size of its batch.
+ */
+export const getPairMinimum = (kind: FleetKind): PairMinimum | undefined =>
+  isRecommended(kind) && hasProofs(kind) ? { routers: 3, requests: fleetTerms(kind).batch[1] } : undefined;
+
+/** With a minimum, every node also reports this pair, so that it opens. A further model would lengthen the proofs. */
+export const SHARED_PAIR = { model: 'router-0', task: GENERAL_TASK };
 
 /** Slots per node. Each slot has its own model–task pair, so that batches can be identified in a result. */
 export const SLOTS = 4;

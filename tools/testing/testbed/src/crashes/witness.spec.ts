@@ -1,4 +1,14 @@
-import { receiptMessage, type Signed, signedMessage, voteMessage } from '@secagg/schema';
+import { decisionHash } from '@secagg/protocol';
+import { getPresenceHash } from '@secagg/protocol/internal';
+import {
+  type Answer,
+  answerBodyMessage,
+  answerMessage,
+  receiptMessage,
+  type Signed,
+  signedMessage,
+  voteMessage,
+} from '@secagg/schema';
 import { Witness } from './witness';
 
 const digest = new Uint8Array(32).fill(1);
@@ -25,6 +35,24 @@ describe('Witness', () => {
     expect(problems).toEqual([]);
     witness.onRequest({ method: 'POST', path: `${path}/votes`, body: vote(2) });
     expect(problems).toEqual(['there are two different versions of the vote of member 1 in round 7']);
+  });
+
+  it('allows one answer for each opening of a decision', () => {
+    const sendAnswer = (openingHash: Uint8Array, byte: number): void => {
+      const inRound = { v: 1, fleet: 'f', cluster: 'ab'.repeat(16), round: 7, epoch_hash: digest, config_hash: digest };
+      const hashes = [{ group: 0, piece: 1, hash: new Uint8Array(32).fill(byte) }];
+      const body = answerMessage.encode({ ...inRound, member: 1, decision_hash: openingHash, hashes } as Answer);
+      const bytes = answerBodyMessage.encode({ answer: { body, signature: new Uint8Array(64) }, pieces: [] });
+      witness.onRequest({ method: 'POST', path: `${path}/answers`, body: Buffer.from(bytes) });
+    };
+    const hash = decisionHash(new Uint8Array([1]));
+    witness.onRequest({ method: 'POST', path: `${path}/votes`, body: vote(1) });
+    sendAnswer(getPresenceHash(hash), 1);
+    sendAnswer(hash, 2);
+    expect(problems).toEqual([]);
+    sendAnswer(getPresenceHash(hash), 3);
+    sendAnswer(digest, 2);
+    expect(problems).toEqual([expect.stringContaining('first opening'), expect.stringContaining('decision that')]);
   });
 
   it('records only the receipts that were actually issued', () => {

@@ -3,7 +3,8 @@
  * equivocation, and remembers acknowledgements so that the test can check that nothing was lost.
  */
 import { createHash } from 'node:crypto';
-import { hex } from '@secagg/protocol';
+import { decisionHash, hex } from '@secagg/protocol';
+import { getPresenceHash } from '@secagg/protocol/internal';
 import {
   answerBodyMessage,
   answerMessage,
@@ -43,6 +44,8 @@ export class Witness {
   /** The round and router of every contribution that was sent. */
   readonly contributions = new Set<string>();
   private readonly statements = new Map<string, string>();
+  /** Maps the hash of a first opening to the hash of its decision. Both are hex-encoded. */
+  private readonly firstOpenings = new Map<string, string>();
 
   /** @param onContradiction called when a party sends a message that conflicts with an earlier one */
   constructor(private readonly onContradiction: (problem: string) => void) {}
@@ -70,13 +73,18 @@ export class Witness {
       }
       case 'votes': {
         const vote = voteMessage.decode(body);
+        const hash = decisionHash(vote.body);
+        this.firstOpenings.set(hex(getPresenceHash(hash)), hex(hash));
         return this.record(`vote of member ${vote.member} in round ${round}`, sha256(vote.body));
       }
       case 'answers': {
         const answer = answerMessage.decode(answerBodyMessage.decode(body).answer.body);
-        this.record(`decision that member ${answer.member} answers in round ${round}`, hex(answer.decision_hash));
+        const named = hex(answer.decision_hash);
+        const decision = this.firstOpenings.get(named) ?? named;
+        this.record(`decision that member ${answer.member} answers in round ${round}`, decision);
+        const opening = decision === named ? 'round' : 'the first opening of round';
         for (const { group, piece, hash } of answer.hashes)
-          this.record(`piece ${piece} of group ${group} in round ${round}`, hex(hash));
+          this.record(`piece ${piece} of group ${group} in ${opening} ${round}`, hex(hash));
       }
     }
   }
