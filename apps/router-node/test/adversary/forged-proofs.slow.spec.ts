@@ -16,14 +16,16 @@ import {
   type RoundConfig,
   type Signed,
 } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type Attack, expectLayers } from './support/attack';
-import { ACCOMPLICE, AttackHarness, RejectedError, VICTIM } from './support/attack-harness';
+import { ACCOMPLICE, AttackHarness, HONEST, RejectedError, REQUEST, VICTIM } from './support/attack-harness';
 import { reheaded } from './support/forge';
 import { openWithSeeds } from './support/open-sum';
 import { empties, openAll, same } from './support/rounds';
+import { MINIMUM, openPresence, raisePresence, revealPair } from './support/two-openings';
 
 const FORGER = ACCOMPLICE;
 
@@ -122,6 +124,27 @@ const publishInvalidProof = (): Promise<boolean> =>
     throw new RejectedError(rejection);
   });
 
+/** Makes up a first opening, without the answer of any honest member. */
+async function skipFirstOpening(): Promise<boolean> {
+  const first = await openPresence(harness);
+  const pieces = first.transcript.pieces.map((entry) => ({ ...entry, words: new Uint8Array(entry.words.length) }));
+  const invented = raisePresence(harness, first.round, { ...first.transcript, answers: [], pieces });
+  return revealPair(harness, first, () => invented);
+}
+
+/** Shows the true sum of presence to one honest member, and a higher sum to the two others, who hold every piece. */
+async function splitPresence(): Promise<boolean> {
+  const first = await openPresence(harness);
+  const raised = raisePresence(harness, first.round, first.transcript);
+  return revealPair(harness, first, (id) => (id === HONEST[2] ? first.transcript : raised));
+}
+
+/** Accepts the accomplice's claim to the presence of several routers, and otherwise runs the round honestly. */
+async function acceptFalsePresence(): Promise<boolean> {
+  const first = await openPresence(harness, MINIMUM.routers * MINIMUM.requests);
+  return revealPair(harness, first, () => first.transcript);
+}
+
 type Weakening = (config: RoundConfig) => Partial<RoundConfig>;
 let offeredRound = 100;
 
@@ -150,6 +173,37 @@ withProofs('with signed pairs', () => {
   // The offers run last, because the victim rejects lower round numbers after it has joined one of their rounds.
   it('rejects a round without proofs', () =>
     expectRejection(harness.planRound(), () => ({ verified_inputs: undefined })));
+});
+
+withProofs('with a minimum per pair', () => {
+  beforeAll(async () => {
+    const layout = createSignedLayout({ pairs: { models: [REQUEST.model], maxRequests: 2500, minimum: MINIMUM } });
+    harness.fleet.switchPolicy({ cluster: { layout } });
+    await harness.adoptDocuments();
+  });
+
+  it.each<[string, Attack]>([
+    ['a first opening that never took place', { layers: ['piece.agreed'], run: skipFirstOpening }],
+    ['different sums of presence for different members', { layers: ['piece.agreed'], run: splitPresence }],
+    ['a false proof of presence', { layers: ['input.proof'], run: acceptFalsePresence }],
+  ])('stops %s', async (_name, attack) => {
+    await expectLayers(harness, attack);
+  });
+
+  it("reveals the victim's pair in neither opening", async () => {
+    const first = await openPresence(harness);
+    expect(same(harness.opened(first.round, first.replies), first.expected)).toBe(false);
+    expect(await revealPair(harness, first, () => first.transcript)).toBe(false);
+  });
+
+  it('opens the exact sum although a member is killed between the openings', async () => {
+    // With the accomplice's claim, the pair opens, so the answers contain the masks that the killed member had cached.
+    harness.switchOff(['input.proof']);
+    const first = await openPresence(harness, MINIMUM.routers * MINIMUM.requests);
+    await harness.restart(HONEST[0]);
+    expect(await revealPair(harness, first, () => first.transcript)).toBe(true);
+    harness.switchOff([]);
+  });
 });
 
 withProofs('with limits per router', () => {
