@@ -103,6 +103,19 @@ it('adds cohorts with signed pairs separately from released layouts', async () =
   expect(requests()).toEqual([22, 200]);
 });
 
+it('adds cohorts with any minimum per pair separately from earlier layouts', async () => {
+  // The third cohort's pair remains closed, because its two routers are below the minimum.
+  const minimums = [{ routers: 2, requests: 1 }, { routers: 2, requests: 10 }, { routers: 3, requests: 10 }, undefined];
+  for (const [i, minimum] of minimums.entries()) {
+    const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 1000, minimum } });
+    const cohort = new LocalCohort(`cohort-${i}`, ['m:general'], layout);
+    cohort.publish(10 ** i);
+    await follow(cohort, hasRound(1));
+  }
+  store.closeTotals(NOW_MS);
+  expect(requests().sort((a, b) => a - b)).toEqual([22, 2000]);
+});
+
 it('recovers from a false latest round number', async () => {
   const east = new LocalCohort('east');
   east.publish();

@@ -12,6 +12,7 @@ import {
   roundStatusMessage,
   SecaggError,
 } from '@secagg/schema';
+import { findPresence } from '@secagg/schema/internal';
 import { type CohortDependencies } from '../../src/cohort';
 import { type CohortConfig } from '../../src/config';
 
@@ -35,7 +36,7 @@ export class LocalCohort {
       random: (length) => new Uint8Array(randomBytes(length)),
       nowMs: NOW_MS,
       cluster: { unsafe_no_noise: true, ...(layout && { layout, privacy_units: ['request'] }) },
-      ...(layout && { policy: { protocol_versions: [1, 3, 4] } }),
+      ...(layout && { policy: { protocol_versions: [1, 3, 4, 5] } }),
       limits: { unsafeNoNoise: true },
     });
     const { cluster, authority } = this.fleet;
@@ -61,9 +62,11 @@ export class LocalCohort {
       },
       NOW_MS,
     );
-    const { fields, keys } = config.layout;
+    const { fields, keys, pair_minimum: minimum } = config.layout;
     const vector = new Float64Array(keys.length * fields.length);
     for (const i of [0, 1]) vector[i] = requests * (fields[i].bound_units - fields[i].centre_units);
+    const presence = findPresence(fields);
+    if (minimum) vector[presence] = Math.min(requests, minimum.requests) * fields[presence].scale;
     // Pass a copy, because a router wipes its input vector.
     for (const router of routers)
       router.send(coordinator, key, router.contribution(coordinator, key, vector.slice(), NOW_MS));
