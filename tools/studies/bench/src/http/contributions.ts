@@ -10,15 +10,28 @@ export interface Prepared {
   readonly sum: Float64Array;
 }
 
-export function prepareContributions(view: FleetView, open: OpenRound, routers: readonly Identity[]): Prepared {
+interface Traffic {
+  /** The number of requests per router. */
+  readonly requests?: number;
+  /** The pairs over which the requests are spread. Defaults to all pairs of the round. */
+  readonly keys?: readonly string[];
+}
+
+export function prepareContributions(
+  view: FleetView,
+  open: OpenRound,
+  routers: readonly Identity[],
+  traffic: Traffic = {},
+): Prepared {
   const { round_time_ms } = roundConfigMessage.decode(open.announcement.body);
   const round = verifyAnnouncement(view, verifyEpoch(view, open.epoch_certificate, round_time_ms), open.announcement);
   const { layout, privacy } = round.config;
+  const { requests = 20, keys = layout.keys } = traffic;
   const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
   const sum = new Float64Array(round.dimension);
   const bodies = routers.map((identity, i) => {
-    const observations = Array.from({ length: 20 }, (_, k): RewardObservation => {
-      const { model, task } = splitSignalKey(layout.keys[(7 * i + 11 * k) % layout.keys.length]);
+    const observations = Array.from({ length: requests }, (_, k): RewardObservation => {
+      const { model, task } = splitSignalKey(keys[(7 * i + 11 * k) % keys.length]);
       return {
         model,
         task,

@@ -1,15 +1,22 @@
 /** Runs the policy of `--owners several` with a real coordinator and committee. This process acts as the routers. */
 import { CoordinatorClient } from '@secagg/client';
+import { epsilonToRho } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { recommendTerms } from '@secagg/protocol/internal';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
-import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import {
+  addRecommendedMinimum,
+  createPairLayout,
+  createRecommendedTerms,
+  RECOMMENDED_FLEET_TERMS,
+} from '@secagg/sandbox/recommended';
+import { GENERAL_TASK, LAYOUT_V2_ROUND_VERSION, MEASURES } from '@secagg/schema/internal';
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
 
 const COMMITTEE = { size: 7, threshold: 3 } as const;
 const TASKS = ['chat', 'code', GENERAL_TASK, 'math'];
+const DELTA = 1e-6;
 /** Rounds can follow each other without a pause. */
 const PERIOD_MS = 1;
 /** One process builds all the proofs, and the members share its cores, so a round takes longer than in a real fleet. */
@@ -25,6 +32,8 @@ export interface FleetOptions {
   /** The number of model–task pairs, which must be a multiple of four. */
   readonly pairs: number;
   readonly routers?: number;
+  /** Whether the layout has a minimum of routers per pair and the measure `speed`, as that of a new fleet does. */
+  readonly hasMinimum?: boolean;
   /** Whether `maxParticipants` and all deadlines have their defaults. A busy machine can then miss the deadline. */
   readonly followsRoster?: boolean;
   /** A PostgreSQL database for the coordinator, which otherwise uses SQLite. */
@@ -54,7 +63,7 @@ export class OwnersFleet extends BenchFleet {
   }
 
   protected async startProcesses(): Promise<void> {
-    const { pairs, followsRoster, databaseUrl } = this.options;
+    const { pairs, hasMinimum, followsRoster, databaseUrl } = this.options;
     const candidates = Array.from({ length: COMMITTEE.size }, (_, i) => this.enrol(`member-${i}`, ['committee']).id);
     for (const id of candidates) this.writeStoreKey(id);
     const models = Array.from({ length: pairs / TASKS.length }, (_, i) => `model-${i}`);
@@ -64,13 +73,28 @@ export class OwnersFleet extends BenchFleet {
       threshold: COMMITTEE.threshold,
     });
     const minimum = recommended.minParticipants;
+    const measures = [...MEASURES.map(({ policyName }) => policyName), 'speed'];
+    const { layout } =
+      addRecommendedMinimum(createPairLayout({ models, tasks: TASKS, measures }), {
+        nodes: this.routers.length,
+        threshold: COMMITTEE.threshold,
+        minParticipants: minimum,
+        colluders: recommended.colluders,
+        rho: epsilonToRho(recommended.epsilon, DELTA),
+      }) ?? {};
     const terms = clusterTerms(this.cluster, {
       ...createRecommendedTerms({ models, tasks: TASKS }, PERIOD_MS),
+      ...(hasMinimum && { layout }),
       min_participants_per_group: minimum,
       min_assumed_colluders: recommended.colluders,
       ...UNLIMITED_BUDGET,
     });
-    this.signDocuments({ ...RECOMMENDED_FLEET_TERMS, clusters: [terms], committee: { candidates, ...COMMITTEE } });
+    this.signDocuments({
+      ...RECOMMENDED_FLEET_TERMS,
+      protocol_versions: [...RECOMMENDED_FLEET_TERMS.protocol_versions, LAYOUT_V2_ROUND_VERSION],
+      clusters: [terms],
+      committee: { candidates, ...COMMITTEE },
+    });
     this.writeDocuments();
     const plan = {
       cluster: this.cluster,

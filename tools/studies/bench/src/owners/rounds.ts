@@ -1,12 +1,15 @@
 /** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
 import { auditTranscript } from '@secagg/protocol';
 import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
-import { transcriptMessage } from '@secagg/schema';
+import { roundConfigMessage, transcriptMessage } from '@secagg/schema';
+import { findPresence } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
 import { prepareContributions } from '../http/contributions';
 import { type OwnersFleet } from './fleet';
 
 const TIMEOUT_MS = 300_000;
+/** With 300 routers, this is about twice the number that opens a pair. */
+const REQUESTS_PER_PAIR = 10;
 const MIB = 1024 * 1024;
 
 interface RoundCost {
@@ -40,7 +43,11 @@ async function measureRound(fleet: OwnersFleet): Promise<RoundCost> {
   const readCpuSeconds = () => [fleet.coordinator, ...fleet.members].map(({ pid }) => getCpuSeconds(pid));
   await fleet.connectRouters();
   const { round, ...open } = await fleet.startRound({ force: true });
-  const { bodies, sum } = prepareContributions(fleet.view, open, routers);
+  const { keys, fields, pair_minimum: minimum } = roundConfigMessage.decode(open.announcement.body).layout;
+  // No router uses the first pair. With a minimum, its noise must remain masked, except for its presence.
+  const traffic = { keys: keys.slice(1), requests: REQUESTS_PER_PAIR * (keys.length - 1) };
+  const { bodies, sum } = prepareContributions(fleet.view, open, routers, traffic);
+  if (minimum) sum.fill(0, 0, findPresence(fields)).fill(0, findPresence(fields) + 1, fields.length);
   // Exclude the wait for the proofs, which the routers of a real fleet build concurrently.
   const before = readCpuSeconds();
   await Promise.all(bodies.map((body) => api.contribute(cluster, round, body, { timeoutMs: TIMEOUT_MS })));
