@@ -82,7 +82,6 @@ function seeded(seed: string): () => number {
         policy: {
           layout: createSignedLayout({ pairs: { models: ['m1'], tasks: ['t1'], maxRequests: 2500, minimum: MINIMUM } }),
         },
-        fleetPolicy: { protocol_versions: [1, 5] },
       }),
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
@@ -197,7 +196,7 @@ function seeded(seed: string): () => number {
       const started = Date.now();
       const open = await startRound(expected);
       const config = roundConfigMessage.decode(open.announcement.body);
-      expect(config).toMatchObject({ v: MINIMUM ? 5 : 4, min_participants_per_group: Math.ceil(0.75 * ROUTERS) });
+      expect(config).toMatchObject({ v: 5, min_participants_per_group: Math.ceil(0.75 * ROUTERS) });
       const { round } = config;
       expect(round).toBe(expected);
       // Build the view only once, because it verifies every certificate on the roster.

@@ -63,7 +63,6 @@ export class TestFleet extends TrialFleetDirectory {
       {
         ...(cluster?.layout && { protocol_versions: cluster.layout.pairs ? [1, 3, 4] : [1, 3] }),
         ...terms.fleet,
-        ...(cluster?.layout?.version && { protocol_versions: [1, 3, 4, 5] }),
         clusters: (isBelowQuorum ? [this.cluster, OTHER_CLUSTER].sort() : [this.cluster]).map((hash) =>
           clusterTerms(hash, {
             min_participants_per_group: minParticipants ?? 2,

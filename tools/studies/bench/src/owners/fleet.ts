@@ -10,7 +10,7 @@ import {
   createRecommendedTerms,
   RECOMMENDED_FLEET_TERMS,
 } from '@secagg/sandbox/recommended';
-import { GENERAL_TASK, LAYOUT_V2_ROUND_VERSION, MEASURES } from '@secagg/schema/internal';
+import { DEFAULT_MEASURES, GENERAL_TASK } from '@secagg/schema/internal';
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
 
@@ -73,9 +73,8 @@ export class OwnersFleet extends BenchFleet {
       threshold: COMMITTEE.threshold,
     });
     const minimum = recommended.minParticipants;
-    const measures = [...MEASURES.map(({ policyName }) => policyName), 'speed'];
     const { layout } =
-      addRecommendedMinimum(createPairLayout({ models, tasks: TASKS, measures }), {
+      addRecommendedMinimum(createPairLayout({ models, tasks: TASKS }), {
         nodes: this.routers.length,
         threshold: COMMITTEE.threshold,
         minParticipants: minimum,
@@ -83,18 +82,13 @@ export class OwnersFleet extends BenchFleet {
         rho: epsilonToRho(recommended.epsilon, DELTA),
       }) ?? {};
     const terms = clusterTerms(this.cluster, {
-      ...createRecommendedTerms({ models, tasks: TASKS }, PERIOD_MS),
+      ...createRecommendedTerms({ models, tasks: TASKS, measures: DEFAULT_MEASURES }, PERIOD_MS),
       ...(hasMinimum && { layout }),
       min_participants_per_group: minimum,
       min_assumed_colluders: recommended.colluders,
       ...UNLIMITED_BUDGET,
     });
-    this.signDocuments({
-      ...RECOMMENDED_FLEET_TERMS,
-      protocol_versions: [...RECOMMENDED_FLEET_TERMS.protocol_versions, LAYOUT_V2_ROUND_VERSION],
-      clusters: [terms],
-      committee: { candidates, ...COMMITTEE },
-    });
+    this.signDocuments({ ...RECOMMENDED_FLEET_TERMS, clusters: [terms], committee: { candidates, ...COMMITTEE } });
     this.writeDocuments();
     const plan = {
       cluster: this.cluster,

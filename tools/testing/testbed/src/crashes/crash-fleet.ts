@@ -2,7 +2,6 @@
 import { type Forgery } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { createAttributionTerms, createPrivacyTerms } from './policy';
@@ -19,7 +18,6 @@ import {
   PERIOD_MS,
 } from './terms';
 
-const VERSIONS = [...RECOMMENDED_FLEET_TERMS.protocol_versions, LAYOUT_V2_ROUND_VERSION];
 const ROUTERS = 6;
 /** A period needs three quarters of the roster, which includes the saboteur. One of seven nodes may be absent. */
 const ROUTERS_WITH_PERIODS = 7;
@@ -84,7 +82,7 @@ export class CrashFleet extends TrialFleetDirectory {
           }),
         }),
       ],
-      ...(isRecommended(this.kind) && { ...RECOMMENDED_FLEET_TERMS, protocol_versions: VERSIONS }),
+      ...(isRecommended(this.kind) && RECOMMENDED_FLEET_TERMS),
       committee: { candidates: [...this.members], ...COMMITTEE },
       freshness: { max_age_ms: DAY_MS, grace_ms: 0 },
     };
