@@ -13,6 +13,8 @@ export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 
   readonly model: string;
   readonly task: string | null;
   readonly start: RoundTime;
+  /** The number of further rounds in which `start` may be revised. */
+  readonly revisions?: number;
   readonly detected: RoundTime;
   /** Present if the number of participants changed in the first round. */
   readonly participants?: { readonly before: number; readonly after: number };
@@ -27,7 +29,7 @@ export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 
 /** Two parts of a regression have different sizes if they are this many standard errors apart. */
 const STEP_ERRORS = 4;
 
-const belongsTo = (episode: Episode, { measure, settings }: Table): boolean =>
+export const belongsTo = (episode: Episode, { measure, settings }: Table): boolean =>
   episode.measure === measure && episode.settings === settings;
 
 /** Omits the comparisons with a rival that has its own regression, because they would hide this model's fall. */
@@ -107,6 +109,10 @@ function findLastStep(episode: Episode, strata: readonly Stratum[], from: number
   }
   return best.position === from ? from : findLastStep(episode, strata, best.position, to);
 }
+
+/** Returns whether the size of a fall has not clearly changed between two positions. */
+export const isSteadySince = (episode: Episode, strata: readonly Stratum[], from: number, to: number): boolean =>
+  findLastStep(episode, strata, from, to) === from;
 
 /**
  * Returns the current size of a regression in progress, because its mean would hide a new outage or a partial

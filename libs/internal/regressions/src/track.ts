@@ -1,5 +1,12 @@
 /** Applies the rule after each round, and decides which model or task an alarm names. */
-import { type Episode, findFrozenBaseline, readHealthyStrata, updateEpisode } from './episode';
+import {
+  belongsTo,
+  type Episode,
+  findFrozenBaseline,
+  isSteadySince,
+  readHealthyStrata,
+  updateEpisode,
+} from './episode';
 import { poolStrata } from './estimates';
 import {
   type Finding,
@@ -12,8 +19,9 @@ import {
   BASELINE_ROUNDS,
 } from './score';
 import { buildTables, sortRounds, type Table } from './series';
+import { estimateStart } from './start';
 import { type RoundSummary, type RoundTime } from './summary';
-import { addTotals, hasTraffic } from './totals';
+import { hasTraffic } from './totals';
 
 /** With this many of the latest rounds, a state that is up to 16 rounds old can be updated exactly. */
 export const RETAINED_ROUNDS = LOOKBACK_ROUNDS + MAX_WINDOW;
@@ -37,7 +45,8 @@ interface Alarm {
 const UNSTEADY_EPISODES = 2;
 const MAX_USUAL_DIP = 0.1;
 
-const EVERY_WINDOW = Array.from({ length: MAX_WINDOW }, (_, i) => i + 1);
+/** The start of a regression is estimated again in this many rounds after its detection. */
+const REVISION_ROUNDS = 7;
 
 const getTime = ({ round, timeMs }: RoundTime): RoundTime => ({ round, timeMs });
 
@@ -88,21 +97,6 @@ function findAlarms(table: Table, model: string, episodes: readonly Episode[]): 
   return isOneTask ? tasks : whole;
 }
 
-/**
- * Returns the window that a single step explains best, among those that raise the alarm. The score itself would favour
- * an early start, because the assumed variance of a request grows with the fall.
- */
-function findStart({ measure, threshold }: Table, { strata, frozen }: Alarm): Finding {
-  const getFit = ({ baseline, fall, from }: Finding): number => {
-    const recent = addTotals(strata.map(({ points }) => addTotals(points, from))).count;
-    const before = baseline.strata.reduce((sum, { count }) => sum + count, 0);
-    return fall.value / Math.sqrt(1 / Math.max(1, recent) + 1 / before);
-  };
-  return EVERY_WINDOW.flatMap((window) => scoreFall(measure, strata, frozen, [window]) ?? [])
-    .filter(({ score }) => score > threshold)
-    .reduce((best, finding) => (getFit(finding) > getFit(best) ? finding : best));
-}
-
 /** Uses only the number of participants, because a node verifies a round without learning their names. */
 function describeParticipants({ rounds }: Table, start: RoundTime): Pick<Episode, 'participants'> {
   const position = rounds.findIndex(({ round }) => round === start.round);
@@ -111,16 +105,19 @@ function describeParticipants({ rounds }: Table, start: RoundTime): Pick<Episode
   return before === after ? {} : { participants: { before, after } };
 }
 
+/** A window can reach back into an earlier regression, whose rounds are absent. */
+const findFirstRound = ({ rounds }: Table, strata: readonly Stratum[], from: number): RoundTime =>
+  rounds[rounds.findIndex((_, i) => i >= from && strata.some(({ points }) => points[i]))];
+
 /** Opens a regression. It replaces those that it includes, and inherits their start and their frozen baselines. */
 function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, now: RoundTime): Episode[] {
   const { measure, settings, scale, offset } = table;
   const { model, task } = alarm;
-  const { baseline, fall, from } = findStart(table, alarm);
+  const { baseline, fall, from } = estimateStart(table, alarm.strata, alarm.frozen) ?? alarm.finding;
   const replaced = episodes.filter((other) => isOpenFor(other, table, model) && (task ?? other.task) === other.task);
   const merged = replaced.filter((other) => other.settings === settings);
-  // The best window can reach back into an earlier regression, whose rounds are absent.
-  const first = table.rounds.findIndex((_, i) => i >= from && alarm.strata.some(({ points }) => points[i]));
-  const [start] = [table.rounds[first], ...merged.map((other) => other.start)].sort((a, b) => a.round - b.round);
+  const first = findFirstRound(table, alarm.strata, from);
+  const [start] = [first, ...merged.map((other) => other.start)].sort((a, b) => a.round - b.round);
   const episode: Episode = {
     model,
     task,
@@ -129,6 +126,7 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
     scale,
     offset,
     start: getTime(start),
+    ...(merged.length === 0 && { revisions: REVISION_ROUNDS }),
     detected: now,
     ...describeParticipants(table, start),
     baseline: { ...baseline, strata: [...baseline.strata, ...merged.flatMap((other) => other.baseline.strata)] },
@@ -137,6 +135,31 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
     unmeasured: 0,
   };
   return [...episodes.filter((other) => !replaced.includes(other)), episode];
+}
+
+/**
+ * Estimates the start of a young regression again, because an alarm is raised as soon as the evidence barely suffices.
+ * Later rounds reveal the size of the fall, and with it the earlier rounds that match that size.
+ */
+function reviseStart(episode: Episode, episodes: readonly Episode[], tables: readonly Table[]): Episode {
+  const { model, baseline, detected, revisions } = episode;
+  if (!revisions) return episode;
+  const table = tables.find((candidate) => belongsTo(episode, candidate));
+  const detectedAt = table?.rounds.findIndex(({ round }) => round === detected.round) ?? -1;
+  const unchanged = { ...episode, revisions: revisions - 1 };
+  if (!table || detectedAt < 0) return unchanged;
+  const others = episodes.filter((other) => other !== episode);
+  const names = new Set(baseline.strata.map(({ name }) => name));
+  const strata = readHealthyStrata(table, model, others).filter(({ name }) => names.has(name));
+  // After a recovery or a further fall, a single step no longer describes the rounds.
+  if (!isSteadySince(episode, strata, detectedAt, table.rounds.length)) return { ...episode, revisions: 0 };
+  // The windows must still reach the current start, which could otherwise only move forward.
+  const isReachable = table.rounds.filter(({ round }) => round >= episode.start.round).length <= MAX_WINDOW;
+  const frozen = findFrozenBaseline(table, model, strata, others);
+  const finding = isReachable ? estimateStart(table, strata, frozen, detectedAt) : undefined;
+  if (!finding) return unchanged;
+  const start = getTime(findFirstRound(table, strata, finding.from));
+  return { ...unchanged, start, participants: describeParticipants(table, start).participants };
 }
 
 /** Ends a regression that has lasted for all the rounds that the rule reads. They become the new baseline. */
@@ -152,7 +175,9 @@ function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[
   const tables = latest.unused ? [] : buildTables(rounds);
   let episodes = previous
     .filter(({ end }) => !end || end.round >= rounds[0].round)
-    .map((episode) => (episode.end ? episode : updateEpisode(episode, previous, tables, now)))
+    .map((episode) =>
+      episode.end ? episode : updateEpisode(reviseStart(episode, previous, tables), previous, tables, now),
+    )
     .map((episode) => endIfPermanent(episode, rounds));
   for (const table of tables) {
     const alarms = table.models.flatMap((model) => findAlarms(table, model, episodes));

@@ -20,7 +20,9 @@ export function showRegression({ models, traffic }: Workload): string[] {
     const simulated = new SimulatedFleet(createComparisons(outcomes, WATCHED), size, 'demo', startMs);
     for (let day = 0; day < HEALTHY_DAYS; day++) simulated.runRound();
     const before = buildRegressionReport(simulated.rounds, simulated.state);
-    const alarm = simulated.runUntilAlarm(DEGRADED_DAYS, { loss: LOSS_POINTS / 100 });
+    const conditions = { loss: LOSS_POINTS / 100 };
+    const alarm = simulated.runUntilAlarm(DEGRADED_DAYS, conditions);
+    for (let day = alarm?.days ?? DEGRADED_DAYS; day < DEGRADED_DAYS; day++) simulated.runRound(conditions);
     const outcome = alarm ? `raises an alarm on day ${HEALTHY_DAYS + alarm.days}` : 'raises no alarm within a week';
     return { before, outcome, after: buildRegressionReport(simulated.rounds, simulated.state) };
   });
@@ -28,7 +30,7 @@ export function showRegression({ models, traffic }: Workload): string[] {
     '3. A model that became worse (simulated gateways, judges and clock; real encoding, noise and alarm rule)',
     `${GATEWAYS} gateways each share about ${DAILY_COMPARISONS} comparisons a day of three models (${WATCHED.join(', ')}). On day ${HEALTHY_DAYS}:`,
     `  ${describeDetection(fleet.before)}`,
-    `On day ${HEALTHY_DAYS + 1}, ${WATCHED[0]} silently loses ${LOSS_POINTS} points of correct answers. The fleet ${fleet.outcome}:`,
+    `On day ${HEALTHY_DAYS + 1}, ${WATCHED[0]} silently loses ${LOSS_POINTS} points of correct answers. The fleet ${fleet.outcome}. On day ${HEALTHY_DAYS + DEGRADED_DAYS}:`,
     ...fleet.after.regressions.map((regression) => `  ${describeRegression(regression)}`),
     `One gateway alone ${alone.outcome}.`,
   ];

@@ -37,6 +37,8 @@ it('detects the estimated loss in most runs, with few false alarms', () => {
   const result = measure(`--routers 40 --watched 2 --loss ${loss} --seeds 60`);
   expect(result.within_7_days).toBeGreaterThan(0.65);
   expect(result.within_7_days).toBeLessThan(0.95);
+  expect(result.start_error_rounds).toBeLessThan(1.5);
+  expect(result.start_error_7_rounds_later).toBeLessThan(1);
   expect(result.reported_detectable_loss / loss).toBeCloseTo(1, 0.5);
   expect(result.false_alarms_28_days).toBeLessThan(0.08);
 });

@@ -17,6 +17,9 @@ const BASELINE_ROUNDS = 28;
 /** Each run draws its watched models from this many of the most accurate ones. */
 const CANDIDATES = 9;
 const DAILY_TURNOVER = 0.02;
+const LATER_ROUNDS = 7;
+
+type Moment = 'detection' | 'later';
 
 interface StudyOptions {
   readonly routers: number;
@@ -25,6 +28,23 @@ interface StudyOptions {
   /** In percentage points. */
   readonly loss: number;
   readonly seeds: number;
+}
+
+/**
+ * Returns the error of the latest alarm's start in published rounds, at its detection and seven rounds later. The error
+ * is negative if the start is too early.
+ * @param healthy the same fleet before the loss
+ */
+function measureStartErrors(fleet: SimulatedFleet, healthy: SimulatedFleet, loss: number): Record<Moment, number> {
+  const { model, task, measure, start } = fleet.state.episodes[fleet.state.episodes.length - 1];
+  for (let i = 0; i < LATER_ROUNDS; i++) fleet.runRound({ loss });
+  const later = fleet.state.episodes.findLast(
+    (other) => other.model === model && other.measure === measure && (other.task ?? task) === task,
+  );
+  const countBefore = (limit: number): number => fleet.rounds.filter(({ round }) => round < limit).length;
+  const lastHealthy = healthy.rounds[healthy.rounds.length - 1].round;
+  const getError = (estimate: number): number => countBefore(estimate) - countBefore(lastHealthy + 1);
+  return { detection: getError(start.round), later: getError((later?.start ?? start).round) };
 }
 
 function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, seed: number) {
@@ -37,13 +57,16 @@ function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, s
   const fleet = SimulatedFleet.createRecommended(traffic, routers, `${seed}/baseline`);
   let earlyAlarms = 0;
   while (fleet.rounds.length < BASELINE_ROUNDS) earlyAlarms += fleet.runRound().length;
-  const alarm = fleet.fork(`${seed}/degraded`).runUntilAlarm(7, { loss: loss / 100 });
+  const degraded = fleet.fork(`${seed}/degraded`);
+  const alarm = degraded.runUntilAlarm(7, { loss: loss / 100 });
   const isRight = alarm?.models.every((model) => model === models[0]);
+  const startErrors = isRight ? measureStartErrors(degraded, fleet, loss / 100) : undefined;
   const changing = fleet.fork(`${seed}/changing`);
   changing.grow(Math.floor(routers / 2));
   return {
     traffic,
     days: alarm && isRight ? alarm.days : Infinity,
+    startErrors,
     isMisnamed: isRight === false,
     hasEarlyAlarm: earlyAlarms > 0,
     hasFalseAlarm: changing.runUntilAlarm(28, { turnover: DAILY_TURNOVER }) !== undefined,
@@ -71,9 +94,16 @@ function getFiniteMedian(values: number[]): number | null {
 export function measureRegressions(outcomes: Outcomes, options: StudyOptions): Record<string, number | null> {
   const runs = Array.from({ length: options.seeds }, (_, seed) => runSeed(outcomes, options, seed));
   const getShare = (test: (run: (typeof runs)[number]) => boolean): number => getMean(runs.map(test).map(Number));
+  const averageStartError = (moment: Moment, transform: (error: number) => number): number | null => {
+    const errors = runs.flatMap(({ startErrors }) => (startErrors ? transform(startErrors[moment]) : []));
+    return errors.length > 0 ? getMean(errors) : null;
+  };
   return {
     within_7_days: getShare(({ days }) => days <= 7),
     median_days: getFiniteMedian(runs.map(({ days }) => days)),
+    start_bias_rounds: averageStartError('detection', (error) => error),
+    start_error_rounds: averageStartError('detection', Math.abs),
+    start_error_7_rounds_later: averageStartError('later', Math.abs),
     misnamed: getShare(({ isMisnamed }) => isMisnamed),
     false_alarms_28_days: getShare(({ hasFalseAlarm }) => hasFalseAlarm),
     false_alarms_first_28_rounds: getShare(({ hasEarlyAlarm }) => hasEarlyAlarm),
