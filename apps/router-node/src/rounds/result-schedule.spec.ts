@@ -71,6 +71,12 @@ describe('in a manual fleet', () => {
     schedule.recordHint({}, at(2));
     expect(findOverdueHour()).toBe(31);
   });
+
+  it("reveals when only the coordinator's claim prevents the alert", () => {
+    schedule.recordHint({ manual: true }, at(1));
+    expect(describeAt(30).summary).toMatch(/The coordinator reports that its operator starts each round\.$/);
+    expect(describeAt(31).summary).toMatch(/If your fleet should run on a schedule, its result is overdue\.$/);
+  });
 });
 
 describe('if the coordinator reports a deferral', () => {

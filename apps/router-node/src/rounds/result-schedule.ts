@@ -83,7 +83,8 @@ export class ResultSchedule {
     const { periodMs, served, nowMs } = facts;
     const sinceMs = facts.verifiedAtMs ?? facts.joinedAtMs;
     const isScheduled = periodMs !== undefined && sinceMs !== undefined && !this.isManual;
-    const isOverdue = isScheduled && nowMs > this.findDeadline(sinceMs, periodMs);
+    const isLate = periodMs !== undefined && sinceMs !== undefined && nowMs > this.findDeadline(sinceMs, periodMs);
+    const isOverdue = isLate && !this.isManual;
     const hintedMs = this.nextAtMs !== undefined && this.nextAtMs > (sinceMs ?? 0) ? this.nextAtMs : undefined;
     const regularMs = isScheduled ? sinceMs + periodMs : undefined;
     const nextAtMs = isOverdue ? regularMs : (hintedMs ?? regularMs);
@@ -91,7 +92,10 @@ export class ResultSchedule {
       last: served ? { round: served.round, time: new Date(served.timeMs).toISOString() } : null,
       next_at: nextAtMs === undefined ? null : new Date(nextAtMs).toISOString(),
       is_overdue: isOverdue,
-      summary: [describeLast(facts), ...this.describeNext(nextAtMs, nowMs)].join(' '),
+      summary: [
+        describeLast(facts),
+        ...(this.isManual ? [describeManual(isLate)] : this.describeNext(nextAtMs, nowMs)),
+      ].join(' '),
     };
   }
 
@@ -103,13 +107,17 @@ export class ResultSchedule {
   }
 
   private describeNext(nextAtMs: number | undefined, nowMs: number): string[] {
-    if (this.isManual) return ["The fleet's operator starts each round."];
     if (nextAtMs === undefined) return [];
     const purpose = this.deferral?.untilMs === nextAtMs ? this.deferral.purpose : undefined;
     const cause = purpose ? `, because the fleet waits ${purpose}` : '';
     return [`The next round ${nextAtMs < nowMs - 60_000 ? 'was' : 'is'} due at ${formatMinute(nextAtMs)}${cause}.`];
   }
 }
+
+/** No signed document states that a fleet is manual, so the status reveals what the claim suppresses. */
+const describeManual = (isLate: boolean): string =>
+  'The coordinator reports that its operator starts each round.' +
+  (isLate ? ' If your fleet should run on a schedule, its result is overdue.' : '');
 
 function describeLast({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts): string {
   if (!served) return `This node has no result yet; ${NO_RESULT_ADVICE}.`;
