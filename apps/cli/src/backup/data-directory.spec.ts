@@ -44,8 +44,14 @@ it('warns that the node will skip rounds, unless its spending is bounded', async
   const { out } = await secagg('restore', at('backup'), at('to'));
   expect(out).toMatch(/skip all rounds for its budget window.*--assume-spent-rho/);
   const bounded = await secagg('restore', at('backup'), at('other'), '--assume-spent-rho', '0');
-  expect(JSON.parse(bounded.out)).toEqual({ service: 'router-node', file: at('other/router.db') });
+  expect(JSON.parse(bounded.out)).toMatchObject({ service: 'router-node', file: at('other/router.db') });
+  expect(bounded.out).not.toContain('skip all rounds');
 });
+
+it('names the command that gives a committee member a new seat', async () =>
+  expect((await secagg('restore', at('backup'), at('to'), '--assume-spent-rho', '0')).out).toMatch(
+    /lost its seat.*`secagg epoch start`/,
+  ));
 
 const asRoot = process.getuid?.() === 0 ? it : it.skip;
 

@@ -88,6 +88,10 @@ const SITS_OUT =
   'days by default), which can stop a small fleet; to avoid that, empty the data directory before the node starts, and ' +
   'restore again with --assume-spent-rho RHO, an upper bound on its spending since the backup (docs/reference/storage.md)';
 
+const LOST_SEAT =
+  'if the node was a committee member, it has lost its seat, which can stop rounds until the next epoch; once it runs, ' +
+  "ask the fleet's operator to run `secagg epoch start`";
+
 /** Restores a backup into an empty data directory. The service compensates for the lost state when it starts. */
 export function restoreBackup(backup: string, dataDir: string, assumed: RestoreAssumptions) {
   if (detectBackupFormat(backup) === 'postgres')
@@ -107,7 +111,8 @@ export function restoreBackup(backup: string, dataDir: string, assumed: RestoreA
     updateDurably(draft, (database) => recordAssumptions(database, service, assumed));
     copyOwner(draft, dataDir);
   });
-  return { service, file, ...(service === 'router-node' && assumed.units === undefined && { warnings: [SITS_OUT] }) };
+  const warnings = [...(assumed.units === undefined ? [SITS_OUT] : []), LOST_SEAT];
+  return { service, file, ...(service === 'router-node' && { warnings }) };
 }
 
 function recordAssumptions(
