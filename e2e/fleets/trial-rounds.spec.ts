@@ -95,7 +95,7 @@ describe('after a sampled round in an honest fleet', () => {
   it("adds the other gateways' scores to each gateway's own", async () => {
     for (const node of nodes.slice(1)) {
       const prior = (await node.priors({ model: 'medium', task: REQUEST.task }))?.pack.priors.at(0);
-      expect(prior?.scores).toBeGreaterThan(Number(prior?.own?.scores));
+      expect((prior?.pooled ?? prior)?.scores).toBeGreaterThan(Number(prior?.own?.scores));
     }
   });
 });

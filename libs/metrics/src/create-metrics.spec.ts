@@ -72,6 +72,7 @@ const ROUTER_ONLY = {
   router_model_success_ratio: 'gauge',
   router_model_latency_seconds: 'gauge',
   router_model_cost_usd_per_token: 'gauge',
+  router_model_own_estimate: 'gauge',
   router_routing_quality_difference: 'gauge',
   router_fleet_requests: 'gauge',
   router_fleet_success_ratio: 'gauge',

@@ -13,6 +13,8 @@ export interface PairEstimates {
   readonly success: Estimate;
   readonly latency_s: Estimate | null;
   readonly cost_usd_per_token: Estimate | null;
+  /** The measures whose estimates use only the gateway's own requests, because these contradict the fleet's. */
+  readonly own_measures?: readonly string[] | undefined;
 }
 
 export function pairEstimateMetrics(instruments: Instruments) {
@@ -28,9 +30,17 @@ export function pairEstimateMetrics(instruments: Instruments) {
     ['latency_s', createGauge('router_model_latency_seconds', 'latency')],
     ['cost_usd_per_token', createGauge('router_model_cost_usd_per_token', 'cost per token')],
   ] as const;
+  const ownOnly = instruments.gauge(
+    'router_model_own_estimate',
+    "1 for each estimate that uses only the gateway's own requests, because they contradict the fleet's",
+    ['model', 'task', 'measure'],
+  );
   return {
     /** Replaces all series. The caller must limit the number of pairs. */
     pairEstimates: (pairs: readonly PairEstimates[]) => {
+      ownOnly.reset();
+      for (const { model, task, own_measures: measures = [] } of pairs)
+        for (const measure of measures) ownOnly.set({ model, task, measure }, 1);
       for (const [measure, gauge] of gauges) {
         gauge.reset();
         for (const { model, task, [measure]: value } of pairs) {

@@ -28,3 +28,4 @@ export { recomputePriors } from './pack';
 export { clamp, groupBy, sum } from './helpers';
 export { getNoiseVariance, QUALITY_HALF_LIFE_FACTOR } from './score-evidence';
 export { readSuccessLatency, usesSuccessLatency } from './latency-definition';
+export { contradicts, MIN_OWN_EVIDENCE, preferOwnEstimates } from './own-estimates';

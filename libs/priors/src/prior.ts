@@ -81,6 +81,10 @@ export const priorSchema = pairSchema.extend({
    * priors have this field, and only after the first round.
    */
   own: estimatesSchema.optional(),
+  /** In a node's private pack, the measures that show `own`, because the router's requests contradict the fleet's. */
+  own_measures: z.array(z.string()).optional(),
+  /** Present with `own_measures`: the estimates from all evidence, which `indexPriors` restores for ranking. */
+  pooled: estimatesSchema.optional(),
 });
 export type Prior = z.infer<typeof priorSchema>;
 

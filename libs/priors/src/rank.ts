@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { groupBy } from './helpers';
 import { type Beta, type Estimates, type Prior, priorStateSchema, type Random, sampleBeta, sampleGamma } from './prior';
 import { summariseBeta } from './combine';
+import { restorePooledEstimates } from './own-estimates';
 
 const weight = z.number().min(0).max(1000);
 const usd = z.number().min(0).max(1_000_000).default(0);
@@ -84,9 +85,9 @@ export type RankAnswer = z.infer<typeof rankAnswerSchema>;
 
 /** Priors indexed by `model:task`. */
 export type PriorIndex = ReadonlyMap<string, Prior>;
-/** Indexes priors by model–task pair, for {@link rank}. */
+/** Indexes priors by model–task pair, for {@link rank}. A prior with `own_measures` gets its pooled estimates back. */
 export const indexPriors = (priors: readonly Prior[]): PriorIndex =>
-  new Map(priors.map((prior) => [joinKey(prior.model, prior.task), prior]));
+  new Map(priors.map((prior) => [joinKey(prior.model, prior.task), restorePooledEstimates(prior)]));
 
 type Moments = ReturnType<typeof summariseBeta>;
 const UNIFORM: Beta = { alpha: 1, beta: 1 };

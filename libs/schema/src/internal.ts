@@ -129,3 +129,10 @@ export { omitWatchKeys, selectResultKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';
 export { isReadDenied, READ_HEADER, type ReadProof, readProofMessage } from './messages/read-proof';
 export { type Predecessor, predecessorSchema, type SpendingTerms, spendingTermsSchema } from './messages/predecessor';
+export {
+  type OwnComparison,
+  ownComparisonSchema,
+  type OwnDifference,
+  type OwnValues,
+  ownValuesSchema,
+} from './own-values';

@@ -4,7 +4,7 @@ import { type PriorsPack, priorsPackSchema, type TaskMapping, toLitellm, toSeman
 import { taskSchema } from '@secagg/schema';
 import { z } from 'zod';
 import { readJson, replaceFile } from '../files';
-import { CommandError, type CommandOutput } from '../output';
+import { CommandError, type CommandOutput, pluralise } from '../output';
 import { withRouterNode } from '../services';
 import { serviceUrl } from '../parse';
 import { isUrl } from '../verification/proof-source';
@@ -77,7 +77,8 @@ const nestInSignals = ({ file, left }: ReturnType<typeof toSemanticRouter>) => (
   left,
 });
 
-function provenance({ kind, fleet, cluster, made_at, expires_at, rounds }: PriorsPack): string[] {
+function provenance({ kind, fleet, cluster, made_at, expires_at, rounds, priors }: PriorsPack): string[] {
+  const ownOnly = priors.filter(({ own_measures: measures }) => measures?.length).length;
   const epsilons = rounds.flatMap(({ epsilon }) => (epsilon === null ? [] : [epsilon]));
   const drawn = rounds.flatMap(({ drawn_epsilon: epsilon }) => epsilon ?? []);
   const span = rounds.length === 0 ? 'none' : `${rounds.length}, ${rounds.at(-1)?.round} to ${rounds[0].round}`;
@@ -85,6 +86,9 @@ function provenance({ kind, fleet, cluster, made_at, expires_at, rounds }: Prior
     kind === 'private'
       ? "Secagg priors, PRIVATE: includes this gateway's own requests. Do not share."
       : 'Secagg priors, from published rounds only.',
+    ...(ownOnly > 0
+      ? [`${pluralise(ownOnly, 'prior')} with a measure from own requests only, because they contradict the fleet's`]
+      : []),
     `fleet ${fleet ?? 'unknown'}, cluster ${cluster}`,
     `rounds ${span}; epsilon of one round at most ${epsilons.length > 0 ? Math.max(...epsilons).toPrecision(4) : 'none'}`,
     ...(drawn.length > 0

@@ -8,6 +8,7 @@ import { type RoutingHost } from './host';
 import { addProblems } from './problems';
 import { ModelsInUse } from './ranking/models-in-use';
 import { type FindRecommended, RoutingService } from './ranking/routing-service';
+import { ownValueRoutes } from './routes/own-values';
 import { priorRoutes } from './routes/priors';
 import { getRankDecisions, getRankUsage, postRank } from './routes/rank';
 import { type RoutingSummary } from './worker';
@@ -27,7 +28,13 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
     return [...modelsInUse.check(), ...routing.coverage.listWarnings(), ...advice];
   });
   return {
-    routes: [...priorRoutes(parts), postRank(parts), getRankDecisions(parts), getRankUsage(parts)],
+    routes: [
+      ...priorRoutes(parts),
+      ...ownValueRoutes(parts),
+      postRank(parts),
+      getRankDecisions(parts),
+      getRankUsage(parts),
+    ],
     loops: [
       (signal) => priors.run(signal),
       (signal) => usage.run(signal),

@@ -1,8 +1,12 @@
 /** The routing feature on the observation store's thread: it reads reports, stores statistics and computes priors. */
+import { type KnownRound } from '@secagg/node-feature/core-types';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
+import { roundKey } from '@secagg/protocol';
 import { type OutageFailures } from '@secagg/routing';
 import { type ComparedScore } from '@secagg/routing/internal';
+import { type OwnComparison, type PoolableRound, selectCompatible } from '@secagg/schema/internal';
 import { type HistoryRequest, PriorMaker, type PriorsRequest, type ProvisionalRequest } from './beliefs/prior-maker';
+import { compareWithOthers } from './own-values/compare-with-others';
 import { type CallDetails, readCallDetails } from './reports/call-details';
 import { collectFeedback, type RoutingFeedback } from './reports/feedback';
 import { HOUR_MS } from './retention-limits';
@@ -29,6 +33,12 @@ export function openRouting(host: WorkerHost, settings: Settings) {
       priors: (request?: PriorsRequest) => priors.part(request),
       provisionalPriors: (request: ProvisionalRequest) => priors.computeProvisional(request),
       history: (request: HistoryRequest) => priors.history(request),
+      compareWithOthers({ model, rounds }: { model: string; rounds: number }): OwnComparison {
+        const recent = selectCompatible(host.listRounds().rounds.slice(0, rounds)) as (PoolableRound & KnownRound)[];
+        return compareWithOthers(model, recent, ({ isOurs, cluster, round }) =>
+          isOurs ? own.readPart(roundKey(cluster, round)) : undefined,
+        );
+      },
       removeOutageFailures: (failures: readonly OutageFailures[]) =>
         host.database.transaction(() => removeOutageFailures(own, failures)),
       ...createStateJobs(host),

@@ -3,10 +3,9 @@
  * would reveal that it has recovered. The rule needs only the priors, and therefore survives a restart.
  */
 import { type Prior } from '@secagg/priors';
-import { type Estimates } from '@secagg/priors/internal';
+import { type Estimates, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
 import { BoundedMap } from '../bounded-map';
-import { MIN_OWN_EVIDENCE } from '../score/fleet-advice';
 import { SUCCESS_MARGIN } from '../score/utility-scorer';
 import { FIRST_PROBE_MS, MIN_REQUESTS_BETWEEN_PROBES, RELAPSE_RECOVERY_SUCCESSES } from './breaker';
 import { type Call } from './change-detection';

@@ -4,17 +4,13 @@
  * The node needs a veto because the other defences leave gaps. Proofs hardly protect scarce scores, robust groups add
  * too much noise for a small fleet, and the fleet's weight misses a fleet that is truthful about most models.
  */
-import { type Prior, summariseBeta } from '@secagg/priors';
-import { type Estimates } from '@secagg/priors/internal';
+import { type Prior } from '@secagg/priors';
+import { contradicts, type Estimates, MIN_OWN_EVIDENCE } from '@secagg/priors/internal';
 import { type FleetAdvice } from '../schemas';
 import { type Assessment, computeUtility } from './assessment';
 
-/** A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates. */
-export const MIN_OWN_EVIDENCE = 10;
 /** By its own scores, the node accepts a loss of at most this many standard deviations. */
 const MAX_DEFICIT = 0.5;
-/** Estimates contradict each other if they differ by this many standard deviations. */
-const CONTRADICTION_DEVIATIONS = 3;
 
 export const getOwnEstimates = (prior: Prior | undefined): Estimates | undefined => prior?.own ?? prior;
 
@@ -53,17 +49,8 @@ function combine(calls: Estimates, scores: Estimates): Estimates {
   };
 }
 
-type Moments = ReturnType<typeof summariseBeta>;
-
-const differ = (a: Moments | null, b: Moments | null): boolean =>
-  a !== null &&
-  b !== null &&
-  (a.mean - b.mean) ** 2 > CONTRADICTION_DEVIATIONS ** 2 * (a.standard_deviation ** 2 + b.standard_deviation ** 2);
-
 const isContradicted = (prior: Estimates, own: Estimates): boolean =>
-  differ(summariseBeta(prior.success), summariseBeta(own.success)) ||
-  differ(prior.cost_usd_per_token, own.cost_usd_per_token) ||
-  differ(prior.latency_s, own.latency_s);
+  contradicts(prior, own, 'success') || contradicts(prior, own, 'cost') || contradicts(prior, own, 'latency');
 
 /** Returns whether the node's own scores reject the fleet's proposal in favour of their own choice. */
 export function isVetoed(proposal: Assessment, choice: Assessment, costWeight = 1): boolean {

@@ -17,8 +17,9 @@ import {
   type RoundSource,
   type TaskChoice,
 } from '@secagg/priors';
-import { type FleetAgreement } from '@secagg/priors/internal';
+import { type FleetAgreement, preferOwnEstimates } from '@secagg/priors/internal';
 import { joinKey, SecaggError } from '@secagg/schema';
+import { type OwnValues } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
@@ -39,6 +40,7 @@ interface CurrentPriors extends PriorSets {
   readonly index: PriorIndex;
   readonly choices: readonly TaskChoice[];
   readonly agreement: FleetAgreement | undefined;
+  readonly ownValues: OwnValues;
 }
 
 type Settings = Pick<RoutingSettings, 'cluster' | 'priorExploration' | 'fleetAdvice'>;
@@ -138,7 +140,7 @@ export class PriorCache {
     });
     for (;;) {
       published.add(part.published);
-      own.add(part.private);
+      own.add(part.private.map(preferOwnEstimates));
       addToIndex(index, part.private);
       addToIndex(bounded, part.bounded ?? []);
       if (part.view) {
@@ -161,6 +163,7 @@ export class PriorCache {
       reporters: new Set(part.end.reporters),
       choices: part.end.choices,
       agreement: part.end.agreement,
+      ownValues: part.end.ownValues,
     };
     this.provisional.clear();
     this.changes.notify();

@@ -19,7 +19,8 @@ import {
 import { type FleetAgreement, getNoiseVariance, usesSuccessLatency } from '@secagg/priors/internal';
 import { roundKey } from '@secagg/protocol';
 import { DEFAULT_WITHHOLD_BELOW, signalKeySchema, splitSignalKey } from '@secagg/schema';
-import { isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey, type OwnValues } from '@secagg/schema/internal';
+import { OwnTotals } from '../own-values/own-totals';
 import { type OwnRequests } from '../store/own-requests';
 import { BoundedStatistics } from './bounded-statistics';
 import { type CallerView, computeCallerViews, computeInSteps } from './caller-views';
@@ -48,6 +49,7 @@ export interface PriorsPart {
   readonly view?: CallerView;
   readonly end?: {
     readonly own: OwnCounts;
+    readonly ownValues: OwnValues;
     /** The keyed hashes of callers that recent reports have named. */
     readonly reporters: readonly string[];
     readonly rounds: readonly RoundSource[];
@@ -123,9 +125,11 @@ export class PriorMaker {
       bounded.survey(key);
       if (index % KEYS_PER_SURVEY_PART === 0) yield { published: [], private: [] };
     }
+    const ownTotals = new OwnTotals(nowMs, options.age_limit_hours);
     for (const key of ownKeys) {
       const { full, shared } = bounded.readShared(key);
       buckets.set(key, full);
+      ownTotals.add(key, full);
       if (shared !== full) sharedBuckets.set(key, shared);
       if (buckets.size % KEYS_PER_PART === 0) yield { published: [], private: [] };
     }
@@ -168,6 +172,7 @@ export class PriorMaker {
     const sources = { rounds: rounds.map(toRoundSource), totals: totals.map(toRoundSource) };
     const end = {
       own: counts,
+      ownValues: ownTotals.describe(),
       reporters: [...bounded.reporters],
       ...sources,
       choices: choicesOf(priors, alone),

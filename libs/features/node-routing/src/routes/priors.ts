@@ -27,7 +27,7 @@ const kind = z
   .describe("`private` includes this node's own requests; `published` uses only published rounds and is safe to share");
 
 /** How long to wait for the first priors, which are ready within seconds of start-up. */
-const WAIT_MS = 5_000;
+export const FIRST_PRIORS_WAIT_MS = 5_000;
 
 export const priorRoutes = ({ priors, jobs }: RoutingParts): Operation[] => [
   defineOperation({
@@ -79,7 +79,7 @@ export const priorRoutes = ({ priors, jobs }: RoutingParts): Operation[] => [
       503: 'the priors are still being computed',
     },
     async handle({ signal }) {
-      if (!priors.current) await priors.changes.next(WAIT_MS, signal);
+      if (!priors.current) await priors.changes.next(FIRST_PRIORS_WAIT_MS, signal);
       return jsonReply({ choices: [...priors.ready.choices] } satisfies Choices);
     },
   }),

@@ -78,6 +78,8 @@ const operations: Readonly<Record<string, Need>> = {
   'get-signal': 'probe',
   'get-priors': 'probe',
   'get-history': 'probe',
+  'get-own-values': 'probe',
+  'get-own-comparison': 'probe',
   'get-status': 'round',
   'get-budget-history': 'probe',
   'get-health': 'probe',

@@ -20,6 +20,8 @@ const NODE_PATHS = [
   '/v1/signal',
   '/v1/priors',
   '/v1/history?model=m&task=t',
+  '/v1/own-values',
+  '/v1/own-values/comparison?model=m',
   '/v1/budget/history',
 ];
 

@@ -1,0 +1,155 @@
+import { accumulate, defaultFields, type RewardObservation, type RoundLayout } from '@secagg/schema';
+import {
+  buildSignedFields,
+  createSignedLayout,
+  findPresence,
+  ownComparisonSchema,
+  type PoolableRound,
+} from '@secagg/schema/internal';
+import { gaussianFrom, uniform } from '@secagg/test-support/random';
+import { compareWithOthers } from './compare-with-others';
+
+const KEYS = ['m:code', 'm:general', 'other:general'];
+const pairs = { models: ['m', 'other'], maxRequests: 10_000, minimum: { routers: 3, requests: 400 } };
+const SIGNED = buildSignedFields(createSignedLayout({ pairs }));
+const LINEAR = defaultFields({ quality: true, cost: true, latencySamples: true });
+const USUAL = { model: 'm', task: 'general', success: 0.97, latency: 4, cost: 3e-6, quality: 0.7 };
+
+type Round = PoolableRound & { readonly part: Float64Array | undefined };
+
+let random = uniform(1);
+let gaussian = gaussianFrom(random);
+beforeEach(() => {
+  random = uniform(1);
+  gaussian = gaussianFrom(random);
+});
+
+function drawRequests(length: number, changes: Partial<typeof USUAL> = {}): RewardObservation[] {
+  const { model, task, success, latency, cost, quality } = { ...USUAL, ...changes };
+  return Array.from({ length }, () => ({
+    model,
+    task,
+    success: random() < success,
+    latency_s: latency * Math.exp(0.8 * gaussian()),
+    tokens: 1000,
+    cost_usd: 1000 * cost * Math.exp(0.6 * gaussian()),
+    quality: Number(random() < quality),
+  }));
+}
+
+/** @param noise the standard error of a request count, which is about 20 in a recommended fleet */
+function createRound(
+  own: RewardObservation[],
+  others: RewardObservation[],
+  { round = 1, noise = 20, fields = SIGNED } = {},
+): Round {
+  const layout = { keys: KEYS, fields, max_requests_per_router: 100_000 } as RoundLayout;
+  const [part, rest] = [own, others].map((requests) => accumulate(layout, requests).vector);
+  const deviation = noise * fields[0].scale;
+  const sums = part.map((value, i) => value + rest[i] + Math.round(deviation * gaussian()));
+  const source = { kind: 'sums', sums, noiseVariance: deviation ** 2 } as const;
+  return { round, timeMs: round, participants: 6, epsilon: 0.5, layout, source, part };
+}
+
+const compare = (...rounds: Round[]) => ownComparisonSchema.parse(compareWithOthers('m', rounds, ({ part }) => part));
+const listClear = (...rounds: Round[]): string[] =>
+  Object.entries(compare(...rounds).differences).flatMap(([name, { is_clear }]) => (is_clear ? name : []));
+
+it("separates the gateway's part exactly if there is no noise", () => {
+  const [own, others] = [drawRequests(300, { success: 0 }), drawRequests(700, { success: 1 })];
+  const { own: mine, others: theirs, differences } = compare(createRound(own, others, { noise: 0 }));
+  expect(mine).toMatchObject({ total_samples: 300, estimates: { success_rate: { value: 0 } } });
+  expect(theirs).toMatchObject({ total_samples: 700, estimates: { success_rate: { value: 1 } } });
+  expect(differences.success_rate).toMatchObject({ value: -1, is_clear: true });
+});
+
+it.each([
+  ['success_rate', { success: 0.9 }],
+  ['quality_score', { quality: 0.6 }],
+  ['latency_p50', { latency: 2.2 }],
+  ['latency_p50', { latency: 7 }],
+  ['cost_efficiency', { cost: 5e-6 }],
+])('marks only %s for 500 requests with %j', (quantity, changes) =>
+  expect(listClear(createRound(drawRequests(500, changes), drawRequests(12_500)))).toEqual([quantity]),
+);
+
+it('marks only the latency if longer answers arrive at the same speed', () => {
+  const fields = buildSignedFields(createSignedLayout({ pairs, measures: ['success', 'latency', 'speed'] }));
+  const drawAnswers = (length: number, latency: number, tokens: number): RewardObservation[] =>
+    drawRequests(length, { latency }).map((request) => ({ ...request, output_tokens: tokens }));
+  const others = drawAnswers(12_500, 4, 200);
+  expect(listClear(createRound(drawAnswers(500, 12, 600), others, { fields }))).toEqual(['latency_p50']);
+  expect(listClear(createRound(drawAnswers(500, 12, 200), others, { fields }))).toEqual(['latency_p50', 'speed_p50']);
+});
+
+it('compares the mean latency if the rounds have no histogram', () => {
+  const round = createRound(drawRequests(500, { latency: 8 }), drawRequests(12_500), { fields: LINEAR });
+  expect(listClear(round)).toEqual(['avg_latency']);
+});
+
+describe.each([
+  [25, 1500, 20],
+  [500, 400, 20],
+  [500, 1500, 20],
+  [30, 30, 0],
+])('with equal workloads of %i and %i requests, and a noise of %i', (ownCount, otherCount, noise) => {
+  it('rarely marks a difference, and its intervals contain zero', () => {
+    const runs = Array.from({ length: 100 }, () =>
+      Object.values(compare(createRound(drawRequests(ownCount), drawRequests(otherCount), { noise })).differences),
+    );
+    const all = runs.flat();
+    const covering = all.filter(({ low, high }) => (low ?? -1) <= 0 && (high ?? 1) >= 0);
+    expect(all.length).toBeGreaterThan(250);
+    expect(runs.filter((differences) => differences.some(({ is_clear }) => is_clear)).length).toBeLessThanOrEqual(2);
+    expect(covering.length / all.length).toBeGreaterThan(0.94);
+  });
+});
+
+describe('if the gateway sends more of a slow and unreliable task', () => {
+  const drawMix = (code: number, general: number, factor = 1): RewardObservation[] => [
+    ...drawRequests(code, { task: 'code', latency: 30 * factor, success: 0.7 }),
+    ...drawRequests(general, { latency: 4 * factor }),
+  ];
+
+  it('reports the difference without marking it', () => {
+    const { success_rate: success, latency_p50: median } = compare(
+      createRound(drawMix(900, 100), drawMix(2000, 10_000)),
+    ).differences;
+    expect(success.high).toBeLessThan(-0.1);
+    expect(median.low).toBeGreaterThan(5);
+    expect([success.is_clear, median.is_clear]).toEqual([false, false]);
+  });
+
+  it('marks a difference within the tasks', () =>
+    expect(listClear(createRound(drawMix(900, 100, 3), drawMix(2000, 10_000)))).toEqual(['latency_p50']));
+});
+
+describe('when it selects pairs and rounds', () => {
+  const createUsual = (round: number, own = drawRequests(100)): Round =>
+    createRound(own, [...drawRequests(1000), ...drawRequests(500, { task: 'code' })], { round, noise: 0 });
+
+  function close(round: Round): Round {
+    const sums = Float64Array.from(round.source.sums, (sum, i) =>
+      i % SIGNED.length === findPresence(SIGNED) ? sum : 0,
+    );
+    return { ...round, source: { ...round.source, sums } };
+  }
+
+  it.each([
+    ['the pair was closed', () => close(createUsual(2))],
+    ['the node has no part', () => ({ ...createUsual(2), part: undefined })],
+    ['the gateway used another model', () => createUsual(2, drawRequests(100, { model: 'other' }))],
+  ])('omits a round in which %s', (_, createLatest) => {
+    const expected = { rounds: [1], own: { total_samples: 100 }, others: { total_samples: 1000 } };
+    expect(compare(createLatest(), createUsual(1))).toMatchObject(expected);
+    expect(compare(createLatest())).toEqual({ model: 'm', rounds: [], own: null, others: null, differences: {} });
+  });
+
+  it('adds the noise of every round', () => {
+    const rounds = [4, 3, 2, 1].map((round) => createRound(drawRequests(50), drawRequests(200), { round }));
+    expect(compare(...rounds).others?.estimates?.total_samples.error).toBeCloseTo(40);
+  });
+
+  it('withholds the other members if only noise remains', () =>
+    expect(compare(createRound(drawRequests(2000), []))).toMatchObject({ others: null, differences: {} }));
+});

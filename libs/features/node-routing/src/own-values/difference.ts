@@ -1,0 +1,132 @@
+/**
+ * Measures the difference between two profiles of a model. A profile describes the requests that took place, so its
+ * intervals mostly omit sampling error. Two equal workloads differ by chance, so this module adds that error.
+ */
+import { type FieldSpec } from '@secagg/schema';
+import {
+  decodeHistogram,
+  estimateQuantile,
+  findHistogram,
+  getDenominator,
+  type ModelProfile,
+  rateError,
+  readKnotCounts,
+  readPercentile,
+} from '@secagg/schema/internal';
+
+/** With fewer values, a skewed latency or cost has no reliable interval. */
+const MIN_SKEWED_VALUES = 20;
+
+/** A profile, with the totals from which it was decoded. */
+export interface Side {
+  readonly profile: ModelProfile;
+  readonly fields: readonly FieldSpec[];
+  readonly sums: Float64Array;
+  readonly noiseVariance: number;
+}
+
+export interface Difference {
+  readonly value: number;
+  /** The 95% interval. An unknown bound is infinite. */
+  readonly low: number;
+  readonly high: number;
+  /** The difference in standard errors. */
+  readonly score: number;
+  readonly ownCount: number;
+}
+
+/** A value, and the distances to the ends of its 95% interval. */
+interface Reading {
+  readonly value: number;
+  readonly below: number;
+  readonly above: number;
+  readonly count: number;
+}
+
+const MEANS = {
+  success_rate: 'successes',
+  quality_score: 'quality',
+  avg_latency: 'latency',
+  cost_efficiency: 'cost',
+} as const;
+const MEDIANS = { latency_p50: 'latency', speed_p50: 'speed' } as const;
+
+type Mean = keyof typeof MEANS;
+type Median = keyof typeof MEDIANS;
+
+const isMedian = (quantity: string): quantity is Median => quantity in MEDIANS;
+
+/** Prefers the median latency, because noise hides the slow requests of the other members but not the gateway's own. */
+export const listComparedQuantities = (fields: readonly FieldSpec[]): (Mean | Median)[] => [
+  'success_rate',
+  'quality_score',
+  findHistogram(fields, 'latency') ? 'latency_p50' : 'avg_latency',
+  'cost_efficiency',
+  'speed_p50',
+];
+
+function readHistogram({ fields, sums, noiseVariance }: Side, measure: string) {
+  const histogram = findHistogram(fields, measure);
+  if (!histogram) return undefined;
+  const { knots, scale } = histogram;
+  const estimate = decodeHistogram(knots, readKnotCounts(histogram, sums, 0), Math.sqrt(noiseVariance) / scale);
+  return estimate && { ...estimate, knots };
+}
+
+/** The rank of a sample's median has a standard error of 0.5 / sqrt(n). */
+function readMedian(side: Side, quantity: Median): Reading | undefined {
+  const [median, histogram] = [readPercentile(side.profile, quantity), readHistogram(side, MEDIANS[quantity])];
+  if (!median || !histogram || histogram.count < MIN_SKEWED_VALUES) return undefined;
+  const { value, low, high } = median;
+  const { knots, shares, count } = histogram;
+  const [lower, upper] = [-1, 1].map((sign) => estimateQuantile(knots, shares, 0.5 + sign / Math.sqrt(count)));
+  return {
+    value,
+    below: Math.hypot(value - low, value - lower),
+    above: Math.hypot(high - value, upper - value),
+    count,
+  };
+}
+
+/** Returns the number of values and their coefficient of variation, which is assumed to be 1 without a histogram. */
+function readSpread(side: Side, quantity: Mean): { count: number; variation: number } {
+  const { fields, sums } = side;
+  const histogram = readHistogram(side, MEANS[quantity]);
+  if (histogram) {
+    const { knots, shares, mean, count } = histogram;
+    const variance = shares.reduce((sum, share, i) => sum + share * (knots[i] - mean) ** 2, 0);
+    return { count, variation: mean > 0 ? Math.sqrt(variance) / mean : 0 };
+  }
+  const at = fields.findIndex(({ name }) => name === getDenominator(MEANS[quantity], fields));
+  return { count: at < 0 ? 0 : sums[at] / fields[at].scale, variation: 1 };
+}
+
+/** @param other A small sample often lacks the rare large values, so the other side's spread is a lower limit. */
+function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined {
+  const estimate = side.profile.estimates?.[quantity];
+  if (!estimate) return undefined;
+  const { value, error: known = 0 } = estimate;
+  const { count, variation } = readSpread(side, quantity);
+  const withError = (error: number): Reading => ({ value, below: 2 * error, above: 2 * error, count });
+  // A success rate already includes its sampling error. A score varies at most as much as a rate with the same mean.
+  if (quantity === 'success_rate') return withError(known);
+  if (quantity === 'quality_score') return withError(rateError(value, known, count));
+  if (count < MIN_SKEWED_VALUES) return undefined;
+  const otherDeviation = (other.profile.estimates?.[quantity]?.value ?? 0) * readSpread(other, quantity).variation;
+  return withError(Math.hypot(known, Math.max(value * variation, otherDeviation) / Math.sqrt(count)));
+}
+
+/**
+ * Combines two intervals that can be asymmetric (R. G. Newcombe, Statistics in Medicine 17, 1998, method 10).
+ * Returns undefined if either side has too little data.
+ */
+export function measureDifference(own: Side, others: Side, quantity: Mean | Median): Difference | undefined {
+  const read = (side: Side, other: Side): Reading | undefined =>
+    isMedian(quantity) ? readMedian(side, quantity) : readMean(side, other, quantity);
+  const [a, b] = [read(own, others), read(others, own)];
+  if (!a || !b) return undefined;
+  const value = a.value - b.value;
+  const [below, above] = [Math.hypot(a.below, b.above), Math.hypot(a.above, b.below)];
+  const score = value === 0 ? 0 : (2 * value) / (value > 0 ? below : above);
+  return { value, low: value - below, high: value + above, score, ownCount: a.count };
+}
