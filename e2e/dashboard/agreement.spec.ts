@@ -159,12 +159,22 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       const button = page.getByRole('button', { name: model });
       await button.click();
       expectRow(await page.getByRole('row').filter({ has: button }).getByRole('cell').allTextContents(), model);
-      expectRow(await page.locator('.model-details td').allTextContents(), model);
+      expectRow(
+        await page
+          .getByRole('group', { name: `Tasks of ${model}` })
+          .getByRole('cell')
+          .allTextContents(),
+        model,
+      );
     }
-    if (service === 'coordinator') await page.getByText('Results by task').click();
     const heatMap = page.getByRole('region', { name: 'Models by task' });
-    await heatMap.getByLabel('Measure').selectOption('avg_latency');
-    for (const name of [/atlas-mini at least/, /atlas-pro .*±/]) await heatMap.getByRole('row', { name }).waitFor();
+    if (service === 'coordinator') {
+      await page.getByText('Results by task').click();
+      await heatMap.getByLabel('Measure').selectOption('avg_latency');
+      for (const name of [/atlas-mini at least/, /atlas-pro .*±/]) await heatMap.getByRole('row', { name }).waitFor();
+    }
+    // A node hides the map, because this fleet has only one task.
+    expect(await heatMap.count()).toBe(Number(service === 'coordinator'));
     await page.context().close();
   });
 });

@@ -104,7 +104,7 @@ withBrowser('the dashboard', () => {
       router.page,
       'It has not participated in a round yet.',
       'No charges yet',
-      'No estimates by task yet',
+      'Your gateway has not reported any requests yet',
     );
     expect(await findPageProblems(router.page, 'router-empty')).toEqual([]);
   });
@@ -266,7 +266,14 @@ withBrowser('the dashboard', () => {
       'Models by task',
       'Collecting a baseline',
     );
+    const model = router.page.getByRole('button', { name: 'atlas-pro' });
+    await model.click();
+    await router.page
+      .getByRole('group', { name: 'Your values next to' })
+      .getByRole('row', { name: /^Success.*to/ })
+      .waitFor();
     expect(await findPageProblems(router.page, 'router')).toEqual([]);
+    await model.click();
   });
 
   it('repaints the chart when the colour scheme changes', async () => {

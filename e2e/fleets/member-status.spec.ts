@@ -97,12 +97,17 @@ async function runRound(contributors: readonly string[]): Promise<string> {
   });
 }
 
-async function expectPage(url: string, verdict: string, screenshot: string): Promise<void> {
+async function expectPage(
+  url: string,
+  verdict: string,
+  screenshot: string,
+  table = 'Models across the fleet',
+): Promise<void> {
   if (!browser) return;
   const page = await browser.newPage();
   await page.goto(url);
   await page.getByRole('status').getByText(verdict).waitFor({ timeout: WAIT_MS });
-  await page.getByText('Models across the fleet').waitFor({ timeout: WAIT_MS });
+  await page.getByRole('group', { name: table }).waitFor({ timeout: WAIT_MS });
   const { SCREENSHOTS } = process.env;
   if (SCREENSHOTS) await page.screenshot({ path: `${SCREENSHOTS}/${screenshot}.png`, fullPage: true });
   await page.close();
@@ -156,7 +161,8 @@ it('points a new member to round result', async () => {
   for (const text of [(await runAsMember('berlin', 'status')).out, await readNode('/v1/signal')])
     expect(text).toContain('`secagg round result`');
   expect((await readStatus()).results).toMatchObject({ last: null, is_overdue: false });
-  await expectPage(`${urls.berlin}/dashboard/`, 'This router', 'member-new');
+  await report('berlin', 'm', 10);
+  await expectPage(`${urls.berlin}/dashboard/`, 'This router', 'member-new', 'Your own values');
 });
 
 // The Date header, which doctor checks, does not follow the test's clock, so this test precedes the first skip.

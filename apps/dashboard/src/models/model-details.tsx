@@ -5,19 +5,12 @@ import { type JSX } from 'preact';
 import { Chart } from '../parts/chart';
 import { formatDate } from '../parts/format';
 import { splitPair } from '../parts/measures';
-import { type Column, Table } from '../parts/table';
+import { Table } from '../parts/table';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
 import { Distribution, findRange } from './distribution';
-import {
-  COLUMNS,
-  type ColumnName,
-  findPrimary,
-  listColumns,
-  listTaskRows,
-  type Order,
-  type Row,
-  sortRows,
-} from './rows';
+import { OwnComparisonTable } from './own-comparison';
+import { findPrimary, listColumns, listTaskRows, type Order, sortRows } from './rows';
+import { buildValueColumn } from './value-column';
 import { type Series } from './wording';
 
 const CHARTS: Readonly<Record<Series['measure'], { title: string; factor: number; min?: number; max?: number }>> = {
@@ -27,30 +20,15 @@ const CHARTS: Readonly<Record<Series['measure'], { title: string; factor: number
   comparison: { title: 'Net win rate (%)', factor: 100, min: -1, max: 1 },
 };
 
-/** @param primary The only column of values that a phone shows. */
-export const buildValueColumn = (column: ColumnName, primary: ColumnName): Column<Row> => ({
-  title: COLUMNS[column].title,
-  kind: column === primary ? 'number' : 'number secondary',
-  cell: ({ cells: { [column]: cell } }) => {
-    if (!cell) return '–';
-    const [value, interval] = cell.text.split(/(?= [±(])/);
-    return (
-      <>
-        {value}
-        <small>{cell.detail ?? interval}</small>
-      </>
-    );
-  },
-});
-
 interface Props {
   readonly model: string;
   readonly report: RegressionReport;
   readonly result: PublishedSignal | undefined;
   readonly order: Order;
+  readonly hasOwnValues?: boolean | undefined;
 }
 
-export function ModelDetails({ model, report, result, order }: Props): JSX.Element {
+export function ModelDetails({ model, report, result, order, hasOwnValues }: Props): JSX.Element {
   const measures = report.models.find((entry) => entry.model === model)?.measures ?? [];
   const histories = measures.filter(({ trend }) => trend.length > 1);
   const findStart = ({ measure }: Series): string | undefined =>
@@ -60,6 +38,13 @@ export function ModelDetails({ model, report, result, order }: Props): JSX.Eleme
   const range = findRange(profiles.map((entry) => entry.latency_distribution ?? []));
   return (
     <div class="model-details">
+      {hasOwnValues && result?.pooled?.models ? (
+        <OwnComparisonTable
+          model={model}
+          rounds={result.pooled.rounds.length + result.pooled.skipped.length}
+          latestRound={result.signal.aggregation_round}
+        />
+      ) : null}
       <div class="model-charts">
         {histories.map((series) => (
           <History key={series.measure} series={series} worseSince={findStart(series)} />

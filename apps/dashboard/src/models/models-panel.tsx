@@ -3,7 +3,7 @@ import { describeDetection, describeRegression } from '@secagg/regressions';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
 import { formatDate } from '../parts/format';
-import { Empty, Loaded, Panel, Sign } from '../parts/panel';
+import { Empty, Loaded, Panel, Sign, Status } from '../parts/panel';
 import { type ModelsProps, ModelsTable } from './models-table';
 import { listNotes, summarise } from './wording';
 
@@ -43,19 +43,30 @@ function Models({ report, isOutdated, ...source }: Props) {
       </>
     );
   const { tone, text } = summarise(report, isOutdated);
+  // Only a finding or an outdated result comes before the table.
+  const hasNews = isOutdated || report.regressions.length > 0 || Boolean(report.collapsed_traffic?.length);
   return (
     <>
-      <p class={`verdict ${tone}`}>
-        <Sign tone={tone} />
-        {text}
-      </p>
-      {report.regressions.map(describeRegression).map((sentence) => (
-        <p key={sentence} class="since finding">
-          {sentence}
-        </p>
-      ))}
-      {isOutdated ? null : <p class="since">{describeDetection(report)}</p>}
+      {hasNews ? (
+        <>
+          <p class={`verdict ${tone}`}>
+            <Sign tone={tone} />
+            {text}
+          </p>
+          {report.regressions.map(describeRegression).map((sentence) => (
+            <p key={sentence} class="since finding">
+              {sentence}
+            </p>
+          ))}
+          {isOutdated ? null : <p class="since">{describeDetection(report)}</p>}
+        </>
+      ) : null}
       <ModelsTable report={report} {...source} />
+      {hasNews ? null : (
+        <p class="detection">
+          <Status tone={tone}>{text}</Status> <span>{describeDetection(report)}</span>
+        </p>
+      )}
       {notes}
     </>
   );

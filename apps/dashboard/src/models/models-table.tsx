@@ -16,7 +16,7 @@ import { formatCount, formatDate, formatRounds, LIMIT_NOTE } from '../parts/form
 import { Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
-import { buildValueColumn, ModelDetails } from './model-details';
+import { ModelDetails } from './model-details';
 import { countRounds, type Period, PERIOD_LABELS } from './periods';
 import {
   COLUMNS,
@@ -28,6 +28,7 @@ import {
   type Row,
   sortRows,
 } from './rows';
+import { buildValueColumn } from './value-column';
 import { describeSparseModels } from './wording';
 
 /** The most that a service pools. */
@@ -40,9 +41,11 @@ export interface ModelsProps {
   readonly signalPath: string | undefined;
   /** The values are fetched again when this round changes. */
   readonly round: number | undefined;
+  /** Whether the service is a node, which can compare its gateway with the other members. */
+  readonly hasOwnValues?: boolean;
 }
 
-export function ModelsTable({ report, signalPath, round }: ModelsProps): JSX.Element {
+export function ModelsTable({ report, signalPath, round, hasOwnValues }: ModelsProps): JSX.Element {
   const [period, setPeriod] = useState<Period>('week');
   const [order, setOrder] = useState(orderBestFirst('total_samples'));
   const [selected, setSelected] = useState<string>();
@@ -53,7 +56,7 @@ export function ModelsTable({ report, signalPath, round }: ModelsProps): JSX.Ele
   const isPart = available !== undefined && count < available.rounds.length + available.skipped.length;
   const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, UNTIL_CHANGED, version);
   const shown = isPart ? part : all;
-  const view = { report, order, selected, onOrder: setOrder, onSelect: setSelected };
+  const view = { report, order, selected, hasOwnValues, onOrder: setOrder, onSelect: setSelected };
   return (
     <div class="model-results">
       {available?.models ? (
@@ -85,11 +88,12 @@ interface RowsProps {
   readonly result?: PublishedSignal;
   readonly order: Order;
   readonly selected: string | undefined;
+  readonly hasOwnValues: boolean | undefined;
   readonly onOrder: (order: Order) => void;
   readonly onSelect: (model: string | undefined) => void;
 }
 
-function Rows({ report, result, order: chosen, selected, onOrder, onSelect }: RowsProps): JSX.Element {
+function Rows({ report, result, order: chosen, selected, hasOwnValues, onOrder, onSelect }: RowsProps): JSX.Element {
   const isWorse = ({ name }: Row): boolean => report.regressions.some(({ model }) => model === name);
   const isListed = (row: Row): boolean => isWorse(row) || listColumns([row]).length > 0;
   const models = listModelRows(report, result?.pooled?.models);
@@ -139,7 +143,9 @@ function Rows({ report, result, order: chosen, selected, onOrder, onSelect }: Ro
         rows={sortRows(rows, order).slice(0, MAX_MODELS)}
         keyOf={({ name }) => name}
         noteOf={({ name }) =>
-          name === selected ? <ModelDetails model={name} report={report} result={result} order={order} /> : undefined
+          name === selected ? (
+            <ModelDetails model={name} report={report} result={result} order={order} hasOwnValues={hasOwnValues} />
+          ) : undefined
         }
         columns={[
           { title: 'Model', kind: 'head', cell: renderName, ...sortBy('name') },
@@ -150,6 +156,7 @@ function Rows({ report, result, order: chosen, selected, onOrder, onSelect }: Ro
         {rows.length > MAX_MODELS
           ? `The table shows the first ${MAX_MODELS} of ${formatCount(rows.length)} models. `
           : ''}
+        {hasOwnValues && result?.pooled?.models ? 'Select a model to compare it with your own values. ' : ''}
         {explainColumns(columns, result)}
       </p>
       {sparseNote}

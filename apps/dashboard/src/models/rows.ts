@@ -84,6 +84,11 @@ const buildRow = (name: string, read: (column: ColumnName) => Cell | undefined):
   cells: Object.fromEntries(NAMES.map((column) => [column, read(column)])),
 });
 
+export const toProfileRow = (profile: ModelProfile): Row =>
+  buildRow(profile.model, (column) =>
+    column === 'comparison' ? undefined : toCell(column, readProfile(profile, column)),
+  );
+
 /** @param profiles Absent if the rounds have no sums, in which case all values come from the report. */
 export function listModelRows({ models }: RegressionReport, profiles: readonly ModelProfile[] | undefined): Row[] {
   const profilesByModel = new Map(profiles?.map((profile) => [profile.model, profile]));

@@ -9,6 +9,8 @@ export interface HeatCell {
   readonly model: string;
   readonly task: string;
   readonly estimate: Estimate;
+  /** Whether the gateway's own estimate has replaced one that includes the fleet. */
+  readonly isOwn?: boolean;
 }
 
 /** The number of shades in the style sheet. */
@@ -28,6 +30,7 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
     );
   const [models, tasks] = [listNames(cells.map(({ model }) => model)), listNames(cells.map(({ task }) => task))];
   const byPair = new Map(cells.map(({ model, task, estimate }) => [`${model}:${task}`, estimate]));
+  const ownPairs = new Set(cells.filter(({ isOwn }) => isOwn).map(({ model, task }) => `${model}:${task}`));
   const { limit, max } = getBounds(measure, [...byPair.values()]);
   const isComparable = (estimate: Estimate): boolean => isKnown(estimate, limit) && estimate.atLeast === undefined;
   const known = cells.filter(({ estimate }) => isComparable(estimate));
@@ -55,6 +58,7 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
                   return (
                     <td key={task} class={estimate && isComparable(estimate) ? getShade(estimate) : 'unknown'}>
                       {estimate ? formatEstimate(estimate, limit, max) : 'no data'}
+                      {ownPairs.has(`${model}:${task}`) ? ' (yours)' : ''}
                     </td>
                   );
                 })}
@@ -65,6 +69,7 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
       </div>
       <p class="note">
         Within each task, a stronger colour is better. Margins are 95% intervals.
+        {ownPairs.size > 0 ? ' "Yours" marks a value from only your requests, which contradict the fleet\'s.' : ''}
         {measure === 'cost_efficiency' ? ` ${COST_NOTE}` : ''}
         {cells.some(({ estimate }) => estimate.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
         {models.length > MAX_MODELS || tasks.length > MAX_TASKS

@@ -1,6 +1,6 @@
 /** Shows what the node believes about each model and task, from all rounds and its own requests. */
 import { type Prior, type PriorsPack, type PublishedSignal, type TrendMeasure } from '@secagg/client';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { type Estimate } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
@@ -22,6 +22,11 @@ export function EstimatesPanel({ latest, isStandalone }: Props) {
   const [kind, setKind] = useState<PriorsPack['kind']>('private');
   const pack = usePolled<PriorsPack>(`/v1/priors?kind=${kind}`, POLL_MS, latest?.signal.aggregation_round);
   const measure = chosen ?? (pack.data?.priors.some(({ quality }) => quality) ? 'quality_score' : 'success_rate');
+  // With one task, the map would repeat the table of models, which only a standalone node lacks.
+  const tasks = new Set(pack.data?.priors.filter(hasRequests).map(({ task }) => task));
+  const isNeeded = useRef(isStandalone);
+  if (kind === 'private' && pack.data) isNeeded.current = isStandalone || tasks.size > 1;
+  if (!isNeeded.current) return null;
   return (
     <Panel
       id="estimates"
@@ -40,17 +45,25 @@ export function EstimatesPanel({ latest, isStandalone }: Props) {
   );
 }
 
-/** Omits the pairs without requests. Their priors only repeat what the node knows from other tasks. */
+/** The prior of a pair without requests only repeats what the node knows from other tasks. */
+const hasRequests = (prior: Prior): boolean => prior.own_requests > 0 || prior.rounds > prior.rounds_withheld;
+
+const PRIOR_MEASURES = {
+  success_rate: 'success',
+  quality_score: 'quality',
+  avg_latency: 'latency',
+  cost_efficiency: 'cost',
+};
+
 const listCells = (priors: readonly Prior[], measure: TrendMeasure, latest: Props['latest']): HeatCell[] =>
-  priors.flatMap((prior) => {
-    const hasRequests = prior.own_requests > 0 || prior.rounds > prior.rounds_withheld;
-    const estimate = hasRequests ? readEstimate(prior, measure) : undefined;
+  priors.filter(hasRequests).flatMap((prior) => {
+    const estimate = readEstimate(prior, measure);
     if (!estimate) return [];
     const { model, task } = prior;
-    const isFleetLatency = measure === 'avg_latency' && prior.rounds > prior.rounds_withheld;
-    return [
-      { model, task, estimate: isFleetLatency ? markLowerBound(estimate, latest, `${model}:${task}`) : estimate },
-    ];
+    const isOwn = prior.own_measures?.includes(PRIOR_MEASURES[measure]) === true;
+    const isFleetLatency = measure === 'avg_latency' && !isOwn && prior.rounds > prior.rounds_withheld;
+    const shown = isFleetLatency ? markLowerBound(estimate, latest, `${model}:${task}`) : estimate;
+    return [{ model, task, estimate: shown, isOwn }];
   });
 
 function readEstimate(prior: Prior, measure: TrendMeasure): Estimate | undefined {

@@ -17,6 +17,7 @@ import { PageHeader, type PageProps } from '../parts/page-header';
 import { Details } from '../parts/panel';
 import { type DueItem, renderInlineCode, Verdict } from '../parts/verdict';
 import { EstimatesPanel } from './estimates-panel';
+import { OwnValuesPanel } from './own-values-panel';
 import { RecommendationPanel } from './recommendation-panel';
 import { SavingsPanel } from './savings-panel';
 import { TrafficPanel } from './traffic-panel';
@@ -52,6 +53,8 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const comparisons = status?.comparisons as Recommendations | undefined;
   const isMember = status !== undefined && !status.standalone;
   const report = usePolled<RegressionReport>(isMember ? '/v1/regressions' : undefined, REPORT_POLL_MS, latest);
+  // Rounds that withheld every pair can still support a regression report together.
+  const awaitsResult = isMember && latest === undefined && !report.data?.models.some(({ measures }) => measures.length);
   // A node that only compares models or contributes to a fleet has nothing to report about routing.
   const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
   return (
@@ -70,12 +73,14 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
               {status.results && renderInlineCode(status.results.summary)} {describeRequests(status)}{' '}
               {describeMembership(status, now)}
             </Verdict>
-            {isMember ? (
+            {awaitsResult ? <OwnValuesPanel /> : null}
+            {isMember && !awaitsResult ? (
               <ModelsPanel
                 report={report}
                 signalPath={latest === undefined ? undefined : '/v1/signal'}
                 round={latest}
                 isOutdated={status.results?.is_overdue === true}
+                hasOwnValues
               />
             ) : null}
             <div class="grid">

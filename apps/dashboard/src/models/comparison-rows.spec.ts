@@ -1,0 +1,37 @@
+import { type ModelProfile, type OwnDifference } from '@secagg/schema/internal';
+import { listComparisonRows } from './comparison-rows';
+
+const createProfile = (success: number, latency: number): ModelProfile => ({
+  model: 'm',
+  total_samples: 500,
+  estimates: {
+    success_rate: { value: success, error: 0.01, low: success - 0.02, high: success + 0.02 },
+    avg_latency: { value: latency, error: 0.1, low: latency - 0.2, high: latency + 0.2 },
+  },
+});
+
+const listRows = (differences: Record<string, OwnDifference>) =>
+  listComparisonRows({
+    model: 'm',
+    rounds: [1],
+    own: createProfile(0.9, 2),
+    others: createProfile(0.96, 5),
+    differences,
+  });
+
+it('marks a lower success rate as worse, and a lower latency as better', () =>
+  expect(
+    listRows({
+      success_rate: { value: -0.06, low: -0.088, high: -0.032, is_clear: true },
+      avg_latency: { value: -3, low: -3.28, high: -2.72, is_clear: true },
+    }),
+  ).toMatchObject([
+    { own: { text: '90 ± 2' }, difference: { text: '−6 (−9 to −3)' }, mark: { isWorse: true } },
+    { others: { text: '5.0 ± 0.2' }, difference: { text: '−3.0 (−3.3 to −2.7)' }, mark: { isWorse: false } },
+  ]));
+
+it('shows only the known bound of a difference', () =>
+  expect(listRows({ avg_latency: { value: -3, low: null, high: 1, is_clear: false } })[1]).toMatchObject({
+    difference: { text: 'at most +1' },
+    mark: undefined,
+  }));
