@@ -33,7 +33,7 @@ it('does not pool the two definitions', () => {
 
 it('does not count failures as requests that lack a latency', () => {
   const counts = readRequestCounts(signed, after.source.sums);
-  expect(counts.map(({ without }) => without)).toEqual([undefined, 'quality', 'cost']);
+  expect(counts.flatMap(({ without }) => without ?? [])).toEqual(['quality', 'cost']);
 });
 
 it('bounds the distance between any two requests of a pair', () => {

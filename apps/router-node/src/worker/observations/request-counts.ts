@@ -2,9 +2,14 @@
 import { type RoundLayout } from '@secagg/schema';
 import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
 
+/** Few gateways report these measures, so one router can supply all of them even if many routers use the pair. */
+const RARE_MEASURES = ['quality', 'cost'] as const;
+
 export interface RequestCounts {
-  /** The measure that these requests lack, or undefined if all requests are counted. */
+  /** The measure that these requests lack. If it and `having` are undefined, all requests are counted. */
   readonly without?: string;
+  /** The measure that these requests have. */
+  readonly having?: (typeof RARE_MEASURES)[number];
   /** The number of requests of each model–task pair. */
   readonly counts: Float64Array;
   /** The standard error of a count if each coordinate has noise with a standard deviation of one unit. */
@@ -16,19 +21,25 @@ export function readRequestCounts(
   { keys, fields }: Pick<RoundLayout, 'keys' | 'fields'>,
   vector: ArrayLike<number>,
 ): RequestCounts[] {
-  return [undefined, ...CONTINUOUS_MEASURE_NAMES].flatMap((without) => {
-    // These requests are the failures, whose latency every router omits.
-    if (without === 'latency' && omitsFailedLatencies(fields)) return [];
-    const terms = fields.flatMap(({ name, scale }, offset) => {
-      if (name === 'samples') return { offset, weight: 1 / scale };
-      return name === `${without}_samples` || name === `${without}_knot` ? { offset, weight: -1 / scale } : [];
-    });
-    if (terms.length < (without ? 2 : 1)) return [];
-    const counts = Float64Array.from(keys, (key, k) =>
+  const listTerms = (names: readonly string[], sign = 1) =>
+    fields.flatMap(({ name, scale }, offset) => (names.includes(name) ? { offset, weight: sign / scale } : []));
+  const listMeasured = (measure: string, sign = 1) => listTerms([`${measure}_samples`, `${measure}_knot`], sign);
+  const add = (terms: ReturnType<typeof listTerms>): Pick<RequestCounts, 'counts' | 'unitError'> => ({
+    counts: Float64Array.from(keys, (key, k) =>
       isWatchKey(key)
         ? 0
         : terms.reduce((sum, { offset, weight }) => sum + weight * vector[k * fields.length + offset], 0),
-    );
-    return { without, counts, unitError: Math.hypot(...terms.map(({ weight }) => weight)) };
+    ),
+    unitError: Math.hypot(...terms.map(({ weight }) => weight)),
   });
+  const all = listTerms(['samples']);
+  if (all.length === 0) return [];
+  const isCounted = (measure: string): boolean => listMeasured(measure).length > 0;
+  // The requests without a latency are then the failures, whose latency every router omits.
+  const optional = CONTINUOUS_MEASURE_NAMES.filter((name) => name !== 'latency' || !omitsFailedLatencies(fields));
+  return [
+    add(all),
+    ...optional.filter(isCounted).map((without) => ({ without, ...add([...all, ...listMeasured(without, -1)]) })),
+    ...RARE_MEASURES.filter(isCounted).map((having) => ({ having, ...add(listMeasured(having)) })),
+  ];
 }
