@@ -1,5 +1,6 @@
 import { accumulate, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { buildRegressionReport } from './report';
 import { buildTables } from './series';
 import { type RoundSummary, summariseRound } from './summary';
 
@@ -21,4 +22,41 @@ it('treats a closed pair like one that the catalogue lacks', () => {
   const omitSummaries = (name: string, value: unknown): unknown =>
     name === 'rounds' ? undefined : value instanceof Map ? [...value] : value;
   expect(JSON.stringify(build(KEYS), omitSummaries)).toBe(JSON.stringify(build(['a:general']), omitSummaries));
+});
+
+describe('after 20 rounds with an easy and a hard task', () => {
+  const layout = { keys: ['a:easy', 'a:hard'], fields, max_requests_per_router: 50_000 } as RoundLayout;
+
+  /** A count of zero leaves the pair closed. */
+  function summariseTasks(easy: number, hard: number): RoundSummary {
+    const rows = [
+      ...Array.from({ length: easy }, () => ({ model: 'a', task: 'easy', success: true, latency_s: 1, quality: 0.9 })),
+      ...Array.from({ length: hard }, (_, i) => ({
+        model: 'a',
+        task: 'hard',
+        success: i % 2 > 0,
+        latency_s: 9,
+        quality: 0.4,
+      })),
+    ];
+    const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance: 1e11 } as const;
+    return summariseRound({ round: 0, timeMs: 0, participants: 5, layout, source });
+  }
+
+  function report(easy: number, hard: number) {
+    const [usual, recent] = [summariseTasks(12_000, 1200), summariseTasks(easy, hard)];
+    const rounds = Array.from({ length: 24 }, (_, i) => ({ ...(i < 20 ? usual : recent), round: i + 1, timeMs: i }));
+    return buildRegressionReport(rounds);
+  }
+
+  it.each([
+    ['the easy task closes', 0, 1200],
+    ['both tasks close', 0, 0],
+  ])('reports no regression and no collapse if %s', (_, easy, hard) => {
+    expect(report(easy, hard)).toMatchObject({ regressions: [], ended: [], collapsed_traffic: [] });
+  });
+
+  it('reports the collapse of the task that remains open', () => {
+    expect(report(1200, 0).collapsed_traffic).toMatchObject([{ model: 'a', usual_requests: 12_000 }]);
+  });
 });

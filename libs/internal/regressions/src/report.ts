@@ -156,7 +156,7 @@ export function buildRegressionReport(
     ),
     collapsed_traffic: tables
       .filter(({ measure }) => measure === 'success')
-      .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table.rounds, points))),
+      .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table, points))),
     detectable_loss: findDetectableLoss(listed.models),
     ...listed,
     all_models: combineModels(tables),
