@@ -45,7 +45,6 @@ export function formatResultTable(served: PublishedSignal, layout: Layout): stri
     ...formatPairs(served, layout),
     ...describeWithheldPairs(served.withheld),
     ...(closed ? [closed] : []),
-    ...(served.pooled?.open_rounds ? ["A pair's values cover only the rounds in which enough routers used it."] : []),
     ...(skipped.length > 0
       ? [`Rounds not pooled because of other settings or robust groups: ${skipped.join(', ')}.`]
       : []),

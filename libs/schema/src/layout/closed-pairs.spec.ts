@@ -51,3 +51,10 @@ it('names the closed models in one line', () => {
   );
   expect(describeClosedPairs({ ...first, withheld: [] })).toBeUndefined();
 });
+
+it('states how many rounds a pooled pair covers', () => {
+  const pooled = { rounds: [2, 1], open_rounds: countOpenRounds(rounds) };
+  expect(describeClosedPairs({ ...decodeTotals(layout, addRounds(rounds), header), pooled })).toBe(
+    'Not decrypted, because too few routers used them: b. Only some rounds had enough routers for a:rare (1 of 2).',
+  );
+});

@@ -118,16 +118,35 @@ export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal
   return [...closed];
 }
 
-/** Names the closed models, and counts the closed pairs of other models. Returns undefined if no pair is closed. */
-export function describeClosedPairs(result: Pick<DecodedSums, 'signal' | 'withheld'>): string | undefined {
+interface ClosedPairs extends Pick<DecodedSums, 'signal' | 'withheld'> {
+  readonly pooled?: { readonly rounds: readonly number[]; readonly open_rounds?: Readonly<Record<string, number>> };
+}
+
+const limitNames = (names: readonly string[]): string[] => [
+  ...names.slice(0, MAX_CLOSED_NAMES),
+  ...(names.length > MAX_CLOSED_NAMES ? [`${names.length - MAX_CLOSED_NAMES} more`] : []),
+];
+
+/**
+ * Names the closed models, counts the closed pairs of other models, and states how many rounds a pooled pair covers if
+ * it was closed in some of them. Returns undefined if no pair is closed.
+ */
+export function describeClosedPairs(result: ClosedPairs): string | undefined {
   const models = listClosedModels(result);
   const { length: others } = result.withheld.filter(
     ({ key, reason }) => reason === 'few_routers' && !models.includes(getModel(key)),
   );
-  const parts = [
-    ...models.slice(0, MAX_CLOSED_NAMES),
-    ...(models.length > MAX_CLOSED_NAMES ? [`${models.length - MAX_CLOSED_NAMES} more`] : []),
+  const closed = [
+    ...limitNames(models),
     ...(others > 0 ? [`${others} ${others === 1 ? 'task' : 'tasks'} of the open models`] : []),
   ];
-  return parts.length > 0 ? `Not decrypted, because too few routers used them: ${parts.join(', ')}.` : undefined;
+  const { rounds = [], open_rounds: openRounds = {} } = result.pooled ?? {};
+  const partial = Object.entries(openRounds)
+    .sort(([, a], [, b]) => a - b)
+    .map(([key, count]) => `${key} (${count} of ${rounds.length})`);
+  const sentences = [
+    ...(closed.length > 0 ? [`Not decrypted, because too few routers used them: ${closed.join(', ')}.`] : []),
+    ...(partial.length > 0 ? [`Only some rounds had enough routers for ${limitNames(partial).join(', ')}.`] : []),
+  ];
+  return sentences.length > 0 ? sentences.join(' ') : undefined;
 }
