@@ -38,6 +38,10 @@ tests:
           series: 'secure_agg_rounds_put_off{job="secagg-coordinator", cluster="a", reason="budget"}',
           values: '1x2880',
         }
+      - {
+          series: 'secure_agg_rounds_put_off{job="secagg-coordinator", cluster="a", reason="low_traffic"}',
+          values: '1x2880',
+        }
       - { series: 'federation_routers_suspected{job="secagg-coordinator", cluster="a"}', values: '0x2880' }
       - {
           series: 'secure_agg_expires_in_seconds{job="secagg-coordinator", instance="c", document="policy"}',

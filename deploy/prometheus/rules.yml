@@ -58,7 +58,7 @@ groups:
           summary: Only {{ $value }} committee members are online. Losing another may stop rounds.
 
       - alert: SecaggRoundsGiveNothing
-        expr: max by (cluster, reason) (secure_agg_rounds_put_off{reason!="budget"}) == 1
+        expr: max by (cluster, reason) (secure_agg_rounds_put_off{reason!~"budget|low_traffic"}) == 1
         for: 1d
         labels: { severity: ticket }
         annotations:

@@ -2,6 +2,7 @@
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { auditAfterPresence, auditPresence } from './auditor/audit-round';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
+export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
 export { assemblePresence, assembleTranscript } from './core/coordinator/transcripts';
 export { BACKDATED_MS, predates } from './core/fleet/enrolment';
@@ -23,7 +24,7 @@ export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';
 export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
-export { getPresenceThreshold, planPairMinimum } from './core/round/pair-minimum';
+export { getPresenceThreshold, listOpenPairs, planPairMinimum } from './core/round/pair-minimum';
 export { getWaitFactor } from './core/round/committee-time';
 export { PREPARATION_MS } from './core/round/preparation-time';
 export { getSampling, PPM } from './core/round/privacy';

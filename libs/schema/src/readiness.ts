@@ -54,5 +54,5 @@ export interface NotReady<Reason extends string = string> {
  * The reasons for deferring a scheduled round. They appear in the coordinator's status and as labels of
  * `secure_agg_rounds_put_off`, and are never renamed.
  */
-export const putOffReasons = ['too_few_routers', 'no_decision', 'all_withheld', 'budget'] as const;
+export const putOffReasons = ['too_few_routers', 'no_decision', 'all_withheld', 'budget', 'low_traffic'] as const;
 export type PutOffReason = (typeof putOffReasons)[number];

@@ -1,6 +1,6 @@
 /** The `fleet policy` command. */
 import { command } from '../command';
-import { fleetDir } from '../authority/directory/fleet-lookup';
+import { clusterName, fleetDir } from '../authority/directory/fleet-lookup';
 import { collectList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
@@ -20,6 +20,8 @@ export const fleetPolicyCommand = () =>
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
     'next',
-  ).action((options) =>
-    options.dryRun ? applyPolicyOptions(options) : options.dir.withLock(() => applyPolicyOptions(options)),
-  );
+  ).action((given) => {
+    // The coordinator's advice identifies a cluster by its hash.
+    const options = { ...given, cluster: given.cluster && clusterName(given.cluster, given.dir) };
+    return options.dryRun ? applyPolicyOptions(options) : options.dir.withLock(() => applyPolicyOptions(options));
+  });

@@ -14,6 +14,7 @@ import { checkOverdue } from '../rounds/overdue';
 import { checkParticipantLimit } from '../rounds/participant-limit';
 import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../rounds/periods';
 import { listScheduleProblems } from '../rounds/plan-problems';
+import { checkClosedPairs } from '../rounds/quiet-schedule';
 import { type RouteParts } from '../routes/route';
 import { type Attendance, checkAttendance } from './attendance';
 import { formatTime, toDue } from './due';
@@ -101,13 +102,14 @@ function assessCluster(
     if (facts.budget?.refusal?.code !== 'policy') found.unshift(...checkAttendance(attendance, withParties));
     // If several clusters admit every router, only the polls show which routers belong to this one.
     const routers = Math.max(countRouters(state.view, policy), attendance.connected);
-    found.push(...checkParticipantLimit(state.view, planned.plan, routers));
+    found.push(...checkParticipantLimit(state.view, planned.plan, routers), ...checkClosedPairs(state, planned));
     // A known cause has a better remedy than its symptom.
     if (!isBlockedByFleet && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
   }
   const isBlocked = isBlockedByFleet || found.some(isBroken);
   // Omit the advice to start a round, which would fail or repeat the remedy.
   const superseded = isBlocked ? ['ready_for_round', next?.deferral?.reason] : [];
+  if (found.some(({ reason }) => reason === 'pairs_closed')) superseded.push('all_withheld');
   const due = found
     .filter((problem) => isBroken(problem) || !superseded.includes(problem.reason))
     .map((problem) => toDue({ ...problem, cluster }));

@@ -133,6 +133,11 @@ describe('after a round without a result', () => {
     const rounds = [round({ phase: 'published', advice: { reason: 'all_withheld', detail: '', action: '' } })];
     expect(list({ rounds, isManual })).toMatchObject([{ severity }]);
   });
+
+  it('leaves the advice about closed pairs to the schedule', () => {
+    const rounds = [round({ phase: 'published', advice: { reason: 'all_withheld', detail: '', action: '' } })];
+    expect(list({ rounds, isQuiet: true })).toEqual([]);
+  });
 });
 
 it('bases its advice on the last finished round', () => {

@@ -119,6 +119,7 @@ async function describeCluster(
     isTooNoisy,
     isWatching: plan?.watch !== undefined,
     isManual: planned?.trigger.kind === 'manual',
+    isQuiet: due.some(({ reason }) => reason === 'low_traffic' || reason === 'pairs_closed'),
     absent: withParties && aborted?.absent ? { round: ended, ...aborted.absent } : undefined,
   };
   return {
@@ -157,6 +158,8 @@ export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   readonly isWatching?: boolean;
   /** True if only an operator starts rounds. */
   readonly isManual?: boolean;
+  /** True if the schedule's own advice explains why pairs are closed. */
+  readonly isQuiet?: boolean;
   /** The routers that did not contribute to a round that had too few. `ids` may omit some of them. */
   readonly absent?: { readonly round: number; readonly count: number; readonly ids: readonly string[] } | undefined;
 }
@@ -199,7 +202,8 @@ export function listClusterActions(facts: ClusterFacts): Due[] {
       action: "change the plan to fit these limits, or ask the nodes' owners to relax them",
     });
   // Omit the advice about missing participants if the nodes have already reported why they declined.
-  if (last?.advice && !(limits.length > 0 && last.advice.reason === 'insufficient_participants'))
+  const superseded = [limits.length > 0 && 'insufficient_participants', facts.isQuiet && 'all_withheld'];
+  if (last?.advice && !superseded.includes(last.advice.reason))
     found.push({
       ...last.advice,
       detail: `round ${last.round}: ${last.advice.detail}${formatAbsent(facts, last.round)}`,

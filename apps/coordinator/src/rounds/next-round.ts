@@ -5,7 +5,7 @@
  * - {@link waitsFor} feeds the metric that alerts are based on.
  * - {@link obstacles} gives the advice shown by the overview and `secagg status`.
  *
- * The decision uses only what the coordinator already knows: recent outcomes, the number of waiting routers, and the
+ * The decision uses only what the coordinator already knows: recent results, the number of waiting routers, and the
  * remaining budget. It reveals nothing about a gateway's load beyond the published results (see
  * docs/reference/rounds.md).
  *
@@ -22,6 +22,7 @@ import { findRetryTime } from './adaptive-minimum';
 import { getAccount, estimateNextCost } from './budget';
 import { getSamplingPpm, withActiveInterval } from './sampling';
 import { waitOfPhase } from './live-rounds';
+import { deferForTraffic } from './quiet-schedule';
 import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 export interface NextRound {
@@ -145,7 +146,9 @@ function waitForFirstResult(state: CoordinatorState, plan: ClusterPlan, everyMs:
   if (why === 'all_withheld' && (plan.watch || getSamplingPpm(state.view, plan) !== undefined)) return everyMs;
   const { budget, balance } = getAccount(state, policy, nowMs);
   const isCheap = budget.protects === 'event' || balance.spentUnits < MAX_EARLY_SPEND * budget.units;
-  return isCheap ? FIRST_WAIT_MS * 2 ** (times - 1) : Infinity;
+  const waitMs = isCheap ? FIRST_WAIT_MS * 2 ** (times - 1) : Infinity;
+  // An early round would close every pair again, and lose its requests.
+  return why === 'all_withheld' && policy.layout?.pairs?.minimum ? Math.max(waitMs, everyMs) : waitMs;
 }
 
 /** Returns why the next round is deferred, or undefined if it is due one interval after the last round. */
@@ -157,10 +160,11 @@ export function findDeferral(
 ): Deferral | undefined {
   const interval = withActiveInterval(state.view, plan, trigger);
   const { lastMs, nowMs } = situation;
-  const afterEmpty = deferAfterEmptyRounds(state, plan, interval, situation);
+  const forResults =
+    deferForTraffic(state, plan, interval, lastMs) ?? deferAfterEmptyRounds(state, plan, interval, situation);
   const forBudget = deferForBudget(state, plan, interval, lastMs, nowMs);
   // The longer deferral wins.
-  return forBudget && forBudget.untilMs > (afterEmpty?.untilMs ?? -Infinity) ? forBudget : afterEmpty;
+  return forBudget && forBudget.untilMs > (forResults?.untilMs ?? -Infinity) ? forBudget : forResults;
 }
 
 /** Backs off exponentially: each consecutive round without a usable result doubles the delay, up to the limit. */
@@ -308,8 +312,9 @@ function explainNoRound(facts: NextFacts): Found | undefined {
     return {
       reason: next.deferral.reason,
       detail: `the next round is deferred, because ${next.deferral.detail}`,
-      action: 'wait for it, or start a round now',
-      command: `secagg round start --cluster ${cluster}`,
+      ...(next.deferral.reason === 'low_traffic'
+        ? { action: 'wait for it; the period becomes shorter again when the traffic grows', severity: 'note' }
+        : { action: 'wait for it, or start a round now', command: `secagg round start --cluster ${cluster}` }),
     };
   // If the budget blocks the round, the number of waiting routers is irrelevant.
   if (budget?.refusal || next?.atMs !== undefined || waiting === null || isInProgress) return undefined;

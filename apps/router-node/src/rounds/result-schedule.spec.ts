@@ -83,6 +83,7 @@ describe('if the coordinator reports a deferral', () => {
   it.each([
     ['budget', 107],
     ['all_withheld', 107],
+    ['low_traffic', 107],
     ['too_few_routers', 31],
     ['no_decision', 31],
     ['constructor', 31],
@@ -110,6 +111,23 @@ describe('if the coordinator reports a deferral', () => {
   it.each([Number.MAX_SAFE_INTEGER, -Number.MAX_SAFE_INTEGER])('ignores the impossible time %i', (atMs) => {
     schedule.recordHint({ next: { at_ms: atMs, put_off: { reason: 'budget', detail: '', intervals: 1 } } }, at(1));
     expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: new Date(at(6)).toISOString() });
+  });
+});
+
+describe('if the fleet lengthens its period to a day', () => {
+  const check = (retentionHours: number) =>
+    schedule.checkRetention({ periodMs: 6 * HOUR_MS, verifiedAtMs: at(0) } as ScheduleFacts, retentionHours);
+
+  beforeEach(() => defer('low_traffic', 24));
+
+  it('warns about a retention that is too short', () => {
+    expect(check(24)).toMatchObject([{ reason: 'retention_below_period', action: expect.stringContaining('48') }]);
+    expect([check(48), check(168)]).toEqual([[], []]);
+  });
+
+  it('stops warning once the regular schedule resumes', () => {
+    schedule.recordHint({ next: { at_ms: at(30) } }, at(24));
+    expect(check(24)).toEqual([]);
   });
 });
 

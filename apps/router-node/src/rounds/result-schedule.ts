@@ -19,10 +19,12 @@ const MIN_ROUND_ALLOWANCE_MS = 30 * 60_000;
 const MAX_DEFERRAL_MS = 30 * DAY_MS;
 const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
 
+const TO_COLLECT = 'to collect more requests';
 /** The reasons for a deferral that a working fleet has. */
 const DEFERRALS = new Map([
   ['budget', 'to spread its privacy budget'],
-  ['all_withheld', 'to collect more requests'],
+  ['all_withheld', TO_COLLECT],
+  ['low_traffic', TO_COLLECT],
 ]);
 
 export const NO_RESULT_ADVICE = '`secagg round result` shows any result that the fleet published earlier';
@@ -97,6 +99,23 @@ export class ResultSchedule {
         ...(this.isManual ? [describeManual(isLate)] : this.describeNext(nextAtMs, nowMs)),
       ].join(' '),
     };
+  }
+
+  /** Warns if the node deletes its requests before a period ends that the coordinator has lengthened to collect them. */
+  checkRetention({ periodMs, verifiedAtMs }: ScheduleFacts, retentionHours: number): Problem[] {
+    const { deferral } = this;
+    if (periodMs === undefined || verifiedAtMs === undefined) return [];
+    if (deferral?.purpose !== TO_COLLECT || deferral.untilMs !== this.nextAtMs) return [];
+    const lengthMs = deferral.untilMs - verifiedAtMs;
+    // A retention below the signed period has its own problem.
+    if (retentionHours * HOUR_MS <= periodMs || retentionHours * HOUR_MS > lengthMs + MIN_ROUND_ALLOWANCE_MS) return [];
+    return [
+      {
+        reason: 'retention_below_period',
+        detail: `the fleet has lengthened its period ${TO_COLLECT}, but this node deletes them after ${retentionHours} h`,
+        action: `set observationRetentionHours to at least ${Math.ceil((2 * lengthMs) / HOUR_MS)}`,
+      },
+    ];
   }
 
   private findDeadline(sinceMs: number, periodMs: number): number {

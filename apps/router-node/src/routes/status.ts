@@ -9,7 +9,7 @@ import { type Member, memberState } from '../committee/member';
 import { type StoreStatus } from '../worker/observations/messages';
 import { type Readiness } from '../monitoring/readiness';
 import { summariseRequests } from '../monitoring/request-summary';
-import { checkResults, describeResults } from '../rounds/result-schedule';
+import { checkResults, describeResults, readScheduleFacts } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
@@ -99,6 +99,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
   const note = config.localFleet ? undefined : describeMissingPeriods(policy);
   const others = [
     ...checkResults(status),
+    ...router.schedule.checkRetention(readScheduleFacts(router), config.observationRetentionHours),
     ...checkBudgetMode(policy, status.privacy),
     ...checkNames(held, state?.participations.values() ?? []),
     ...router.exposure.listProblems(),

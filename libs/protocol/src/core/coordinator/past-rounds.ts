@@ -9,6 +9,7 @@ import { implausibility } from '../../accountability/robust/plausibility';
 import { listRouters } from '../round/periods';
 import { chargeEndMs, noiseVariance, withNoise } from '../round/privacy';
 import { addSampledRound } from '../round/sampling';
+import { summariseTraffic } from './pair-traffic';
 import { type CoordinatorState, type Fruitless, type PastRounds, type RoundState } from './state';
 
 /** Limits the list of pending vector rounds, because an undecided round may never leave it. */
@@ -63,6 +64,7 @@ export function noteOutcome(state: CoordinatorState, round: RoundState): void {
   const { cluster, round: number } = round.verified.config;
   noteExact(state, round);
   notePeriod(state, round);
+  noteTraffic(state, round);
   const before = pastRounds(state, cluster);
   if (number < before.ended || !isFinished(round)) return;
   const why = getFruitlessReason(round);
@@ -111,6 +113,18 @@ function notePeriod(state: CoordinatorState, round: RoundState): void {
   const { participants } = countParticipants(round);
   if (startMs !== undefined && participants !== undefined && endMs > (before.period?.endMs ?? 0))
     state.pastRounds.set(cluster, { ...before, period: { endMs, participants } });
+}
+
+function noteTraffic(state: CoordinatorState, round: RoundState): void {
+  const { config, dimension } = round.verified;
+  const { traffic: earlier, ...others } = pastRounds(state, config.cluster);
+  const { participants } = countParticipants(round);
+  if (participants === undefined || !round.result || config.round_time_ms <= (earlier?.endMs ?? 0)) return;
+  if (!earlier && !config.layout.pair_minimum) return;
+  const sum = new WordSum(dimension, config.layout.word_bits);
+  for (const { words } of round.result) sum.addPacked(words);
+  const traffic = summariseTraffic(earlier, config, participants, sum.toSigned());
+  state.pastRounds.set(config.cluster, { ...others, ...(traffic && { traffic }) });
 }
 
 function noteExact(state: CoordinatorState, { phase, verified: { config } }: RoundState): void {

@@ -177,6 +177,24 @@ export interface PastRounds {
   readonly sampled?: SampledRounds;
   /** The latest published round that had a period. */
   readonly period?: { readonly endMs: number; readonly participants: number };
+  /** The request counts of the latest published round. Present if that round had a minimum of routers per pair. */
+  readonly traffic?: {
+    readonly endMs: number;
+    readonly lengthMs: number;
+    /** A pair opened if its presence exceeded this many requests. */
+    readonly threshold: number;
+    /** Omits the watched pairs, and those that have neither a count above the noise nor a `failure`. */
+    readonly pairs: readonly {
+      readonly key: string;
+      /** The count of an open pair, or the presence of a closed one. */
+      readonly requests: number;
+      readonly isOpen: boolean;
+      /** Whether the routers' limit per pair may have lowered the count. */
+      readonly isAtLimit: boolean;
+      /** A recent period that left the pair closed, although `dailyRequests` predicted that it would open. */
+      readonly failure?: { readonly endMs: number; readonly lengthMs: number; readonly dailyRequests: number };
+    }[];
+  };
   /** The highest finished round. */
   readonly ended: number;
   /**

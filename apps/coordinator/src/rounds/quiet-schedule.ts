@@ -1,0 +1,120 @@
+/**
+ * Lengthens the period of a cluster whose pairs would otherwise stay below the minimum of routers per pair, and names
+ * the remedy if that is not enough (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md). It reads only the counts
+ * that rounds have published.
+ */
+import { DAY_MS } from '@secagg/dp-noise';
+import { type CoordinatorState, pastRounds } from '@secagg/protocol';
+import { isAsLong, type PairTraffic, type Traffic, wouldOpen } from '@secagg/protocol/internal';
+import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
+import { type Deferral, type Found, type Interval } from './next-round';
+
+/** A node deletes its data after a week by default, and a round may be late. */
+const MAX_PERIOD_MS = 6 * DAY_MS;
+/** Allows for noise and for changes of the traffic, if a longer period is available. */
+const MARGIN = 1.2;
+
+interface Options {
+  readonly traffic: Traffic;
+  readonly hasPeriods: boolean;
+  /** The lengths among which the schedule may choose. */
+  readonly shortestMs: number;
+  readonly longestMs: number;
+  /** Whether the last round opened no pair. */
+  readonly isAllClosed: boolean;
+}
+
+/** Returns undefined unless the last round was published with a minimum, and had requests that exceed the noise. */
+function findOptions(state: CoordinatorState, plan: ClusterPlan, trigger: Interval): Options | undefined {
+  const { traffic, why } = pastRounds(state, plan.cluster);
+  const policy = state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
+  if (!traffic || !policy?.layout?.pairs?.minimum || (why !== undefined && why !== 'all_withheld')) return undefined;
+  if (countRequests(traffic.pairs) === 0) return undefined;
+  const shortestMs = Math.max(trigger.everyMs, policy.periods?.min_ms ?? 0);
+  // The detection of regressions needs regular rounds.
+  const intervals = plan.watch ? 1 : 1 + trigger.maxSkippedIntervals;
+  return {
+    traffic,
+    hasPeriods: policy.periods !== undefined,
+    shortestMs,
+    longestMs: Math.max(shortestMs, Math.min(intervals * shortestMs, MAX_PERIOD_MS)),
+    isAllClosed: !traffic.pairs.some(({ isOpen }) => isOpen),
+  };
+}
+
+const countRequests = (pairs: readonly PairTraffic[]): number => pairs.reduce((sum, pair) => sum + pair.requests, 0);
+
+/** Counts the last round's requests in the pairs that a period of this length would open. */
+const countOpen = (traffic: Traffic, lengthMs: number, margin?: number): number =>
+  countRequests(traffic.pairs.filter((pair) => wouldOpen(traffic, pair, lengthMs, margin)));
+
+/** Doubles `fromMs` until it reaches `toMs`, and returns both with the lengths between them. */
+const listDoublings = (fromMs: number, toMs: number): number[] =>
+  fromMs < toMs ? [fromMs, ...listDoublings(2 * fromMs, toMs)] : [toMs];
+
+/** Returns the shortest period that opens at least half of what the longest period would open. */
+function choosePeriod({ traffic, shortestMs, longestMs }: Options): number {
+  const possible = countOpen(traffic, longestMs);
+  const isEnough = (lengthMs: number): boolean => possible > 0 && 2 * countOpen(traffic, lengthMs, MARGIN) >= possible;
+  return listDoublings(shortestMs, longestMs).find(isEnough) ?? longestMs;
+}
+
+/** Defers the next round if a shorter period would leave most requests in closed pairs. */
+export function deferForTraffic(
+  state: CoordinatorState,
+  plan: ClusterPlan,
+  trigger: Interval,
+  lastMs: number,
+): Deferral | undefined {
+  const options = findOptions(state, plan, trigger);
+  if (!options) return undefined;
+  const { traffic, shortestMs, longestMs, isAllClosed } = options;
+  const lengthMs = choosePeriod(options);
+  if (lengthMs === shortestMs) return undefined;
+  const timing = { untilMs: lastMs + lengthMs, intervals: Math.ceil(lengthMs / trigger.everyMs) - 1 };
+  if (isAllClosed && isAsLong(traffic.lengthMs, longestMs))
+    return { ...timing, reason: 'all_withheld', detail: 'even the longest period left every model–task pair closed' };
+  const detail = `a period shorter than ${formatLength(lengthMs)} would leave most requests in closed pairs`;
+  return { ...timing, reason: 'low_traffic', detail };
+}
+
+/** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */
+export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: TriggeredCluster): Found[] {
+  const options = trigger.kind === 'interval' ? findOptions(state, plan, trigger) : undefined;
+  if (!options) return [];
+  const { traffic, longestMs, isAllClosed } = options;
+  if (2 * countOpen(traffic, longestMs) >= countRequests(traffic.pairs)) return [];
+  // The schedule tries its longest period next, and one quiet night proves nothing.
+  if (isAllClosed && !isAsLong(traffic.lengthMs, longestMs)) return [];
+  return [
+    {
+      reason: 'pairs_closed',
+      detail:
+        `most requests are lost in closed pairs, even with a period of ${formatLength(longestMs)}; ` +
+        `a pair needs about ${traffic.threshold} requests from several routers`,
+      ...findRemedy(plan, options),
+      severity: isAllClosed && !plan.watch ? 'due' : 'note',
+    },
+  ];
+}
+
+function findRemedy(plan: ClusterPlan, { traffic, longestMs, hasPeriods }: Options): Pick<Found, 'action' | 'command'> {
+  // A pair that failed to grow with the period has too few routers, whatever its count suggests.
+  const pairs = traffic.pairs.filter(({ failure }) => !failure || !isAsLong(failure.lengthMs, longestMs));
+  const neededMs = listDoublings(longestMs, MAX_PERIOD_MS).find(
+    (lengthMs) =>
+      lengthMs > longestMs && 2 * countOpen({ ...traffic, pairs }, lengthMs, MARGIN) >= countRequests(traffic.pairs),
+  );
+  if (neededMs === undefined || plan.watch)
+    return { action: 'ask more routers to use the same models, list fewer tasks, or lower --min-routers-per-pair' };
+  if (!hasPeriods) return { action: `set \`everyMs\` of the cluster's trigger to ${neededMs}` };
+  return {
+    action: `sign a period of ${formatLength(neededMs)}, and then run \`secagg fleet publish\``,
+    command: `secagg fleet policy --cluster ${plan.cluster} --every-s ${Math.ceil(neededMs / 1000)}`,
+  };
+}
+
+function formatLength(ms: number): string {
+  const [unit, unitMs] = ms >= 3_600_000 ? ['h', 3_600_000] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
+  return `${Number((ms / unitMs).toFixed(1))} ${unit}`;
+}

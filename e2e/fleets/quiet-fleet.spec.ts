@@ -1,0 +1,169 @@
+/** Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. */
+import { coordinatorRole, emptyCoordinator, evolveCoordinator } from '@secagg/protocol';
+import { decodeCanonical, encodeCanonical, type FleetPolicy } from '@secagg/schema';
+import { readJson } from '../../apps/cli/src/files';
+import { type Period, type Rates, SimulatedSchedule } from '../../apps/coordinator/test/support/simulated-schedule';
+import { MaintainedFleet } from '../support/maintained-fleet';
+
+const fleet = new MaintainedFleet();
+let policy: FleetPolicy;
+let plan: { readonly trigger: object };
+
+const everyRouter = (rate: number): number[] => Array.from({ length: 6 }, () => rate);
+const everyModel = (rates: number[]): Rates => ({ a: rates, b: rates, c: rates });
+const QUIET = everyModel(everyRouter(14));
+const BUSY = everyModel(everyRouter(200));
+
+const listHours = (periods: readonly Period[]): number[] => periods.map(({ hours }) => hours);
+const add = (periods: readonly Period[], field: keyof Period): number =>
+  periods.reduce((sum, period) => sum + period[field], 0);
+const getOpenShare = (periods: readonly Period[]): number => add(periods, 'openRequests') / add(periods, 'requests');
+const createSchedule = (changes: object = {}) => new SimulatedSchedule(policy, { ...plan, ...changes });
+
+function createWithPairs(changes: object): SimulatedSchedule {
+  const [cluster] = policy.clusters;
+  const layout = { ...cluster.layout, pairs: { ...cluster.layout?.pairs, ...changes } };
+  return new SimulatedSchedule({ ...policy, clusters: [{ ...cluster, layout }] } as FleetPolicy, plan);
+}
+
+beforeAll(async () => {
+  await fleet.json(
+    'fleet init acme --owners several --min-routers-per-pair 3 --models a,b,c --nodes n1,n2,n3,n4,n5,n6',
+  );
+  policy = fleet.directory.policy();
+  [plan] = (
+    readJson(fleet.directory.at('parties/coordinator/coordinator.json')) as { clusters: [typeof plan] }
+  ).clusters;
+});
+afterAll(() => fleet.close());
+
+describe('six routers with 14 requests an hour for each of three models', () => {
+  let schedule: SimulatedSchedule;
+  let periods: Period[];
+
+  beforeAll(() => {
+    schedule = createSchedule();
+    schedule.encryptedRounds = 2;
+    periods = schedule.run(14, QUIET);
+  });
+
+  it('have 80% of two weeks of requests in open pairs', () => {
+    expect(add(periods, 'hours')).toBeGreaterThan(13 * 24);
+    expect(getOpenShare(periods)).toBeGreaterThanOrEqual(0.8);
+  });
+
+  it('get only a note about the longer period', () => {
+    expect(schedule.listProblems()).toMatchObject([
+      { reason: 'low_traffic', severity: 'note', detail: expect.stringContaining('shorter than 24 h'), command: null },
+    ]);
+  });
+
+  it('retain that period after a restart from a snapshot', () => {
+    const { coordinator, authority, view } = schedule.fleet;
+    const role = coordinatorRole(authority.publicKey);
+    const snapshot = decodeCanonical(encodeCanonical(role.snapshot(coordinator.state)));
+    const { atMs, deferral } = schedule.findNext();
+    expect(schedule.findNext(role.restore(snapshot, emptyCoordinator(view)))).toMatchObject({ atMs, deferral });
+  });
+
+  it('get the same schedule from a replica that follows the journal', () => {
+    const [replica, published] = [emptyCoordinator(schedule.fleet.view), [] as unknown[]];
+    for (const event of schedule.events) {
+      evolveCoordinator(replica, event);
+      if (event.type === 'round-published' && published.push(schedule.findNext(replica).deferral) === 2) break;
+    }
+    expect(published).toMatchObject(
+      [6, 30].map((hours) => ({ reason: 'low_traffic', untilMs: Date.UTC(2026, 0, 1, hours + 24) })),
+    );
+  });
+
+  it('return to six hours after one busy period', () => {
+    expect(listHours(schedule.run(2, BUSY))).toEqual([24, 6, 6, 6, 6]);
+    expect(schedule.listProblems()).toEqual([]);
+  });
+});
+
+it('retains the longer period after a quiet weekend', () => {
+  const schedule = createSchedule();
+  schedule.run(3, QUIET);
+  expect(getOpenShare(schedule.run(2, everyModel(everyRouter(4))))).toBe(0);
+  expect(getOpenShare(schedule.run(5, QUIET))).toBe(1);
+});
+
+it('returns to six hours although the limit per pair hides traffic', () => {
+  const schedule = createWithPairs({ max_requests: 500 });
+  schedule.run(2, QUIET);
+  expect(listHours(schedule.run(10, everyModel([200, 200, 200]))).at(-1)).toBe(6);
+});
+
+describe('when one router sends most requests of shared models', () => {
+  const UNEVEN = everyModel([400, 16, 16, 16, 16, 16]);
+
+  it('does not keep returning to a period that closed them', () => {
+    expect(getOpenShare(createSchedule().run(14, UNEVEN))).toBeGreaterThan(0.85);
+  });
+
+  it('returns to six hours once the other routers are busy', () => {
+    const schedule = createSchedule();
+    schedule.run(3, UNEVEN);
+    expect(listHours(schedule.run(2, everyModel(everyRouter(400)))).slice(1, 3)).toEqual([6, 6]);
+  });
+});
+
+describe('when few routers use some models next to a busy one', () => {
+  it('does not lengthen the period for a minority of the requests', () => {
+    const periods = createSchedule().run(3, { a: everyRouter(200), b: [500] });
+    expect(new Set(listHours(periods))).toEqual(new Set([6]));
+  });
+
+  it('tries longer periods for a majority only once a week', () => {
+    const schedule = createWithPairs({ models: ['a', 'b', 'c', 'd'] });
+    const periods = schedule.run(14, { ...everyModel([500, 500]), d: everyRouter(50) });
+    expect(listHours(periods).filter((hours) => hours > 6)).toEqual([12, 24, 12, 24]);
+    expect(schedule.listProblems()).toMatchObject([{ reason: 'pairs_closed', severity: 'note', command: null }]);
+  });
+});
+
+describe('when the longest period is too short', () => {
+  const RARE = everyModel(everyRouter(5));
+
+  it('names a command that gives the fleet results', async () => {
+    const schedule = createSchedule();
+    expect(getOpenShare(schedule.run(4, RARE))).toBe(0);
+    const problems = schedule.listProblems();
+    expect(problems).toMatchObject([{ reason: 'pairs_closed', severity: 'due' }]);
+    expect(await fleet.run(String(problems[0].command).replace('secagg ', ''))).toMatchObject({ status: 0, err: '' });
+    schedule.adoptPeriods(fleet.directory.policy());
+    expect(getOpenShare(schedule.run(14, RARE))).toBe(1);
+    expect(schedule.listProblems().filter(({ severity }) => severity !== 'note')).toEqual([]);
+  });
+
+  it('suggests no longer period for models that one router uses', () => {
+    const schedule = createSchedule();
+    schedule.run(10, everyModel([500]));
+    expect(schedule.listProblems()).toMatchObject([
+      { reason: 'pairs_closed', action: expect.stringContaining('more routers'), command: null },
+    ]);
+  });
+
+  it('never outlasts the week for which nodes retain requests', () => {
+    const schedule = createSchedule({ trigger: { ...plan.trigger, maxSkippedIntervals: 100 } });
+    expect(Math.max(...listHours(schedule.run(13, everyModel([500]))))).toBe(144);
+  });
+});
+
+it.each([
+  ['watches models', { watch: { models: ['a', 'b'], judge: 'c' } }],
+  ['may skip no interval', { trigger: { kind: 'interval', everyMs: 21_600_000, maxSkippedIntervals: 0 } }],
+])('keeps the interval of a cluster that %s', (_, changes) => {
+  const schedule = createSchedule(changes);
+  expect(listHours(schedule.run(1, QUIET))).toEqual([6, 6, 6, 6]);
+  expect(schedule.listProblems()).toMatchObject([{ reason: 'pairs_closed' }]);
+});
+
+it('starts no early round after closed pairs in a fleet without periods', () => {
+  const { periods: _, ...cluster } = policy.clusters[0];
+  const schedule = new SimulatedSchedule({ ...policy, clusters: [cluster] }, { ...plan, minParticipantsPerGroup: 5 });
+  expect(listHours(schedule.run(2.25, QUIET)).slice(0, 2)).toEqual([0, 6]);
+  expect(getOpenShare(schedule.run(3, QUIET))).toBe(1);
+});
