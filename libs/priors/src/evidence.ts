@@ -47,6 +47,8 @@ export interface SummedRound {
   readonly sums: Float64Array;
   /** Noise variance per coordinate, in squared units. */
   readonly noiseVariance: number;
+  /** Replaces `noiseVariance` for each key, in a total of rounds that closed different pairs. */
+  readonly noiseByKey?: readonly number[];
   /**
    * This router's contribution, in the same units. It is subtracted from the sums because it is known without noise.
    */

@@ -19,7 +19,8 @@ function readCounts({ cell, round: { source } }: WeightedCell, measure: Histogra
   const own = source.own && readKnotCounts(histogram, source.own, cell.histogramStart);
   const counts = readKnotCounts(histogram, source.sums, cell.histogramStart).map((count, i) => count - (own?.[i] ?? 0));
   const hasLimit = measure === 'latency' && hasVersion2Fields(source.layout.fields);
-  return { cell, knots: histogram.knots, counts, variance: source.noiseVariance / histogram.scale ** 2, hasLimit };
+  const variance = source.noiseByKey?.[cell.histogramStart / source.layout.fields.length] ?? source.noiseVariance;
+  return { cell, knots: histogram.knots, counts, variance: variance / histogram.scale ** 2, hasLimit };
 }
 
 function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasureName): readonly WeightedCell[] {

@@ -109,7 +109,7 @@ const getFieldName = (measure: Measure) => (measure === 'success' ? 'successes' 
  * measure. The caller must skip closed pairs.
  */
 export function createReader(
-  { layout: { fields }, sums, own, noiseVariance }: SummedRound,
+  { layout: { fields }, sums, own, noiseVariance, noiseByKey }: SummedRound,
   measure: Measure,
 ): ((index: number) => NoisyRatio) | undefined {
   const at = fields.findIndex(({ name }) => name === getFieldName(measure));
@@ -119,10 +119,11 @@ export function createReader(
   const { scale, centre_units } = fields[at];
   const countScale = fields[countAt].scale;
   const centre = centre_units / scale;
-  const countVariance = noiseVariance / (countScale * countScale);
-  const sumVariance = noiseVariance / (scale * scale) + centre * centre * countVariance;
-  const covariance = centre * countVariance;
   return (index) => {
+    const variance = noiseByKey?.[index] ?? noiseVariance;
+    const countVariance = variance / (countScale * countScale);
+    const sumVariance = variance / (scale * scale) + centre * centre * countVariance;
+    const covariance = centre * countVariance;
     const from = index * fields.length;
     const units = (offset: number): number => sums[from + offset] - (own?.[from + offset] ?? 0);
     const count = units(countAt) / countScale;
@@ -276,17 +277,18 @@ function estimateVolume({ source }: RoundEvidence): { mean: number; variance: nu
     const total = counts.reduce((sum, count) => sum + count, 0);
     return volume(total, counts.length + withheld, (source.noise ?? 0) ** 2);
   }
-  const { layout, sums, own, noiseVariance } = source;
+  const { layout, sums, own, noiseVariance, noiseByKey } = source;
   const samples = layout.fields.findIndex(({ name }) => name === 'samples');
   const { scale } = layout.fields[samples];
-  let [total, keys] = [0, 0];
+  let [total, keys, totalNoise] = [0, 0, 0];
   for (let k = 0; k < layout.keys.length; k++) {
     if (isClosed(layout, sums, k)) continue;
     const i = k * layout.fields.length + samples;
     total += (sums[i] - (own?.[i] ?? 0)) / scale;
+    totalNoise += noiseByKey?.[k] ?? 0;
     keys++;
   }
-  return volume(total, keys, noiseVariance / (scale * scale));
+  return volume(total, keys, (totalNoise > 0 ? totalNoise / keys : noiseVariance) / (scale * scale));
 }
 
 const scaleRatio = (of: NoisyRatio, by: number, variances: number): NoisyRatio => ({

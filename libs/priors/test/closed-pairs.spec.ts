@@ -33,3 +33,10 @@ it('has no evidence for a closed pair', () => {
 it('computes the same priors as without the pair', () => {
   expect(computePriors(createRound(2, KEYS, ['a']))).toEqual(computePriors(createRound(2, ['a:general'], ['a'])));
 });
+
+it("reads each pair's own noise in a total of cohorts", () => {
+  const round = createRound(1, KEYS, ['a', 'b']);
+  const noiseByKey = [20, 5].map((requests) => (requests * fields[0].scale) ** 2);
+  const total = { ...round, source: { ...round.source, noiseByKey } };
+  expect(KEYS.map((key) => cellOf(total, key))).toMatchObject([400, 25].map((variance) => ({ samples: { variance } })));
+});

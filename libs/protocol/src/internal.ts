@@ -1,6 +1,7 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { auditAfterPresence, auditPresence } from './auditor/audit-round';
+export { listNoiseByKey } from './cohorts/cohort-sums';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';

@@ -10,6 +10,8 @@ import {
 } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { addUp, catalogueOf, checkTotal, LocalFleet, noiseOf, openTotal, signTotal, verifyCohortRound } from '../src';
+import { listNoiseByKey } from '../src/internal';
+import { MinimumRound } from './support/minimum-round';
 import { catchCode, now, quietFleet, random, Scenario } from './support/scenario';
 
 const makeFleet = (name: string) => quietFleet(3, 2, 4, { name, clusterHash: createClusterHash(name, 'a-salt') });
@@ -71,6 +73,22 @@ it('adds the noise variances', () => {
   const part = verifyCohortRound(fleet.authority.publicKey, buildProof(noisy));
   expect(noiseOf(part)).toBeCloseTo((4 * numerator) / denominator);
   expect(noiseOf({ rounds: [...part.rounds, ...part.rounds, ...parts[0].rounds] })).toBeCloseTo(2 * noiseOf(part));
+});
+
+it('adds no noise for the rounds in which a pair was closed', () => {
+  const all = new MinimumRound().contribute().finish();
+  const fewer = new MinimumRound(all.fleet, now + 100_000);
+  const rounds = [all, fewer.contribute(all.fleet.routers.slice(0, 4)).finish()].map(buildProof);
+  const { publicKey } = all.fleet.authority;
+  const [first, second] = rounds.map((proof) => verifyCohortRound(publicKey, proof));
+  const total = openTotal(parent.publicKey, signTotal(parent, now, addUp([first, second])));
+  expect(total.keys.map((key) => key.split(':')[0])).toEqual(['all', 'lone', 'three', 'tokens', 'two']);
+  expect(listNoiseByKey(total)).toEqual([noiseOf(total), 0, noiseOf(first), 0, 0]);
+  expect(() => checkTotal(total, rounds, () => publicKey)).not.toThrow();
+  const hidden = total.rounds.map((round) => ({ ...round, closed: Uint8Array.of(31) }));
+  expect(catchCode(() => checkTotal({ ...total, rounds: hidden }, rounds, () => publicKey))).toBe('bad_proof');
+  const short = total.rounds.map((round) => ({ ...round, closed: new Uint8Array() }));
+  expect(() => openTotal(parent.publicKey, signTotal(parent, now, { ...total, rounds: short }))).toThrow('one bit');
 });
 
 describe('when a cohort misbehaves', () => {

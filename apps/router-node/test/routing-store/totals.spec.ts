@@ -141,6 +141,26 @@ it('discards keys that its own catalogue lacks', async () => {
   database.close();
 });
 
+it('stores the noise of only those rounds that opened a pair', async () => {
+  const database = Database.open(join(directory(), 'router.db'), routerMigrations);
+  const history = new RoundHistory(database);
+  const layout = { keys: ['m:t', 'z:t'], fields };
+  const ours = { cluster: 'own', round: 1, timeMs: NOW_MS, participants: 9, isOfUse: true, isOurs: true, layout };
+  const source = { kind: 'sums', layout, sums: new Float64Array(2 * fields.length), noiseVariance: 1 } as const;
+  history.put({ ...ours, source }, NOW_MS);
+  const { rounds, sums, ...header } = buildTotal(['north', 'west']);
+  const keys = ['a:t', 'm:t', 'z:t'];
+  const total = {
+    ...header,
+    keys,
+    sums: keys.flatMap(() => sums),
+    rounds: [{ ...rounds[0], closed: Uint8Array.of(0b010) }, rounds[1]],
+  };
+  await follow(database, [], 2, (after) => (after === 0 ? total : undefined));
+  expect(history.get(TOTALS, NOW_MS)?.source).toMatchObject({ layout: { keys: layout.keys }, noiseByKey: [15, 30] });
+  database.close();
+});
+
 it('polls again after receiving a total meant for another fleet', async () => {
   const database = Database.open(join(directory(), 'router.db'), routerMigrations);
   const learned: KnownRound[] = [];

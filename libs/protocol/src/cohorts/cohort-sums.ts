@@ -10,11 +10,12 @@ import {
   type Total,
   totalMessage,
 } from '@secagg/schema';
-import { checkBytes, isWatchKey } from '@secagg/schema/internal';
+import { checkBytes, isClosed, isWatchKey } from '@secagg/schema/internal';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';
 import { publishedResult, roundEvidence } from '../core/result/published-result';
+import { bitOf } from '../core/round/decision';
 import { type Identity, openDocument, sameBytes, signDocument } from '../core/wire/documents';
 import { compare } from '../core/collections';
 
@@ -24,7 +25,14 @@ import { compare } from '../core/collections';
  * would defeat.
  */
 export function sumsOfRound(opened: OpenedSums): CohortSums {
-  return omitWatchedSums(extractSums(opened));
+  return markClosedPairs(omitWatchedSums(extractSums(opened)));
+}
+
+/** A closed pair adds no noise to a total, which its readers could not tell from the sums of several rounds. */
+function markClosedPairs(part: CohortSums): CohortSums {
+  const closed = new Uint8Array(Math.ceil(part.keys.length / 8));
+  for (const k of part.keys.keys()) if (isClosed(part, part.sums, k)) closed[k >> 3] |= 1 << (k & 7);
+  return closed.some(Boolean) ? { ...part, rounds: part.rounds.map((round) => ({ ...round, closed })) } : part;
 }
 
 function omitWatchedSums({ keys, fields, rounds, sums }: CohortSums): CohortSums {
@@ -112,13 +120,26 @@ export const largestOf = ({ sums }: CohortSums): number =>
 const byName = (a: CountedRound, b: CountedRound): number =>
   compare(a.fleet, b.fleet) || compare(a.cluster, b.cluster) || a.round - b.round;
 
-/** Returns the variance of the noise on each coordinate, in squared units. */
+/** Returns the variance of the noise on each coordinate of a pair that no round closed, in squared units. */
 export const noiseOf = ({ rounds }: Pick<CohortSums, 'rounds'>): number =>
   rounds.reduce(
     (sum, { participants, noise_variance_numerator: numerator, noise_variance_denominator: denominator }) =>
       sum + (participants * numerator) / denominator,
     0,
   );
+
+/** Returns the variance of the noise on the coordinates of each key, or undefined if no round closed any. */
+export function listNoiseByKey({ keys, rounds }: Pick<CohortSums, 'keys' | 'rounds'>): number[] | undefined {
+  if (!rounds.some(({ closed }) => closed)) return undefined;
+  const common = noiseOf({ rounds: rounds.filter(({ closed }) => !closed) });
+  const variances = keys.map(() => common);
+  for (const round of rounds) {
+    if (!round.closed) continue;
+    const variance = noiseOf({ rounds: [round] });
+    for (let k = 0; k < keys.length; k++) if (!bitOf(round.closed, k)) variances[k] += variance;
+  }
+  return variances;
+}
 
 // Signing and verification of cohort totals.
 

@@ -5,7 +5,18 @@
 import { z } from 'zod';
 import { findSignedFieldsProblem, MAX_FIELDS, MAX_LAYOUT_KEYS, roundLayoutSchema } from '../layout';
 import { defineMessage } from './define';
-import { clusterHash, digest, fleetId, integer, partyId, roundNumber, signedSchema, timeMs, version } from './fields';
+import {
+  bytesUpTo,
+  clusterHash,
+  digest,
+  fleetId,
+  integer,
+  partyId,
+  roundNumber,
+  signedSchema,
+  timeMs,
+  version,
+} from './fields';
 import { attestedOutcomeSchema } from './transcript';
 
 const { keys, fields } = roundLayoutSchema.shape;
@@ -19,6 +30,8 @@ const countedRoundSchema = z.strictObject({
   /** The variance of one router's noise per coordinate, as a fraction in squared units. 0/1 means no noise. */
   noise_variance_numerator: integer(0, Number.MAX_SAFE_INTEGER),
   noise_variance_denominator: integer(1, 2 ** 16),
+  /** A bitmap of the keys that remained closed in this round. Absent if there are none. */
+  closed: bytesUpTo(Math.ceil(MAX_LAYOUT_KEYS / 8)).optional(),
 });
 /** A cohort's round that is included in a total. */
 export type CountedRound = z.infer<typeof countedRoundSchema>;
@@ -44,8 +57,11 @@ const cohortSumsShape = {
 const hasAllSums = (value: { keys: unknown[]; fields: unknown[]; sums: unknown[] }): boolean =>
   value.sums.length === value.keys.length * value.fields.length;
 const allSums = { error: 'must have one entry for each key and field', path: ['sums'] };
+const hasAllBits = ({ keys, rounds }: { keys: unknown[]; rounds: CountedRound[] }): boolean =>
+  rounds.every(({ closed }) => !closed || closed.length === Math.ceil(keys.length / 8));
+const allBits = { error: '`closed` must have one bit for each key', path: ['rounds'] };
 
-const cohortSumsSchema = z.strictObject(cohortSumsShape).refine(hasAllSums, allSums);
+const cohortSumsSchema = z.strictObject(cohortSumsShape).refine(hasAllSums, allSums).refine(hasAllBits, allBits);
 /** The sums of one or more rounds that share a catalogue. */
 export type CohortSums = z.infer<typeof cohortSumsSchema>;
 const maxSumsBytes = 16 * 1024 * 1024;
@@ -53,7 +69,8 @@ export const cohortSumsMessage = defineMessage<CohortSums>('cohort-sums', cohort
 
 const totalSchema = z
   .strictObject({ v: version, parent: partyId, closed_ms: timeMs, ...cohortSumsShape })
-  .refine(hasAllSums, allSums);
+  .refine(hasAllSums, allSums)
+  .refine(hasAllBits, allBits);
 /** A total, signed by the parent. It is identified by `closed_ms`, which increases with each total. */
 export type Total = z.infer<typeof totalSchema>;
 export const totalMessage = defineMessage<Total>('total', totalSchema, maxSumsBytes);

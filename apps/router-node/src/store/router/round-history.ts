@@ -20,6 +20,7 @@ interface Stored {
   readonly drawnEpsilon?: number;
   readonly layout: SummedRound['layout'];
   readonly noiseVariance?: number;
+  readonly noiseByKey?: readonly number[];
   readonly result?: Omit<ResultRound, 'kind' | 'own'>;
 }
 
@@ -36,7 +37,7 @@ export class RoundHistory {
       epsilon,
       drawnEpsilon,
       ...(source.kind === 'sums'
-        ? { noiseVariance: source.noiseVariance }
+        ? { noiseVariance: source.noiseVariance, noiseByKey: source.noiseByKey }
         : {
             result: {
               signals: source.signals,
@@ -88,7 +89,7 @@ export class RoundHistory {
     );
     if (!row) return undefined;
     const [timeMs, ofUse, body, sums] = row;
-    const { result, noiseVariance = 0, ...stored } = JSON.parse(body as string) as Stored;
+    const { result, noiseVariance = 0, noiseByKey, ...stored } = JSON.parse(body as string) as Stored;
     return {
       cluster,
       round,
@@ -97,7 +98,13 @@ export class RoundHistory {
       ...stored,
       source: result
         ? { kind: 'result', ...result }
-        : { kind: 'sums', layout: stored.layout, sums: toFloats(sums as Uint8Array), noiseVariance },
+        : {
+            kind: 'sums',
+            layout: stored.layout,
+            sums: toFloats(sums as Uint8Array),
+            noiseVariance,
+            ...(noiseByKey && { noiseByKey }),
+          },
     };
   }
 

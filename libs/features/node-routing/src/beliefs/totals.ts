@@ -6,7 +6,8 @@ import { backoffDelay, ParentClient, pause, type RouterNodeStatus } from '@secag
 import { failureFields, readTokenFile, settingName } from '@secagg/host';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { cellOf, TOTALS } from '@secagg/priors';
-import { noiseOf, openTotal } from '@secagg/protocol';
+import { bitOf, noiseOf, openTotal } from '@secagg/protocol';
+import { listNoiseByKey } from '@secagg/protocol/internal';
 import { SecaggError, type Total } from '@secagg/schema';
 import { type RoutingHost } from '../host';
 
@@ -70,11 +71,21 @@ function restrictToCatalogue(catalogue: readonly string[] | undefined, total: To
   if (!catalogue) return total;
   const listed = new Set(catalogue);
   const width = total.fields.length;
+  const positions = total.keys.flatMap((key, k) => (listed.has(key) ? k : []));
   return {
     ...total,
-    keys: total.keys.filter((key) => listed.has(key)),
+    keys: positions.map((k) => total.keys[k]),
+    rounds: total.rounds.map((round) =>
+      round.closed ? { ...round, closed: selectBits(round.closed, positions) } : round,
+    ),
     sums: total.sums.filter((_, i) => listed.has(total.keys[Math.floor(i / width)])),
   };
+}
+
+function selectBits(bitmap: Uint8Array, positions: readonly number[]): Uint8Array {
+  const selected = new Uint8Array(Math.ceil(positions.length / 8));
+  for (const [i, position] of positions.entries()) if (bitOf(bitmap, position)) selected[i >> 3] |= 1 << (i & 7);
+  return selected;
 }
 
 /**
@@ -98,13 +109,20 @@ export async function acceptTotal(
 function toEvidence(total: Total, nowMs: number): KnownRound {
   const { closed_ms: closedMs, keys, fields, rounds } = total;
   const layout = { keys, fields };
+  const noiseByKey = listNoiseByKey(total);
   const evidence = {
     cluster: TOTALS,
     round: closedMs,
     timeMs: Math.min(closedMs, nowMs),
     participants: rounds.reduce((sum, { participants }) => sum + participants, 0),
     layout,
-    source: { kind: 'sums', layout, sums: Float64Array.from(total.sums), noiseVariance: noiseOf(total) } as const,
+    source: {
+      kind: 'sums',
+      layout,
+      sums: Float64Array.from(total.sums),
+      noiseVariance: noiseOf(total),
+      ...(noiseByKey && { noiseByKey }),
+    } as const,
   };
   const isOfUse = keys.some((key) => {
     const cell = cellOf(evidence, key);
