@@ -22,7 +22,7 @@ import { findRetryTime } from './adaptive-minimum';
 import { getAccount, estimateNextCost } from './budget';
 import { getSamplingPpm, withActiveInterval } from './sampling';
 import { waitOfPhase } from './live-rounds';
-import { deferForTraffic } from './quiet-schedule';
+import { findQuietPeriod } from './quiet-schedule';
 import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 export interface NextRound {
@@ -165,6 +165,18 @@ export function findDeferral(
   const forBudget = deferForBudget(state, plan, interval, lastMs, nowMs);
   // The longer deferral wins.
   return forBudget && forBudget.untilMs > (forResults?.untilMs ?? -Infinity) ? forBudget : forResults;
+}
+
+function deferForTraffic(
+  state: CoordinatorState,
+  plan: ClusterPlan,
+  interval: Interval,
+  lastMs: number,
+): Deferral | undefined {
+  const period = findQuietPeriod(state, plan, interval);
+  if (!period) return undefined;
+  const { lengthMs, reason, detail } = period;
+  return { reason, untilMs: lastMs + lengthMs, intervals: Math.ceil(lengthMs / interval.everyMs) - 1, detail };
 }
 
 /** Backs off exponentially: each consecutive round without a usable result doubles the delay, up to the limit. */

@@ -3,11 +3,15 @@
  * the remedy if that is not enough (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md). It reads only the counts
  * that rounds have published.
  */
+import { type Due } from '@secagg/client';
 import { DAY_MS } from '@secagg/dp-noise';
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { isAsLong, type PairTraffic, type Traffic, wouldOpen } from '@secagg/protocol/internal';
-import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
-import { type Deferral, type Found, type Interval } from './next-round';
+import { type PutOffReason } from '@secagg/schema';
+import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
+
+type Interval = Extract<Trigger, { kind: 'interval' }>;
+type Remedy = Pick<Due, 'action' | 'command'>;
 
 /** A node deletes its data after a week by default, and a round may be late. */
 const MAX_PERIOD_MS = 6 * DAY_MS;
@@ -59,27 +63,25 @@ function choosePeriod({ traffic, shortestMs, longestMs }: Options): number {
   return listDoublings(shortestMs, longestMs).find(isEnough) ?? longestMs;
 }
 
-/** Defers the next round if a shorter period would leave most requests in closed pairs. */
-export function deferForTraffic(
+/** Returns a longer period than the interval if a shorter period would leave most requests in closed pairs. */
+export function findQuietPeriod(
   state: CoordinatorState,
   plan: ClusterPlan,
   trigger: Interval,
-  lastMs: number,
-): Deferral | undefined {
+): { lengthMs: number; reason: PutOffReason; detail: string } | undefined {
   const options = findOptions(state, plan, trigger);
   if (!options) return undefined;
   const { traffic, shortestMs, longestMs, isAllClosed } = options;
   const lengthMs = choosePeriod(options);
   if (lengthMs === shortestMs) return undefined;
-  const timing = { untilMs: lastMs + lengthMs, intervals: Math.ceil(lengthMs / trigger.everyMs) - 1 };
   if (isAllClosed && isAsLong(traffic.lengthMs, longestMs))
-    return { ...timing, reason: 'all_withheld', detail: 'even the longest period left every model–task pair closed' };
+    return { lengthMs, reason: 'all_withheld', detail: 'even the longest period left every model–task pair closed' };
   const detail = `a period shorter than ${formatLength(lengthMs)} would leave most requests in closed pairs`;
-  return { ...timing, reason: 'low_traffic', detail };
+  return { lengthMs, reason: 'low_traffic', detail };
 }
 
 /** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */
-export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: TriggeredCluster): Found[] {
+export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: TriggeredCluster): Omit<Due, 'cluster'>[] {
   const options = trigger.kind === 'interval' ? findOptions(state, plan, trigger) : undefined;
   if (!options) return [];
   const { traffic, longestMs, isAllClosed } = options;
@@ -98,7 +100,7 @@ export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: Tri
   ];
 }
 
-function findRemedy(plan: ClusterPlan, { traffic, longestMs, hasPeriods }: Options): Pick<Found, 'action' | 'command'> {
+function findRemedy(plan: ClusterPlan, { traffic, longestMs, hasPeriods }: Options): Remedy {
   // A pair that failed to grow with the period has too few routers, whatever its count suggests.
   const pairs = traffic.pairs.filter(({ failure }) => !failure || !isAsLong(failure.lengthMs, longestMs));
   const neededMs = listDoublings(longestMs, MAX_PERIOD_MS).find(
@@ -106,8 +108,11 @@ function findRemedy(plan: ClusterPlan, { traffic, longestMs, hasPeriods }: Optio
       lengthMs > longestMs && 2 * countOpen({ ...traffic, pairs }, lengthMs, MARGIN) >= countRequests(traffic.pairs),
   );
   if (neededMs === undefined || plan.watch)
-    return { action: 'ask more routers to use the same models, list fewer tasks, or lower --min-routers-per-pair' };
-  if (!hasPeriods) return { action: `set \`everyMs\` of the cluster's trigger to ${neededMs}` };
+    return {
+      action: 'ask more routers to use the same models, list fewer tasks, or lower --min-routers-per-pair',
+      command: null,
+    };
+  if (!hasPeriods) return { action: `set \`everyMs\` of the cluster's trigger to ${neededMs}`, command: null };
   return {
     action: `sign a period of ${formatLength(neededMs)}, and then run \`secagg fleet publish\``,
     command: `secagg fleet policy --cluster ${plan.cluster} --every-s ${Math.ceil(neededMs / 1000)}`,

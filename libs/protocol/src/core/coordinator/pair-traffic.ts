@@ -73,7 +73,7 @@ export function summariseTraffic(
 
 /**
  * A router counts for at most T requests, so a prediction is wrong if one or two routers send most of a pair's
- * requests. Without a record of that failure, the schedule would alternate between two periods for ever.
+ * requests. Without a record of that failure, the schedule would keep alternating between two periods.
  */
 function updateFailure(
   before: Traffic,
