@@ -27,9 +27,7 @@ function createWithPairs(changes: object): SimulatedSchedule {
 }
 
 beforeAll(async () => {
-  await fleet.json(
-    'fleet init acme --owners several --min-routers-per-pair 3 --models a,b,c --nodes n1,n2,n3,n4,n5,n6',
-  );
+  await fleet.json('fleet init acme --owners several --models a,b,c --nodes n1,n2,n3,n4,n5,n6');
   policy = fleet.directory.policy();
   [plan] = (
     readJson(fleet.directory.at('parties/coordinator/coordinator.json')) as { clusters: [typeof plan] }
