@@ -81,7 +81,10 @@ export function findQuietPeriod(
 }
 
 /** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */
-export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: TriggeredCluster): Omit<Due, 'cluster'>[] {
+export function checkClosedPairs(
+  state: CoordinatorState,
+  { plan, trigger }: TriggeredCluster,
+): (Remedy & Pick<Due, 'reason' | 'detail' | 'severity'>)[] {
   const options = trigger.kind === 'interval' ? findOptions(state, plan, trigger) : undefined;
   if (!options) return [];
   const { traffic, longestMs, isAllClosed } = options;
