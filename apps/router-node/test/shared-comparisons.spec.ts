@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { RouterNodeClient } from '@secagg/client';
 import { auditTranscript } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
-import { accumulate, defaultFields, splitSignalKey, transcriptMessage } from '@secagg/schema';
+import { accumulate, splitSignalKey, transcriptMessage } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -14,7 +14,12 @@ jest.setTimeout(300_000);
 
 const TOKEN = 'a-token-for-this-test-0123456789abcdef';
 const [PAIR] = buildWatchKeys(['better', 'usual']);
-const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
+const fleet = new TestFleet({
+  preset: 'recommended-exact',
+  pairs: { models: ['usual'], tasks: [] },
+  routers: 2,
+  committee: { size: 1, threshold: 1 },
+});
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: NodeProcess[] = [];
 let mock: MockGateway;
@@ -39,12 +44,11 @@ async function send(path: string, body?: object) {
   return (await response.json()) as { shared_comparisons?: Record<string, unknown>; warnings: { code: string }[] };
 }
 
-const waitFor = (field: string, value: number) =>
+const waitFor = (field: string, value: number | string) =>
   eventually(`${value} ${field}`, async () => (await send('/v1/status')).shared_comparisons?.[field] === value);
 
 async function publishRound() {
-  const keys = [...buildWatchKeys(['better', 'usual', 'worse'], 'worse'), 'usual:general'];
-  const plan = { keys, fields: defaultFields({ quality: true }) };
+  const plan = { keys: buildWatchKeys(['better', 'usual', 'worse'], 'worse') };
   const client = new RouterNodeClient({ url: `http://127.0.0.1:${nodes[1].port}`, token: TOKEN });
   const key = await coordinator.publishRound([nodes[0], { client }], plan).finally(() => client.close());
   const { layout } = coordinator.round(key).verified.config;
@@ -90,7 +94,10 @@ describe('if the node is killed during the fourth comparison', () => {
     coordinator.startEpoch();
     await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
     await publishRound();
-    const calls = [0, 5, 6, 7].map((index) => createPayload(index));
+    await waitFor('state', 'drawing');
+    // A period lasts a millisecond here, so a report would expire unless its end is still ahead on arrival.
+    const endTime = Date.now() / 1000 + 600;
+    const calls = [0, 5, 6, 7].map((index) => ({ ...createPayload(index), startTime: endTime - 1, endTime }));
     await send('/v1/ingest/litellm', calls.slice(0, 3));
     await waitFor('completed', 3);
     mock.override = () => new Promise(() => undefined);
