@@ -3,7 +3,7 @@
  * reveals both vectors. Each pair of histories has its own two tasks, so that one round can check all pairs.
  */
 import { auditTranscript } from '@secagg/protocol';
-import { defaultFields, type RoundConfig, transcriptMessage } from '@secagg/schema';
+import { type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import * as fc from 'fast-check';
 import { request } from 'undici';
@@ -24,7 +24,14 @@ const groups = [
 }));
 const pairs = groups.flatMap((group) => group.pairs);
 
-const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
+/** The limit exceeds every history. The default limit would make the send slot too long for a held round. */
+const MAX_REQUESTS = 20;
+const fleet = new TestFleet({
+  preset: 'recommended-exact',
+  pairs: { models: MODELS, tasks: pairs.flatMap(({ tasks }) => tasks), maxRequests: MAX_REQUESTS },
+  routers: 2,
+  committee: { size: 1, threshold: 1 },
+});
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 let config: RoundConfig;
@@ -45,11 +52,7 @@ beforeAll(async () => {
   for (const { common, extra, tasks } of pairs)
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const key = await coordinator.publishRound(nodes, {
-    keys: pairs.flatMap(({ tasks }) => tasks.flatMap((task) => MODELS.map((model) => `${model}:${task}`))).sort(),
-    fields: defaultFields({ quality: true, cost: true }),
-    maxRequestsPerRouter: 2000,
-  });
+  const key = await coordinator.publishRound(nodes);
 
   ({ config } = coordinator.round(key).verified);
   const transcript = transcriptMessage.decode(coordinator.local.publish(key));

@@ -18,6 +18,8 @@ type Format = (typeof FORMATS)[number];
 export const MODELS = ['m0', 'm1'];
 /** A history is sent in this many steps. Reports with the same step and channel share a batch. */
 const STEPS = 3;
+/** The end of every request. It is in the future, because a request that precedes the round's period would expire. */
+const END_S = Math.floor(Date.now() / 1000) + 3600;
 
 const step = fc.nat(STEPS - 1);
 const request = (formats: readonly Format[], scores: readonly (number | undefined)[]) =>
@@ -126,7 +128,7 @@ const hexId = (name: string, length: number): string =>
 function buildReports(request: Request, task: string): Report[] {
   const { format, model, success, latency, cost, score, scoreChannel, steps, defect } = request;
   const id = `${task}/${request.id}`;
-  const [start, end] = [1_800_000_000 - latency, 1_800_000_000];
+  const [start, end] = [END_S - latency, END_S];
   const evaluation =
     score === undefined
       ? undefined
