@@ -10,6 +10,7 @@ import {
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
+import { z } from 'zod';
 import { type Owners, recommendTerms, type RecommendedTerms } from '../core/fleet/recommended-terms';
 import { planPairMinimum } from '../core/round/pair-minimum';
 import { estimateProvenBytes, MAX_CONTRIBUTIONS_BYTES } from '../core/verified-inputs/capacity';
@@ -17,6 +18,31 @@ import { choosePairMinimum } from './minimum-setup';
 import { type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
+
+const other = z.unknown().optional();
+/** Rejects misspelt and misplaced options, which would otherwise leave a privacy setting at its default. */
+const optionsSchema = z.strictObject({
+  privacy: z
+    .strictObject({ epsilon: z.number().positive(), deltaInverse: z.int().min(2), rounds: z.int().min(1) })
+    .partial()
+    .optional(),
+  committee: z
+    .strictObject({ size: z.int().min(1), threshold: z.int().min(1) })
+    .partial()
+    .optional(),
+  unsafeNoNoise: z.boolean().optional(),
+  // These options have checks of their own.
+  catalogue: other,
+  owners: other,
+  unit: other,
+  fields: other,
+  maxRequestsPerRouter: other,
+  minParticipants: other,
+  minRoutersPerPair: other,
+  clusterHash: other,
+  clock: other,
+  random: other,
+} satisfies Record<keyof SecureAggregationOptions, z.ZodType>);
 
 /**
  * Returns the terms of `secagg fleet init --owners ... --input signals`, apart from periods, freshness statements and
@@ -90,18 +116,22 @@ export function createRecommendedSetup(n: number, owners: Owners, options: Secur
 }
 
 function checkOptions(owners: Owners, options: SecureAggregationOptions): void {
-  const { unit = 'request', privacy: { rounds = 1 } = {} } = options;
+  const issue = optionsSchema.safeParse(options).error?.issues[0];
+  const path = issue?.path.join('.') || 'options';
+  if (issue) throw invalid(path, `invalid ${path}: ${issue.message}`);
+  const { unit = 'request' } = options;
   if (!['one', 'several'].includes(owners))
     throw invalid('owners', `invalid owners: expected one or several, got ${owners}`);
   if (unit !== 'request') throw invalid('unit', `owners requires the unit request, got ${unit}; omit unit`);
   for (const name of ['maxRequestsPerRouter', 'fields'] as const)
     if (options[name] !== undefined)
       throw invalid(name, `${name} conflicts with owners, which signs the fields and a limit per pair; omit it`);
-  if (!Number.isInteger(rounds) || rounds < 1)
-    throw invalid('privacy.rounds', `privacy.rounds must be a positive integer, got ${rounds}`);
 }
 
 function checkSize(n: number, { committee, colluders, baseMinimum, minParticipants }: RecommendedTerms): void {
+  const { size, threshold } = committee;
+  if (size < 2 * threshold - 1)
+    throw invalid('committee', `a threshold of ${threshold} needs at least ${2 * threshold - 1} members, got ${size}`);
   const needed = Math.max(committee.size, minParticipants);
   if (n < needed) throw invalid('n', `with owners and this committee, a fleet needs ${needed} routers, got ${n}`);
   if (baseMinimum <= colluders)
