@@ -127,11 +127,12 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     keys: SecureAggregationKeys | CoordinatorKeys,
     options?: { readonly save?: SaveKeys; readonly metrics?: AggregationMetrics },
   ) {
-    if ('fleet' in keys) {
+    // For a string, the `in` operator would throw an error that quotes the secret keys.
+    if (typeof keys === 'object' && keys !== null && 'fleet' in keys) {
       this.fleet = keys.fleet;
       this.keys = { clusterHash: keys.clusterHash, party: keys.fleet.coordinator, plan: keys.plan, clock: keys.clock };
-    } else if (!keys.party) {
-      throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseCoordinatorKeys first');
+    } else if (!keys?.party || !keys.plan) {
+      throw new SecaggError('invalid', 'invalid keys: expected keys.coordinator or the result of parseCoordinatorKeys');
     } else if (typeof options?.save !== 'function') {
       throw new SecaggError('invalid', 'the coordinator needs a `save` function, or a restart would reuse rounds');
     } else {
@@ -228,8 +229,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * instead: nothing is decrypted, and routers can use `published` to get their charge refunded. In both cases the next
    * contribution starts a new round.
    * @param minParticipants The number of contributions required. It can raise the announced minimum but never lower it.
+   * @throws SecaggError `invalid` if `minParticipants` is missing or is not a number. The round then stays open.
    */
   performSecureAggregation({ minParticipants }: { readonly minParticipants: number }): AggregationOutcome {
+    if (Number.isNaN(Number(minParticipants)))
+      throw new SecaggError('invalid', `minParticipants must be a number, got ${minParticipants}`);
     const { coordinator, members } = this.requireFleet();
     const key = this.current;
     if (key === undefined) {
@@ -295,6 +299,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const outcome = this.finishRound(key);
     // Stop requesting work for a round that timed out, because its result would never be delivered.
     if (!outcome.published) party.forget(key);
+    // Store the refund or correction of the charge. A failure must not discard the result, and the next round saves again.
+    else await this.save().catch(() => this.metrics?.messageRefused('internal'));
     return outcome;
   }
 

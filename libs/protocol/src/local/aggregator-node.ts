@@ -11,6 +11,7 @@ import {
   type Signed,
   signedMessage,
   transcriptMessage,
+  unlessRefused,
   voteBodyMessage,
 } from '@secagg/schema';
 import {
@@ -98,7 +99,10 @@ export class SecureRewardAggregatorNode {
     checkMetrics(metrics, 'router-node');
     this.metrics = metrics;
     this.declared = parseDeclarations(declarations);
-    if (!keys.party) throw new SecaggError('invalid', 'invalid keys: pass stored keys to parseRouterKeys first');
+    if (!keys?.party || !keys.id)
+      throw new SecaggError('invalid', 'invalid keys: expected one of keys.routers or the result of parseRouterKeys');
+    if (typeof coordinator !== 'object' || coordinator === null)
+      throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
     this.showBudget();
@@ -142,7 +146,7 @@ export class SecureRewardAggregatorNode {
 
   /**
    * Waits for a round, contributes a signal to it, performs committee work and returns the verified result. If this
-   * router contributed to the open round before a restart, it resumes that contribution and ignores `signal`.
+   * router contributed before a restart to a round that is still in progress, it resumes that round and ignores `signal`.
    * @param signal The local signal. Only `reward_signals` is required.
    * @returns The result, or undefined if the round was aborted or had no outcome.
    * @throws SecaggError `invalid` for an invalid signal, `policy` if the keys have expired, or `unavailable` if the
@@ -207,15 +211,17 @@ export class SecureRewardAggregatorNode {
     signal: ParsedSignal,
     abortSignal?: AbortSignal,
   ): Promise<ScreenedResult<PublishedResult> | undefined> {
-    const open = this.decodeRound(await link.pollUntil((response) => response.open, undefined, abortSignal));
-    const key = getRoundKey(open);
+    const round =
+      (await this.findInterruptedRound(link, abortSignal)) ??
+      this.decodeRound(await link.pollUntil((response) => response.open, undefined, abortSignal));
+    const key = getRoundKey(round);
     // A rejected contribution that was charged is still settled, which refunds the charge.
     let isCharged = false;
     let rejection: SecaggError | undefined;
     try {
       const sendTime = sleep(SEND_DELAY_MS);
       const earlier = this.keys.party.state.participations.get(key);
-      const bytes = earlier && !earlier.outcome ? earlier.bytes : this.encrypt(signal, open);
+      const bytes = earlier && !earlier.outcome ? earlier.bytes : this.encrypt(signal, round);
       isCharged = true;
       await Promise.all([link.save(), sendTime]);
       if (bytes) await this.send(link, key, bytes, abortSignal);
@@ -230,6 +236,21 @@ export class SecureRewardAggregatorNode {
     await link.save();
     if (rejection) throw rejection;
     return result;
+  }
+
+  /** Returns this router's latest round if it is still in progress. Settles that round if it has finished unobserved. */
+  private async findInterruptedRound(link: CoordinatorLink, abortSignal?: AbortSignal): Promise<OpenRound | undefined> {
+    const latest = [...this.keys.party.state.participations.values()].at(-1);
+    if (!latest || latest.outcome) return undefined;
+    const round = getRoundKey(latest);
+    const { finished } = await link.request({ type: 'poll', party: this.keys.id, round }, abortSignal);
+    if (!finished) return { announcement: latest.announcement, epoch_certificate: latest.epochCertificate };
+    const { transcript } = finished;
+    if (transcript === undefined) return undefined;
+    // An invalid transcript leaves the charge in place, and must not block the next round.
+    unlessRefused(() => this.countErrors(() => this.settle(transcript, round)));
+    await link.save();
+    return undefined;
   }
 
   private async send(link: CoordinatorLink, round: string, bytes: Bytes, abortSignal?: AbortSignal): Promise<void> {
