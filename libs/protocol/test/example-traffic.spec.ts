@@ -1,5 +1,6 @@
 /** Gives the aggregator classes the means of `examples/traffic.mjs`, and checks the figures in the README's "Limits". */
 import { SignalAccumulator } from '@secagg/schema';
+import { type SecureAggregationOptions } from '../src';
 import { createOwnersFleet, stoppedClock } from './support/owners-fleet';
 
 const MODELS = {
@@ -19,10 +20,10 @@ function createSignal(requests: number) {
   return accumulator.take();
 }
 
-async function aggregate(requestsPerRouter: number) {
+async function aggregate(requestsPerRouter: number, options: Partial<SecureAggregationOptions> = {}) {
   const catalogue = Object.keys(MODELS).map((model) => `${model}:general`);
   const signal = createSignal(requestsPerRouter);
-  const { outcome } = await createOwnersFleet('direct', { catalogue }).runRound(() => signal);
+  const { outcome } = await createOwnersFleet('direct', { catalogue, ...options }).runRound(() => signal);
   if (!outcome.signal) throw new Error(`the round has no result: ${outcome.reason}`);
   // A value that is mostly noise retains its estimate and standard error in `noisy`.
   return { ...outcome, estimates: { ...outcome.details, ...outcome.noisy } };
@@ -52,4 +53,20 @@ it("publishes the cheap model's latency if every router reaches the limit", asyn
   expect(details[CHEAP].latency_withheld).toBeUndefined();
   const error = signal.reward_signals[CHEAP].avg_latency - MODELS.small.avg_latency;
   expect(Math.abs(error)).toBeLessThan(6 * details[CHEAP].standard_errors.avg_latency);
+});
+
+it.each<[number, Partial<SecureAggregationOptions>]>([
+  [2500, { privacy: { epsilon: 4 } }],
+  [20_000, { owners: 'one' }],
+])("publishes the cheap model's cost with %d requests and %j", async (requests, options) => {
+  const { signal, details } = await aggregate(requests, options);
+  expect(details[CHEAP].latency_withheld).toBeUndefined();
+  const error = (signal.reward_signals[CHEAP].cost_efficiency ?? NaN) - MODELS.small.cost_efficiency;
+  expect(Math.abs(error)).toBeLessThan(6 * (details[CHEAP].standard_errors.cost_efficiency ?? NaN));
+});
+
+it('has a budget for three rounds at epsilon 4', () => {
+  const { keys } = createOwnersFleet('direct', { catalogue: [CHEAP], privacy: { epsilon: 4 } });
+  const [policy] = keys.fleet.view.policy.clusters;
+  expect(Math.floor(policy.budget_rho_units / policy.max_round_rho_units)).toBe(3);
 });
