@@ -1,5 +1,7 @@
 /**
- * A contest compares challengers with one baseline model. This module decides what to recommend (docs/design/adr/0106).
+ * A contest compares challengers with one baseline model. This module decides what to recommend.
+ *
+ * Recommendations are not per task, because tasks would divide the evidence.
  */
 import { type CallFailure, describeCallFailure, isCausedByTest } from './call';
 import { addCount, findBest, sumBy } from './counts';
