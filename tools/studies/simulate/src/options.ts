@@ -23,7 +23,7 @@ const command = () =>
     )
     .option(
       '--pairs <p>',
-      'use the policy of --owners several without its minimum, and this many model–task pairs',
+      'use the policy of --owners several without speed and its minimum, and this many model–task pairs',
       wholeNumber(1, 512),
     )
     .option('--dropout <p>', 'fraction of routers that drop out after the announcement', numberFrom(0, 0.999), 0)

@@ -148,6 +148,8 @@ function summariseHonest(trials: readonly HonestTrial[]): Figures {
     published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
     quality_published: getShare(trials, 'quality_score'),
     published_quality_error_points: findQuantile(listPublishedErrors('quality_score')),
+    latency_interval_coverage: findQuantile([getCoverage('avg_latency')]),
+    speed_interval_coverage: findQuantile([getCoverage('speed_p50')]),
     interval_coverage: findQuantile(
       (['success_rate', 'avg_latency', 'latency_p50', 'latency_p95', 'speed_p50'] as const).map(getCoverage),
       0,
