@@ -14,7 +14,7 @@ import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
 import { checkMonitorExposure } from '../warnings/monitor-exposure';
-import { checkAddedSpeed } from '../warnings/added-speed';
+import { checkWeakerPolicy } from '../warnings/weaker-policy';
 import { checkBudgetMode } from '../warnings/budget-mode';
 import { checkNames } from '../monitoring/name-problems';
 import { listProblems } from '../warnings/problems';
@@ -105,7 +105,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
     ...router.exposure.listProblems(),
     ...(note ? [note] : []),
     ...checkMonitorExposure(config, state?.view),
-    ...checkAddedSpeed(state?.view, config.cluster, router.now()),
+    ...checkWeakerPolicy(state?.view, config.cluster, router.now()),
   ];
   const requests = await describeRequests(router, status);
   return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, others) };

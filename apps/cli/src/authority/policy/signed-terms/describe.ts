@@ -56,6 +56,11 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
     warnings.push(
       'speed is derived from the lengths of answers, which nodes did not share before; each node notifies its owner',
     );
+  const [earlierMinimum, minimum] = [before, after].map((terms) => terms?.layout?.pairs?.minimum?.routers ?? 1);
+  if (minimum < earlierMinimum)
+    warnings.push(
+      `members have relied on a minimum of ${earlierMinimum} routers per pair; each node notifies its owner`,
+    );
   const hasMinimum = ({ layout }: ClusterPolicy): boolean => layout?.pairs?.minimum !== undefined;
   if (before?.layout && (hasMinimum(before) !== hasMinimum(after) || hasSpeed(before) !== hasSpeed(after)))
     warnings.push('the fields of a round change, so results from before and after this policy cannot be pooled');
