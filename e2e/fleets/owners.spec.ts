@@ -204,6 +204,11 @@ describe('with several owners', () => {
     expect(fleet.directory.policy().version).toBe(version);
   });
 
+  it('warns if a plan has too much noise for the minimum per pair', async () => {
+    const { status, err } = await applyPlan({ privacy: { epsilon: 0.15 } });
+    expect([status, err]).toEqual([0, expect.stringContaining('rarely or never open')]);
+  });
+
   it('changes only the given terms in a later policy', async () => {
     await fleet.json('fleet policy --cluster default --verified-inputs off --min-routers-per-pair 1');
     const { changes } = await fleet.json('fleet policy --cluster default --requests-per-pair 900');

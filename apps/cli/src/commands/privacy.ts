@@ -3,6 +3,7 @@
  * without a meaningful result are rejected with an error code.
  */
 import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/dp-noise';
+import { parseRoutersPerPair } from '../authority/policy/owners/options';
 import { command, group } from '../command';
 import { CommandResult, type CommandOutput } from '../output';
 import { count, delta, number, oneOf, positive, positiveCount, list } from '../parse';
@@ -126,7 +127,7 @@ const planOptions = () =>
     .option(
       '--min-routers-per-pair <n>',
       'with --input, decrypt a pair only if this many routers used it',
-      positiveCount,
+      parseRoutersPerPair,
       1,
     )
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);

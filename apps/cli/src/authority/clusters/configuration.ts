@@ -12,10 +12,13 @@ import {
   findOperatorDirectory,
   operatorOption,
 } from '../directory/fleet-lookup';
+import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError, type Output, type Command } from '../../output';
 import { withCoordinator } from '../../services';
-import { checkPlanChanges } from '../policy/signed-terms/configured-terms';
+import { warnAboutClosedPairs, warnAboutLowCap } from '../policy/owners/pair-minimum';
+import { checkPlanChanges, findSignedCluster, type Plan } from '../policy/signed-terms/configured-terms';
 import { signRequest } from '../signing/operator';
+import { listCountedRouters } from '../signing/period-minimum';
 import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from './served-catalogue';
 import { type VectorSettings } from '../policy/vector-options';
 
@@ -62,10 +65,25 @@ export async function apply(
       const before = readClusters(path).clusters;
       const clusters = await changeAndReload(path, checkedChange, () => client.reload(request));
       await checkServed(client, directory, path, clusters);
-      for (const warning of warnAboutUnconfirmed(path, before, clusters)) output.err(`warning: ${warning}`);
+      const warnings = [
+        ...warnAboutUnconfirmed(path, before, clusters),
+        ...warnAboutNoise(directory, before, clusters),
+      ];
+      for (const warning of warnings) output.err(`warning: ${warning}`);
       return clusters;
     }),
   );
+}
+
+/** Warns if a plan's new privacy cost closes pairs that the minimum of routers per pair should open. */
+function warnAboutNoise(directory: FleetDirectory, before: readonly Plan[], after: readonly Plan[]): string[] {
+  return after.flatMap(({ cluster, privacy }) => {
+    if (isDeepStrictEqual(privacy, before.find((plan) => plan.cluster === cluster)?.privacy)) return [];
+    const signed = findSignedCluster(directory, cluster);
+    if (!signed?.layout?.pairs?.minimum) return [];
+    const expected = { routers: directory.findRecord() ? listCountedRouters(directory) : [], privacy };
+    return [...warnAboutLowCap(directory, signed, expected), ...warnAboutClosedPairs(signed, expected)];
+  });
 }
 
 /**

@@ -1,5 +1,11 @@
 /** Turns the recommended terms into the options of a new fleet with `--owners`. */
-import { planPairMinimum, type RecommendedTerms, recommendTerms } from '@secagg/protocol/internal';
+import { isClusterMember } from '@secagg/protocol';
+import {
+  planPairMinimum,
+  type RecommendedTerms,
+  recommendRoutersPerPair,
+  recommendTerms,
+} from '@secagg/protocol/internal';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { UsageError } from '../../output';
 import { type NextPolicy } from '../policy/next-policy';
@@ -55,12 +61,15 @@ export function chooseDefaultMinimum(
     return { warnings: [] };
   const routers = recommend(options)?.routersPerPair;
   const obstacle = cluster.layout.pairs.proofs ? '--nodes names too few routers' : 'it requires proofs';
-  const problem = routers ? planPairMinimum(cluster, routers, { routers: expected.routers.length }).problem : obstacle;
+  const members = expected.routers.filter((id) => isClusterMember(cluster, id));
+  const problem = routers ? planPairMinimum(cluster, routers, { routers: members.length }).problem : obstacle;
   if (!problem) return { routers, warnings: [] };
+  const later = recommendRoutersPerPair({ owners: 'several', nodes: Infinity, threshold: terms.committee.threshold });
   return {
     warnings: [
       `this fleet has no minimum of routers per pair, because ${problem}. Every member can therefore read the totals ` +
-        'of a router that alone uses a model; pass --min-routers-per-pair 1 to accept that without this warning',
+        'of a router that alone uses a model; once the fleet allows a minimum, add it with ' +
+        `secagg fleet upgrade --min-routers-per-pair ${later}`,
     ],
   };
 }

@@ -6,7 +6,7 @@ import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
-import { readExpectedRounds, warnAboutClosedPairs } from '../policy/owners/pair-minimum';
+import { readExpectedRounds, warnAboutClosedPairs, warnAboutLowCap } from '../policy/owners/pair-minimum';
 import { warnAboutRoundLimit } from '../policy/round-limit';
 import { listCountedRouters } from '../signing/period-minimum';
 import { listOpenInvitations } from './invitations';
@@ -65,6 +65,9 @@ export function warnAboutMembership(
     const expected = readExpectedRounds(directory, cluster, routers);
     for (const warning of expected ? warnAboutClosedPairs(cluster, expected) : [])
       warnings.push(terms.clusters.length > 1 ? `in cluster ${name}, ${warning}` : warning);
+    // The cap follows an invited router only once that router counts.
+    if (expected)
+      warnings.push(...warnAboutLowCap(directory, cluster, { ...expected, routers: listCountedRouters(directory) }));
     const expired = cluster.periods ? listCountedRouters(directory).filter((id) => !routers.includes(id)) : [];
     if (expired.length > 0)
       warnings.push(

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { tolerance } from '@secagg/crypto';
 import { lookAlike } from '@secagg/host';
 import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
-import { type ClusterHash, createClusterHash, policyMessage } from '@secagg/schema';
+import { type ClusterHash, type ClusterPolicy, createClusterHash, policyMessage } from '@secagg/schema';
 import { refreshStatement } from '../signing/documents';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
@@ -14,7 +14,8 @@ import { describePairs } from './owners/describe';
 import {
   derivePairMinimum,
   type ExpectedRounds,
-  planMinimum,
+  explainClosedPairs,
+  readExpectedRounds,
   reviewPairMinimum,
   warnAboutLiars,
 } from './owners/pair-minimum';
@@ -52,7 +53,9 @@ export function applyPolicyOptions(
   } = options;
   const bounds = !earlier?.layout && hasOptions(options) && options.input !== 'requests' && readConfiguredBounds(plan);
   const routers = listCountedRouters(directory);
-  const next = preparePolicy(directory.authority(), { ...record, routers, privacy: plan?.privacy }, before, {
+  const readRounds = (cluster: ClusterPolicy) => readExpectedRounds(directory, cluster, routers);
+  const fleet = { ...record, routers, privacy: plan?.privacy, readRounds };
+  const next = preparePolicy(directory.authority(), fleet, before, {
     ...bounds,
     ...options,
     everyS,
@@ -88,9 +91,14 @@ export function applyPolicyOptions(
   return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
 }
 
+interface KnownFleet extends Pick<FleetRecord, 'clusters' | 'chosen_minimums'>, ExpectedRounds {
+  /** Returns the expected rounds of a cluster that the options do not select. */
+  readonly readRounds?: (cluster: ClusterPolicy) => ExpectedRounds | undefined;
+}
+
 export function preparePolicy(
   authority: Authority,
-  fleet: Pick<FleetRecord, 'clusters' | 'chosen_minimums'> & ExpectedRounds,
+  fleet: KnownFleet,
   before: PolicyTerms | undefined,
   options: Options,
 ) {
@@ -110,9 +118,17 @@ export function preparePolicy(
     throw new UsageError('--min-participants all requires a --cluster with --periods');
   const expected = { routers, privacy: fleet.privacy };
   const clusters = applyMinimums(chosen.clusters, routers, minimums).map((entry) => {
-    if (entry.cluster !== cluster?.hash) return entry;
-    const problem = options.minRoutersPerPair && planMinimum(entry, expected)?.problem;
-    if (problem) throw new UsageError(`${problem}; lower --min-routers-per-pair, or change those terms`);
+    if (entry.cluster !== cluster?.hash) {
+      // The committee and the roster change the noise of every cluster.
+      const earlier = before?.clusters.find((other) => other.cluster === entry.cluster);
+      const hasSameNoise =
+        earlier?.min_assumed_colluders === entry.min_assumed_colluders &&
+        earlier.min_participants_per_group === entry.min_participants_per_group;
+      const rounds = hasSameNoise ? undefined : fleet.readRounds?.(entry);
+      return rounds ? derivePairMinimum(entry, rounds) : entry;
+    }
+    const problem = options.minRoutersPerPair && explainClosedPairs(entry, expected);
+    if (problem) throw new UsageError(problem);
     return derivePairMinimum(entry, expected);
   });
   const next = {

@@ -7,7 +7,7 @@
 import { type Owners } from '@secagg/protocol/internal';
 import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { groupedCount } from '../../../compare/options';
-import { oneOf, positiveCount, rejectValue } from '../../../parse';
+import { oneOf, rejectValue } from '../../../parse';
 
 export const ownersOption = [
   '--owners <number>',
@@ -25,14 +25,17 @@ export const requestsPerPairOption = [
   },
 ] as const;
 
+export function parseRoutersPerPair(text: string): number {
+  const routers = /^\s*\d+\s*$/.test(text) ? Number(text) : 0;
+  if (routers >= 1 && routers <= MAX_ROUTERS_PER_PAIR) return routers;
+  return rejectValue(`a whole number from 2 to ${MAX_ROUTERS_PER_PAIR}, or 1 for no minimum`);
+}
+
 export const minRoutersPerPairOption = [
   '--min-routers-per-pair <n>',
   'with --owners, decrypt a model–task pair only if this many routers used it; 1 decrypts every pair ' +
     '(initially 1 for one, and 3 for several, or 4 with a 3-of-7 committee)',
-  (text: string): number => {
-    const routers = positiveCount(text);
-    return routers <= MAX_ROUTERS_PER_PAIR ? routers : rejectValue(`at most ${MAX_ROUTERS_PER_PAIR}`);
-  },
+  parseRoutersPerPair,
 ] as const;
 
 export const MINIMUM_HINT =

@@ -1,9 +1,12 @@
 /** Derives and describes a cluster's minimum of routers per pair (docs/reference/fleet.md, "A minimum per pair"). */
+import { shellQuote } from '@secagg/host';
 import { isClusterMember, type PolicyTerms } from '@secagg/protocol';
 import { planPairMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
+import { MAX_REQUESTS_PER_PAIR } from '@secagg/schema/internal';
 import { pluralise } from '../../../output';
 import { type FleetDirectory } from '../../directory/fleet-directory';
+import { clusterName } from '../../directory/fleet-lookup';
 import { getPlannedUnits, type PlannedPrivacy, readLocalPlan } from '../../directory/local-plan';
 
 export interface ExpectedRounds {
@@ -51,17 +54,37 @@ export function derivePairMinimum(cluster: ClusterPolicy, expected: ExpectedRoun
   return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: planned.minimum } } };
 }
 
-/** Returns true if the roster has outgrown the signed cap, and the limit per pair allows a higher one. */
+/** Returns true if the roster or the noise has outgrown the signed cap, and the limit per pair allows a higher one. */
 export function needsHigherCap(cluster: ClusterPolicy, expected: ExpectedRounds): boolean {
   const planned = planMinimum(cluster, expected);
   const signed = cluster.layout?.pairs?.minimum?.requests ?? 0;
   return planned !== undefined && signed < Math.min(planned.lowestCap, planned.minimum.requests);
 }
 
-/** Warns if exactly as many routers as the minimum names can no longer open a pair. */
+/** Warns if the coordinator's plan has more noise than the signed cap was derived for. */
+export function warnAboutLowCap(directory: FleetDirectory, cluster: ClusterPolicy, expected: ExpectedRounds): string[] {
+  if (!needsHigherCap(cluster, expected)) return [];
+  const name = clusterName(cluster.cluster, directory);
+  return [
+    `the minimum per pair of cluster ${name} was signed for less noise than the coordinator's plan has, so pairs of ` +
+      `few routers rarely or never open; make sure that ${directory.at('parties', 'coordinator', 'coordinator.json')} ` +
+      `has that plan, run secagg fleet policy --cluster ${shellQuote(name)} and then secagg fleet publish`,
+  ];
+}
+
+/** Explains why exactly as many routers as the minimum names cannot open a pair, and names the remedies. */
+export function explainClosedPairs(cluster: ClusterPolicy, expected: ExpectedRounds): string | undefined {
+  const planned = planMinimum(cluster, expected);
+  if (!planned?.problem) return undefined;
+  const { problem, lowestCap, minimum } = planned;
+  if (minimum.requests >= lowestCap) return `${problem}; add routers, or lower --min-routers-per-pair`;
+  const higherLimit = lowestCap <= MAX_REQUESTS_PER_PAIR ? `pass --requests-per-pair ${lowestCap} or more, ` : '';
+  return `${problem}; ${higherLimit}raise epsilon, or turn the minimum off with --min-routers-per-pair 1`;
+}
+
 export function warnAboutClosedPairs(cluster: ClusterPolicy, expected: ExpectedRounds): string[] {
-  const problem = planMinimum(cluster, expected)?.problem;
-  return problem ? [`${problem}; change those terms, or lower --min-routers-per-pair with secagg fleet policy`] : [];
+  const explanation = explainClosedPairs(cluster, expected);
+  return explanation ? [`${explanation} (see secagg fleet policy --help)`] : [];
 }
 
 /** Warns if the committee tolerates more corrupt members than the minimum tolerates lying routers. */

@@ -1,0 +1,82 @@
+/** Tests that the minimum of routers per pair follows later changes of a fleet, and that its advice works. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { json, secagg } from './support/secagg';
+
+const root = mkdtempSync(join(tmpdir(), 'secagg-minimum-changes-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const listNames = (count: number): string => Array.from({ length: count }, (_, i) => `n${i}`).join();
+const INIT = 'fleet init acme --models m --cluster eu --owners several';
+let fleets = 0;
+
+async function create(nodes: number, options = '') {
+  const path = join(root, `fleet-${fleets++}`);
+  const run = async (command: string): Promise<string> => {
+    const { warnings = [] } = await json(...command.trim().split(' '), '--json', '--dir', path);
+    return (warnings as string[]).join('\n');
+  };
+  return {
+    run,
+    warnings: await run(`${INIT} --nodes ${listNames(nodes)} ${options}`),
+    readMinimum: () => new FleetDirectory(path).policy().clusters[0].layout?.pairs?.minimum,
+    planPath: join(path, 'parties', 'coordinator', 'coordinator.json'),
+  };
+}
+
+it('adapts the cap to a higher threshold without --cluster', async () => {
+  const fleet = await create(7);
+  const before = fleet.readMinimum();
+  await fleet.run(`fleet policy --committee 7 --threshold 4 --candidates ${listNames(7)}`);
+  const after = fleet.readMinimum();
+  await fleet.run('fleet policy --cluster eu');
+  expect(after).toEqual(fleet.readMinimum());
+  expect(after).not.toEqual(before);
+});
+
+it('reports a plan whose noise has outgrown the cap, with a remedy', async () => {
+  const fleet = await create(6);
+  const config = JSON.parse(readFileSync(fleet.planPath, 'utf8')) as { clusters: { privacy: object }[] };
+  config.clusters[0].privacy = { epsilon: 0.15 };
+  writeFileSync(fleet.planPath, JSON.stringify(config));
+  const remedy = /rarely or never open.* secagg (fleet policy --cluster eu)/.exec(await fleet.run('routers invite x'));
+  expect(remedy).not.toBeNull();
+  await fleet.run(remedy?.[1] ?? '');
+  expect(await fleet.run('routers invite y')).not.toContain('open');
+});
+
+describe('the default minimum', () => {
+  it('is omitted if --members lists too few routers', async () => {
+    const fleet = await create(20, '--members n10,n11,n12 --min-participants 3 --assumed-colluders 0');
+    expect([fleet.readMinimum(), fleet.warnings]).toEqual([undefined, expect.stringContaining('only 3 routers')]);
+  });
+
+  it('can be added later with the command that the warning names', async () => {
+    const fleet = await create(6, '--verified-inputs off');
+    const [, option] = /secagg fleet upgrade (--min-routers-per-pair \d+)/.exec(fleet.warnings) ?? [];
+    await fleet.run(`fleet policy --cluster eu --verified-inputs on ${option}`);
+    expect(fleet.readMinimum()?.routers).toBe(3);
+  });
+});
+
+it('names a remedy that works if the noise closes the pairs', async () => {
+  const fleet = await create(6);
+  const warnings = await fleet.run('fleet policy --cluster eu --epsilon 0.03');
+  const [, option] = /could not open a pair.*(--requests-per-pair \d+)/.exec(warnings) ?? [];
+  expect(await fleet.run(`fleet policy --cluster eu ${option}`)).not.toContain('could not open');
+});
+
+it('warns that nodes report a lower minimum', async () => {
+  const fleet = await create(6, '--min-routers-per-pair 4');
+  for (const routers of [3, 1])
+    expect(await fleet.run(`fleet policy --cluster eu --min-routers-per-pair ${routers}`)).toContain('notifies');
+});
+
+describe.each(['fleet init acme', 'privacy plan --epsilon 0.5 --input requests'])('%s', (command) => {
+  it.each(['0', 'off', '2.5', '101'])('explains how to turn the minimum off if it gets %s', async (value) => {
+    const { status, err } = await secagg(...command.split(' '), '--min-routers-per-pair', value);
+    expect([status, err]).toEqual([2, expect.stringContaining('from 2 to 100, or 1 for no minimum')]);
+  });
+});
