@@ -49,3 +49,4 @@ export {
   HEADER_BYTES,
   MAX_CONTRIBUTIONS_BYTES,
 } from './core/verified-inputs/capacity';
+export { listAbsent } from './core/coordinator/past-rounds';

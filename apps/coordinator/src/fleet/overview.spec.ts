@@ -123,6 +123,13 @@ describe('after a round without a result', () => {
     ]),
   );
 
+  it('names them before the committee has signed the abort', () =>
+    expect(
+      list({ rounds: [round({ phase: 'aborting', finished_at: null, advice: null })], failingRound: 1, absent }),
+    ).toMatchObject([
+      { reason: 'insufficient_participants', detail: expect.stringContaining('no contribution from lima, osaka') },
+    ]));
+
   it('does not name the routers of another round', () =>
     expect(list({ absent: { ...absent, round: 2 } })[0].detail).not.toContain('lima'));
 

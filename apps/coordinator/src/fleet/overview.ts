@@ -1,12 +1,13 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
 import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
 import { type CoordinatorState, documentsReport, pastRounds } from '@secagg/protocol';
-import { describeMissingPeriods } from '@secagg/protocol/internal';
+import { describeMissingPeriods, listAbsent } from '@secagg/protocol/internal';
 import { LAYOUT_V2_ROUND_VERSION, MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
 import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
 import { type Found, type NextFacts } from '../rounds/next-round';
 import { withPeriodMinimum } from '../rounds/periods';
+import { roundAdvice } from '../rounds/results';
 import { isTooSmallForRouting } from '../rounds/sampling';
 import { type RouteParts } from '../routes/route';
 import { listNodes } from './contacts';
@@ -86,6 +87,20 @@ function formatNextStart(dueMs: number, refusal: ClusterBudget['refusal']): stri
   return refusal.available_at === null ? null : iso(Math.max(dueMs, Date.parse(refusal.available_at)));
 }
 
+/**
+ * Finds a round that had too few contributions, and whose abort the committee has not signed yet. That can take many
+ * minutes, because a restored node neither contributes nor votes.
+ */
+function findFailingRound({ rounds }: CoordinatorState, cluster: string): ClusterFacts['absent'] {
+  for (const live of rounds.values()) {
+    const { config } = live.verified;
+    if (config.cluster !== cluster || live.phase !== 'aborting') continue;
+    const { absent } = listAbsent(live);
+    if (absent) return { round: config.round, ...absent };
+  }
+  return undefined;
+}
+
 async function describeCluster(
   state: CoordinatorState,
   sources: RouteParts,
@@ -112,6 +127,8 @@ async function describeCluster(
     plan !== undefined &&
     policy.layout === undefined &&
     isTooSmallForRouting(state.view, plan, routers);
+  const failing = findFailingRound(state, cluster);
+  const absent = failing ?? (aborted?.absent && { round: ended, ...aborted.absent });
   const findings = {
     suspects,
     invalidSenders: listInvalidSenders(state, cluster),
@@ -120,7 +137,8 @@ async function describeCluster(
     isWatching: plan?.watch !== undefined,
     isManual: planned?.trigger.kind === 'manual',
     isQuiet: due.some(({ reason }) => reason === 'low_traffic' || reason === 'pairs_closed'),
-    absent: withParties && aborted?.absent ? { round: ended, ...aborted.absent } : undefined,
+    failingRound: failing?.round,
+    absent: withParties ? absent : undefined,
   };
   return {
     shown: {
@@ -160,6 +178,8 @@ export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   readonly isManual?: boolean;
   /** True if the schedule's own advice explains why pairs are closed. */
   readonly isQuiet?: boolean;
+  /** A round that is being aborted, because too few routers contributed. */
+  readonly failingRound?: number | undefined;
   /** The routers that did not contribute to a round that had too few. `ids` may omit some of them. */
   readonly absent?: { readonly round: number; readonly count: number; readonly ids: readonly string[] } | undefined;
 }
@@ -193,7 +213,13 @@ function excuseEmptyRound({ isWatching, isManual }: ClusterFacts): Partial<Found
 export function listClusterActions(facts: ClusterFacts): Due[] {
   const { cluster, rounds, budget, suspects, invalidSenders = [] } = facts;
   const found: Found[] = [];
-  const last = rounds.find(({ finished_at: at }) => at !== null);
+  const last =
+    facts.failingRound === undefined
+      ? rounds.find(({ finished_at: at }) => at !== null)
+      : {
+          round: facts.failingRound,
+          advice: roundAdvice({ phase: 'aborted', result: null }, 'insufficient_participants'),
+        };
   const limits = [...(facts.declined ?? [])].flatMap((check) => LIMITS[check] ?? []);
   if (limits.length > 0)
     found.push({

@@ -129,7 +129,7 @@ const aborts: Readonly<Record<string, Pick<Advice, 'detail' | 'action'>>> = {
  * Explains a round that produced no usable result. Returns null for any other round.
  * @param abortReason The reason code that the committee signed.
  */
-function roundAdvice(
+export function roundAdvice(
   { phase, result }: Pick<ListedRound, 'phase' | 'result'>,
   abortReason: string | null,
 ): Advice | null {

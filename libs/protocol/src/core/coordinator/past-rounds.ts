@@ -96,7 +96,8 @@ function describeAbort(round: RoundState, before: PastRounds): Pick<PastRounds, 
   return { aborted: { atMs: round.decidedAtMs ?? deadlineMs, contributions, followsFailure, ...listAbsent(round) } };
 }
 
-function listAbsent({
+/** Lists the routers that sent nothing to a round that had too few contributions. */
+export function listAbsent({
   abortReason,
   headers,
   verified,
