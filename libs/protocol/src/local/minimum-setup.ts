@@ -6,7 +6,7 @@ import { type PlannedMinimum } from '../core/round/pair-minimum';
 import { type SecureAggregationOptions } from './secure-aggregation-options';
 import { emitWarning } from './system';
 
-const WARNING_CODE = 'SECAGG_PAIR_MINIMUM';
+const WARNING_CODE = 'secagg_pair_minimum';
 
 const invalid = (problem: string): SecaggError => new SecaggError('invalid', problem, { path: 'minRoutersPerPair' });
 
