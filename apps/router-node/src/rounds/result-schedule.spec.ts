@@ -19,10 +19,13 @@ const describeAt = (hours: number, changes: Partial<ScheduleFacts> = {}) =>
 const findOverdueHour = (changes: Partial<ScheduleFacts> = {}): number | undefined =>
   Array.from({ length: 2400 }, (_, hour) => hour).find((hour) => describeAt(hour, changes).is_overdue);
 
-const defer = (reason: string, untilHours: number, seenHours = 1): void =>
+const FACTS = { periodMs: 6 * HOUR_MS, verifiedRound: 3 };
+
+const defer = (reason: string, untilHours: number, seenHours = 1, latest = { round: 3, phase: 'published' }): void =>
   schedule.recordHint(
-    { next: { at_ms: at(untilHours), put_off: { reason, detail: '', intervals: 1 } } },
+    { ...latest, next: { at_ms: at(untilHours), put_off: { reason, detail: '', intervals: 1 } } },
     at(seenHours),
+    FACTS,
   );
 
 beforeEach(() => {
@@ -98,6 +101,17 @@ describe('if the coordinator reports a deferral', () => {
     expect(findOverdueHour()).toBe(107);
   });
 
+  describe.each(['budget', 'low_traffic'])('for the reason %s', (reason) => {
+    it.each([
+      ['has not finished', 'collecting'],
+      ['it cannot verify', 'published'],
+    ])('does not wait longer after a round that %s', (_, phase) => {
+      defer(reason, 24);
+      defer(reason, 48, 24, { round: 4, phase });
+      expect(findOverdueHour()).toBe(31);
+    });
+  });
+
   it('forgets it after the next verified round', () => {
     defer('budget', 100);
     expect(findOverdueHour({ verifiedAtMs: at(2) })).toBe(33);
@@ -109,7 +123,8 @@ describe('if the coordinator reports a deferral', () => {
   });
 
   it.each([Number.MAX_SAFE_INTEGER, -Number.MAX_SAFE_INTEGER])('ignores the impossible time %i', (atMs) => {
-    schedule.recordHint({ next: { at_ms: atMs, put_off: { reason: 'budget', detail: '', intervals: 1 } } }, at(1));
+    const next = { at_ms: atMs, put_off: { reason: 'budget', detail: '', intervals: 1 } };
+    schedule.recordHint({ round: 3, phase: 'published', next }, at(1), FACTS);
     expect(describeAt(31)).toMatchObject({ is_overdue: true, next_at: new Date(at(6)).toISOString() });
   });
 });
@@ -123,6 +138,11 @@ describe('if the fleet lengthens its period to a day', () => {
   it('warns about a retention that is too short', () => {
     expect(check(24)).toMatchObject([{ reason: 'retention_below_period', action: expect.stringContaining('48') }]);
     expect([check(48), check(168)]).toEqual([[], []]);
+  });
+
+  it('does not add the next period while a round is in progress', () => {
+    defer('low_traffic', 48, 24, { round: 4, phase: 'collecting' });
+    expect(check(48)).toEqual([]);
   });
 
   it('stops warning once the regular schedule resumes', () => {

@@ -49,7 +49,7 @@ export interface ScheduleFacts {
   readonly nowMs: number;
 }
 
-/** The facts with which the node judges a hint about the regular schedule. */
+/** The facts with which the node judges a hint. */
 interface HintFacts extends Pick<ScheduleFacts, 'periodMs'> {
   readonly verifiedRound: number | undefined;
 }
@@ -66,18 +66,17 @@ export class ResultSchedule {
     const next = latest?.next && Math.abs(latest.next.at_ms - nowMs) <= MAX_HINT_DISTANCE_MS ? latest.next : undefined;
     this.isManual = latest?.manual === true;
     this.nextAtMs = next?.at_ms;
-    const purpose = DEFERRALS.get(next?.put_off?.reason ?? '');
-    if (next && purpose) this.deferral = { purpose, untilMs: next.at_ms, seenAtMs: nowMs };
-    else if (next && !next.put_off && latest && facts && this.isLongInterval(latest, next.at_ms - nowMs, facts))
-      this.deferral = { untilMs: next.at_ms, seenAtMs: nowMs };
+    if (!latest || !next || !facts || !this.followsVerifiedRound(latest, facts)) return;
+    const purpose = DEFERRALS.get(next.put_off?.reason ?? '');
+    // The policy signs only the shortest period, so a working fleet may wait much longer. A late round is never due more
+    // than a period ahead.
+    const isLongInterval = !next.put_off && next.at_ms - nowMs > (facts.periodMs ?? Infinity) + MIN_ROUND_ALLOWANCE_MS;
+    if (purpose || isLongInterval) this.deferral = { purpose, untilMs: next.at_ms, seenAtMs: nowMs };
   }
 
-  /**
-   * The policy signs only the shortest period, so a working fleet may wait much longer. A late round is never due more
-   * than a period ahead. Rounds that this node cannot verify must not keep postponing the alert.
-   */
-  private isLongInterval({ round, phase }: Hint, waitMs: number, { periodMs, verifiedRound }: HintFacts): boolean {
-    if (phase !== 'published' || periodMs === undefined || waitMs <= periodMs + MIN_ROUND_ALLOWANCE_MS) return false;
+  /** Rounds that have not finished, or that this node cannot verify, must not keep postponing the alert. */
+  private followsVerifiedRound({ round, phase }: Hint, { verifiedRound }: HintFacts): boolean {
+    if (phase !== 'published') return false;
     return verifiedRound === undefined ? this.deferral === undefined : round === verifiedRound;
   }
 
