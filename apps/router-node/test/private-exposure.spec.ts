@@ -1,0 +1,59 @@
+/** Tests that only its owner learns that a node supplies all the scores of a pair. */
+import { eventually } from '@secagg/test-support/wait';
+import { CoordinatorDouble } from './support/coordinator-double';
+import { TestFleet } from './support/fleet';
+import { LocalNode } from './support/running-node';
+
+const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
+const coordinator = new CoordinatorDouble(fleet);
+const nodes: LocalNode[] = [];
+/** The URL, headers and body of every request to the coordinator. */
+const messages: string[] = [];
+const FINDING = /dominates|nearly all|scores of/;
+
+const read = async (path: string): Promise<string> => (await fetch(`${nodes[0].url}${path}`)).text();
+const createRows = (length: number, measures: object = {}) =>
+  Array.from({ length }, () => ({ model: 'm1', task: 't1', success: true, latency_s: 2, ...measures }));
+
+beforeAll(async () => {
+  coordinator.intercept = (request) => {
+    const index = messages.push(`${request.url} ${request.rawHeaders.join(' ')} `) - 1;
+    request.on('data', (chunk: Buffer) => (messages[index] += chunk.toString('latin1')));
+    return false;
+  };
+  await coordinator.listen();
+  for (const id of ['router-0', 'router-1'])
+    nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, { SECAGG_LOG_LEVEL: 'trace' })));
+  coordinator.startEpoch();
+  await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
+  await nodes[0].client.postObservations(createRows(100, { quality: 1 }));
+  await nodes[1].client.postObservations(createRows(900));
+  await coordinator.publishRound(nodes);
+  await eventually('the finding', async () => (await read('/v1/status')).includes('dominates_measure'));
+});
+afterAll(async () => {
+  await Promise.all(nodes.map((node) => node.stop()));
+  await coordinator.close();
+  fleet.remove();
+});
+
+it('names the measure and the pair in the status', async () =>
+  expect(await read('/v1/status')).toContain('nearly all scores of m1:t1'));
+
+it.each(['/metrics', '/readyz', '/healthz'])('omits the finding from %s', async (path) =>
+  expect(await read(path)).not.toMatch(FINDING),
+);
+
+it('logs only the round', () => {
+  const { log } = nodes[0];
+  const warnings = log.filter(({ msg }) => String(msg).includes('see secagg status'));
+  expect(warnings).toMatchObject([{ round: 1 }]);
+  expect(JSON.stringify(warnings)).not.toMatch(/m1|quality/);
+  expect(JSON.stringify(log)).not.toMatch(FINDING);
+});
+
+it('omits the finding from the messages of the next round', async () => {
+  await coordinator.publishRound(nodes);
+  expect(messages.join('\n')).not.toMatch(FINDING);
+  expect(messages.filter((text) => text.includes('/rounds/2/contributions'))).toHaveLength(2);
+});
