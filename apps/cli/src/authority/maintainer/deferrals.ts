@@ -7,7 +7,7 @@ import { type CoordinatorClient } from '@secagg/client';
 import { hex } from '@secagg/protocol';
 import { type ClusterPolicy, type FederatedRewardSignal, type Invitation, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
-import { HOUR_MS } from '../signing/documents';
+import { DAY_MS, HOUR_MS } from '../signing/documents';
 import { jsonText, readJson, replaceFile } from '../../files';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { computeMinimum, countClusterRouters, listCountedRouters } from '../signing/period-minimum';
@@ -18,19 +18,44 @@ const FILE = 'deferred-admissions.json';
 const deferralsSchema = z.record(z.string(), z.strictObject({ since_ms: z.int(), round: z.int() }));
 type Deferrals = z.infer<typeof deferralsSchema>;
 
-/** The latest result of each cluster. It is unverified, and can only delay an admission by one period. */
-export type LatestResults = ReadonlyMap<string, Pick<FederatedRewardSignal, 'aggregation_round' | 'participant_count'>>;
+/** The reasons for which a working fleet waits longer than its signed period. */
+const LONGER_PERIODS = ['low_traffic', 'all_withheld', 'budget'];
+/** Limits how long a coordinator can delay an admission by claiming a longer period. */
+const MAX_EXTENSION_MS = 6 * DAY_MS;
+
+interface LatestResult extends Pick<FederatedRewardSignal, 'aggregation_round' | 'participant_count'> {
+  /** When the next round is due, if the coordinator has lengthened the period. */
+  readonly nextAtMs?: number | undefined;
+}
+
+/** The latest result of each cluster. It is unverified, and can only delay an admission. */
+export type LatestResults = ReadonlyMap<string, LatestResult>;
 
 export async function fetchLatestResults(directory: FleetDirectory, client: CoordinatorClient): Promise<LatestResults> {
-  const results = new Map<string, FederatedRewardSignal>();
+  const results = new Map<string, LatestResult>();
   for (const { cluster } of directory.policy().clusters.filter(({ periods }) => periods)) {
-    const published = await client.signal(cluster, { attempts: 1 }).catch((error: unknown) => {
-      // A missing result must not block admissions or renewals.
-      if (!(error instanceof SecaggError)) throw error;
-    });
-    if (published) results.set(cluster, published.signal);
+    const result = await fetchLatestResult(client, cluster);
+    if (result) results.set(cluster, result);
   }
   return results;
+}
+
+async function fetchLatestResult(client: CoordinatorClient, cluster: string): Promise<LatestResult | undefined> {
+  const usable = (await client.signal(cluster, { attempts: 1 }).catch(ignoreFailure))?.signal;
+  const latest = await client.latestRound(cluster, { attempts: 1 }).catch(ignoreFailure);
+  const reason = latest?.next?.put_off?.reason ?? '';
+  // Without a usable result, only `low_traffic` shows that the period has requests to lose.
+  if (!latest || !(usable ? LONGER_PERIODS.includes(reason) : reason === 'low_traffic')) return usable;
+  const nextAtMs = latest.next?.at_ms;
+  // A round that closed every pair has no usable result, but it has also ended its period.
+  if (latest.phase === 'published' && latest.round !== usable?.aggregation_round)
+    return { aggregation_round: latest.round, participant_count: latest.contributions ?? 0, nextAtMs };
+  return usable && { ...usable, nextAtMs };
+}
+
+/** A missing result must not block admissions or renewals. */
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof SecaggError)) throw error;
 }
 
 /** Returns a warning for each name whose admission must wait. The caller must hold the directory's lock. */
@@ -62,7 +87,8 @@ export function deferAdmissions(
       // The next round may need a candidate's seat.
       if (!(key in deferrals) || committee.candidates.includes(id)) continue;
       const { since_ms: sinceMs, round } = deferrals[key];
-      const untilMs = Math.min(sinceMs + policy.periods.min_ms, expiryMs - HOUR_MS);
+      const extensionMs = Math.min(Math.max(0, (result?.nextAtMs ?? 0) - sinceMs), MAX_EXTENSION_MS);
+      const untilMs = Math.min(sinceMs + extensionMs + policy.periods.min_ms, expiryMs - HOUR_MS);
       if (nowMs < sinceMs || nowMs >= untilMs || (result && result.aggregation_round > round)) continue;
       warnings.set(
         id,

@@ -33,6 +33,7 @@ async function runPassAfter(days: number) {
     freshness: async () => directory.freshness(),
     enrolments: async () => [{ request: Buffer.from(request).toString('base64url') }],
     signal: async () => undefined,
+    latestRound: async () => undefined,
     putFleet: async () => undefined,
     putFreshness: async () => undefined,
   };
