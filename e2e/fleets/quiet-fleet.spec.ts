@@ -94,6 +94,37 @@ it('returns to six hours although the limit per pair hides traffic', () => {
   expect(listHours(schedule.run(10, everyModel([200, 200, 200]))).at(-1)).toBe(6);
 });
 
+it('retains the longer period after a day without requests', () => {
+  const schedule = createSchedule();
+  schedule.run(3, QUIET);
+  expect(listHours(schedule.run(1, everyModel([])))).toEqual([24]);
+  expect(getOpenShare(schedule.run(3, QUIET))).toBe(1);
+});
+
+describe('when the limit per pair makes a quiet fleet try a shorter period', () => {
+  it('returns to six hours as soon as every router reaches that limit', () => {
+    const schedule = createWithPairs({ max_requests: 450 });
+    expect(listHours(schedule.run(3, QUIET))).toEqual([6, 24, 12, 24]);
+    expect(listHours(schedule.run(2, BUSY))).toEqual([24, 12, 6, 6]);
+  });
+
+  it('does not repeat the attempt if the routers were already at the limit', () => {
+    const schedule = createWithPairs({ max_requests: 230, minimum: { routers: 4, requests: 230 } });
+    const hours = listHours(schedule.run(7, everyModel(everyRouter(11))));
+    expect(hours.filter((length) => length === 12)).toHaveLength(1);
+  });
+});
+
+it('reports that the nodes delete their requests before the period ends', () => {
+  const schedule = createSchedule();
+  schedule.retentionHours = 10;
+  expect(getOpenShare(schedule.run(3, QUIET))).toBe(0);
+  expect(schedule.findNext().deferral?.reason).toBe('all_withheld');
+  expect(schedule.listProblems()).toMatchObject([
+    { reason: 'pairs_closed', severity: 'due', action: expect.stringContaining('observationRetentionHours') },
+  ]);
+});
+
 describe('when one router sends most requests of shared models', () => {
   const UNEVEN = everyModel([400, 16, 16, 16, 16, 16]);
 
@@ -146,7 +177,9 @@ describe('when the longest period is too short', () => {
 
   it('never outlasts the week for which nodes retain requests', () => {
     const schedule = createSchedule({ trigger: { ...plan.trigger, maxSkippedIntervals: 100 } });
+    schedule.run(0.25, BUSY);
     expect(Math.max(...listHours(schedule.run(13, everyModel([500]))))).toBe(144);
+    expect(new Set(listHours(schedule.run(20, everyModel([]))))).toEqual(new Set([144]));
   });
 });
 

@@ -22,7 +22,7 @@ import { findRetryTime } from './adaptive-minimum';
 import { getAccount, estimateNextCost } from './budget';
 import { getSamplingPpm, withActiveInterval } from './sampling';
 import { waitOfPhase } from './live-rounds';
-import { findQuietPeriod } from './quiet-schedule';
+import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
 import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 export interface NextRound {
@@ -183,16 +183,18 @@ function deferForTraffic(
 function deferAfterEmptyRounds(
   state: CoordinatorState,
   plan: ClusterPlan,
-  { everyMs, maxSkippedIntervals }: Interval,
+  interval: Interval,
   { lastMs, waiting, nowMs }: Situation,
 ): Deferral | undefined {
+  const { everyMs, maxSkippedIntervals } = interval;
   const { fruitless: times, why, aborted } = pastRounds(state, plan.cluster);
   // The detection of regressions needs regular rounds, and also uses withheld sums.
   if (why === undefined || maxSkippedIntervals === 0 || plan.watch) return undefined;
   const needed = plan.groups * plan.minParticipantsPerGroup;
   if (why === 'too_few_routers' && haveRoutersReturned(plan, waiting)) return undefined;
   const most = Math.min(2 ** Math.min(times, 30), maxSkippedIntervals + 1) * everyMs;
-  const waitMs = Math.min(most, waitForFirstResult(state, plan, everyMs, nowMs));
+  const waitMs =
+    findPeriodAfterSilence(state, plan, interval) ?? Math.min(most, waitForFirstResult(state, plan, everyMs, nowMs));
   // Enough routers may be waiting, but decline every round.
   const attendance =
     aborted && waiting.now >= needed ? `${aborted.contributions} contributed` : `${waiting.now} waiting`;

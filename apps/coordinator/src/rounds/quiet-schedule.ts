@@ -13,6 +13,7 @@ import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluste
 type Interval = Extract<Trigger, { kind: 'interval' }>;
 type Remedy = Pick<Due, 'action' | 'command'>;
 
+const HOUR_MS = 3_600_000;
 /** A node deletes its data after a week by default, and a round may be late. */
 const MAX_PERIOD_MS = 6 * DAY_MS;
 /** Allows for noise and for changes of the traffic, if a longer period is available. */
@@ -26,23 +27,27 @@ interface Options {
   readonly longestMs: number;
   /** Whether the last round opened no pair. */
   readonly isAllClosed: boolean;
+  /** Whether rounds stay empty because the nodes accept only the end of the longest period. */
+  readonly isCutShort: boolean;
 }
 
-/** Returns undefined unless the last round was published with a minimum, and had requests that exceed the noise. */
+/** Returns undefined unless the last round was published with a minimum. */
 function findOptions(state: CoordinatorState, plan: ClusterPlan, trigger: Interval): Options | undefined {
-  const { traffic, why } = pastRounds(state, plan.cluster);
+  const { traffic, why, fruitless } = pastRounds(state, plan.cluster);
   const policy = state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
   if (!traffic || !policy?.layout?.pairs?.minimum || (why !== undefined && why !== 'all_withheld')) return undefined;
-  if (countRequests(traffic.pairs) === 0) return undefined;
   const shortestMs = Math.max(trigger.everyMs, policy.periods?.min_ms ?? 0);
   // The detection of regressions needs regular rounds.
   const intervals = plan.watch ? 1 : 1 + trigger.maxSkippedIntervals;
+  const longestMs = Math.max(shortestMs, Math.min(intervals * shortestMs, MAX_PERIOD_MS));
+  const { lengthMs, gapMs } = traffic;
   return {
     traffic,
     hasPeriods: policy.periods !== undefined,
     shortestMs,
-    longestMs: Math.max(shortestMs, Math.min(intervals * shortestMs, MAX_PERIOD_MS)),
+    longestMs,
     isAllClosed: !traffic.pairs.some(({ isOpen }) => isOpen),
+    isCutShort: !plan.watch && fruitless > 1 && !isAsLong(lengthMs, longestMs) && isAsLong(gapMs + lengthMs, longestMs),
   };
 }
 
@@ -70,15 +75,35 @@ export function findQuietPeriod(
   trigger: Interval,
 ): { lengthMs: number; reason: PutOffReason; detail: string } | undefined {
   const options = findOptions(state, plan, trigger);
-  if (!options) return undefined;
-  const { traffic, shortestMs, longestMs, isAllClosed } = options;
+  if (!options || countRequests(options.traffic.pairs) === 0) return undefined;
+  const { traffic, shortestMs, longestMs, isAllClosed, isCutShort } = options;
   const lengthMs = choosePeriod(options);
   if (lengthMs === shortestMs) return undefined;
+  if (isCutShort) return { lengthMs, reason: 'all_withheld', detail: describeGap(traffic) };
   if (isAllClosed && isAsLong(traffic.lengthMs, longestMs))
     return { lengthMs, reason: 'all_withheld', detail: 'even the longest period left every model–task pair closed' };
   const detail = `a period shorter than ${formatLength(lengthMs)} would leave most requests in closed pairs`;
   return { lengthMs, reason: 'low_traffic', detail };
 }
+
+/**
+ * Returns the period after a round without requests, which is never shorter than that round's period. Returns undefined
+ * if the cluster has no minimum, or has never had a result.
+ */
+export function findPeriodAfterSilence(
+  state: CoordinatorState,
+  plan: ClusterPlan,
+  trigger: Interval,
+): number | undefined {
+  const options = findOptions(state, plan, trigger);
+  if (!options || pastRounds(state, plan.cluster).awaitsFirstResult) return undefined;
+  const { traffic, shortestMs, longestMs } = options;
+  return listDoublings(2 * shortestMs, longestMs).find((ms) => !isAsLong(traffic.lengthMs, ms)) ?? longestMs;
+}
+
+const describeGap = ({ lengthMs, gapMs }: Traffic): string =>
+  `the nodes supplied only the last ${formatLength(lengthMs)} of ${formatLength(gapMs + lengthMs)}, ` +
+  'which left every model–task pair closed';
 
 /** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */
 export function checkClosedPairs(
@@ -87,7 +112,12 @@ export function checkClosedPairs(
 ): (Remedy & Pick<Due, 'reason' | 'detail' | 'severity'>)[] {
   const options = trigger.kind === 'interval' ? findOptions(state, plan, trigger) : undefined;
   if (!options) return [];
-  const { traffic, longestMs, isAllClosed } = options;
+  const { traffic, longestMs, isAllClosed, isCutShort } = options;
+  if (isCutShort && countRequests(traffic.pairs) > 0) {
+    const hours = Math.ceil((2 * longestMs) / HOUR_MS);
+    const action = `unless routers have just joined, set observationRetentionHours to at least ${hours} on every node`;
+    return [{ reason: 'pairs_closed', detail: describeGap(traffic), action, command: null, severity: 'due' }];
+  }
   if (2 * countOpen(traffic, longestMs) >= countRequests(traffic.pairs)) return [];
   // The schedule tries its longest period next, and one quiet night proves nothing.
   if (isAllClosed && !isAsLong(traffic.lengthMs, longestMs)) return [];
@@ -123,6 +153,6 @@ function findRemedy(plan: ClusterPlan, { traffic, longestMs, hasPeriods }: Optio
 }
 
 function formatLength(ms: number): string {
-  const [unit, unitMs] = ms >= 3_600_000 ? ['h', 3_600_000] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
+  const [unit, unitMs] = ms >= HOUR_MS ? ['h', HOUR_MS] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
   return `${Number((ms / unitMs).toFixed(1))} ${unit}`;
 }

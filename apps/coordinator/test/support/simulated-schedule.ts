@@ -43,6 +43,8 @@ export class SimulatedSchedule {
   readonly events: CoordinatorEvent[] = [];
   /** The number of further rounds that run the whole protocol. */
   encryptedRounds = 0;
+  /** The nodes' `observationRetentionHours`. */
+  retentionHours = Infinity;
   private readonly triggered: TriggeredCluster;
   private readonly waiting = new WaitingRouters();
   private readonly random: RandomBytes;
@@ -107,7 +109,8 @@ export class SimulatedSchedule {
   }
 
   private get marks(): Map<string, number> {
-    return new Map(this.fleet.routers.map(({ identity }) => [identity.id, START_MS]));
+    const markMs = Math.max(START_MS, this.nowMs - this.retentionHours * HOUR_MS);
+    return new Map(this.fleet.routers.map(({ identity }) => [identity.id, markMs]));
   }
 
   private createTriggers(state: LocalFleet['coordinator']['state']): RoundTriggers {
@@ -118,7 +121,7 @@ export class SimulatedSchedule {
   private runRound(atMs: number, rates: Rates): Period {
     const { fleet } = this;
     const { coordinator, cluster } = fleet;
-    const hours = (atMs - this.nowMs) / HOUR_MS;
+    const hours = Math.min((atMs - this.nowMs) / HOUR_MS, this.retentionHours);
     this.nowMs = atMs;
     if (atMs + HOUR_MS > (coordinator.state.epoch?.body.not_after_ms ?? 0)) fleet.startEpoch(atMs);
     const runtime = { context: coordinator.context, now: () => atMs };

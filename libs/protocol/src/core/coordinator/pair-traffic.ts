@@ -17,6 +17,8 @@ const NOISE_DEVIATIONS = 4;
 /** A period that failed to open a pair is tried again after this time, or once the pair has grown by this factor. */
 const FAILURE_LIFETIME_MS = 7 * DAY_MS;
 const GROWTH_FACTOR = 1.5;
+/** The limit per pair hides most of the growth of a count that is near it. */
+const LIMITED_GROWTH_FACTOR = 1.15;
 
 /** Rounds start a little late, so a period that is slightly shorter than another counts as equally long. */
 export const isAsLong = (lengthMs: number, otherMs: number): boolean => lengthMs >= 0.9 * otherMs;
@@ -50,7 +52,7 @@ export function summariseTraffic(
   const { scale } = fields[presence];
   const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
   const threshold = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);
-  const summary = { endMs, lengthMs: endMs - startMs, threshold };
+  const summary = { endMs, lengthMs: endMs - startMs, gapMs: startMs - (before?.endMs ?? startMs), threshold };
   // Without periods, the first round covers an unknown time.
   if (summary.lengthMs <= 0) return { ...summary, pairs: [] };
 
@@ -79,7 +81,7 @@ function updateFailure(
   before: Traffic,
   earlier: PairTraffic,
   { endMs, lengthMs }: Pick<Traffic, 'endMs' | 'lengthMs'>,
-  { isOpen, requests }: PairTraffic,
+  { isOpen, isAtLimit, requests }: PairTraffic,
   mayBeCapped: boolean,
 ): PairTraffic['failure'] {
   const { failure } = earlier;
@@ -89,7 +91,8 @@ function updateFailure(
     const dailyRequests = Math.round((earlier.requests * DAY_MS) / before.lengthMs);
     return { endMs, lengthMs, dailyRequests: Math.max(dailyRequests, failure?.dailyRequests ?? 0) };
   }
-  if (!failure || requests * DAY_MS > GROWTH_FACTOR * failure.dailyRequests * lengthMs) return undefined;
+  const growth = isAtLimit ? LIMITED_GROWTH_FACTOR : GROWTH_FACTOR;
+  if (!failure || requests * DAY_MS > growth * failure.dailyRequests * lengthMs) return undefined;
   if (isOpen && isAsLong(failure.lengthMs, lengthMs)) return undefined;
   if (!isOpen && mayBeCapped && isAsLong(lengthMs, failure.lengthMs)) return { ...failure, endMs };
   return endMs - failure.endMs < FAILURE_LIFETIME_MS ? failure : undefined;

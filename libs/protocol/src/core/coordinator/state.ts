@@ -181,6 +181,8 @@ export interface PastRounds {
   readonly traffic?: {
     readonly endMs: number;
     readonly lengthMs: number;
+    /** The time between the previous published round and the start of this period, whose requests were lost. */
+    readonly gapMs: number;
     /** A pair opened if its presence exceeded this many requests. */
     readonly threshold: number;
     /** Omits the watched pairs, and those that have neither a count above the noise nor a `failure`. */
