@@ -106,8 +106,14 @@ function findRejectionCause(status: number, text: string): FailureCause {
 }
 
 /** Returns the error status that a code or a name stands for. A stream's status of 200 does not describe its error. */
+/** Reads a status that may include its reason phrase, such as `503 Service Unavailable`. */
+export function readHttpStatus(value: unknown): number {
+  if (typeof value !== 'string') return typeof value === 'number' ? value : NaN;
+  return Number(/^\s*(\d{3}) /.exec(value)?.[1] ?? value);
+}
+
 function parseStatus(value: unknown): number | undefined {
-  const number = typeof value === 'number' || typeof value === 'string' ? Number(value) : NaN;
+  const number = readHttpStatus(value);
   if (number >= 400 && number < 600) return number;
   if (typeof value !== 'string') return undefined;
   const name = value.toLowerCase().replace(/[^a-z]/g, '');

@@ -101,6 +101,9 @@ describe.each(['http.status', 'http.status_code', 'http.response.status_code', '
       [429, 'failure'],
       [499, 'client_gone'],
       ['503', 'failure'],
+      ['200 OK', 'success'],
+      ['402 Payment Required', 'caller_failure'],
+      ['503 Service Unavailable', 'failure'],
     ])('counts %j as %s', (status, expected) => {
       expect(describeRow(toSpanRow({ 'http.status_code': 200, [name]: status }))).toBe(expected);
     });

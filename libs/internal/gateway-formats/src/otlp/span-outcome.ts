@@ -4,7 +4,7 @@
  * A span without a finish reason is a stopped stream in some instrumentations, and a complete answer in others. The
  * decision therefore depends on the instrumentation's scope, and only for the scopes that CI runs.
  */
-import { classifyError, type ReportedError } from '../error-kinds';
+import { classifyError, readHttpStatus, type ReportedError } from '../error-kinds';
 import { isCutByRequest, isUseless, listFinishReasons } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
@@ -120,7 +120,7 @@ export function hasError({ status }: JsonObject, attributes: Attributes): boolea
 
 /** Returns the span's HTTP status if it is 400 or more, or else the status that its finish reason stands for. */
 function findStatusOfError(attributes: Attributes): number | undefined {
-  const statuses = HTTP_STATUSES.map((name) => asNumber(attributes.get(name)) ?? 0);
+  const statuses = HTTP_STATUSES.map((name) => readHttpStatus(attributes.get(name)));
   return statuses.find((status) => status >= 400) ?? findFinishStatus(readFinishReasons(attributes) ?? []);
 }
 
