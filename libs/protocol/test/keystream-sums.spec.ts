@@ -3,6 +3,7 @@ import { wipe } from '@secagg/crypto';
 import { type Bytes, type Decision, decisionMessage, memberViewsMessage, type Signed } from '@secagg/schema';
 import { answer, decidedSet, type OpenedViews, openViews, wipeSeeds } from '../src';
 import { MinimumRound } from './support/minimum-round';
+import { catchCode } from './support/scenario';
 
 const scenario = new MinimumRound().contribute().openPresence();
 const { verified, proposal, decision } = scenario.round;
@@ -40,4 +41,22 @@ it('wipes the cached sums with the seeds, but not an answer', () => {
   wipeSeeds(opened);
   expect(sums.map(([, words]) => words.some(Boolean))).toEqual([false, false, false]);
   expect(sent).toEqual(createAnswer(open(), 'second'));
+});
+
+it('leaves no keystream key in memory if seeds are missing', () => {
+  const keys: Bytes[] = [];
+  const pad: typeof verified.pad = (router) => ({
+    ...verified.pad(router),
+    streamKeys: (pieces, seeds) => {
+      const derived = verified.pad(router).streamKeys(pieces, seeds);
+      keys.push(...derived);
+      return derived;
+    },
+  });
+  const opened = { ...open(), round: { ...verified, pad } };
+  const seeds = opened.seeds.pop();
+  expect(catchCode(() => createAnswer(opened, 'first'))).toBe('recovery_failed');
+  opened.seeds.push(seeds);
+  createAnswer(opened, 'first');
+  expect(new Set(keys.map((key) => key.some(Boolean)))).toEqual(new Set([false]));
 });

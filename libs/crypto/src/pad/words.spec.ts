@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { Kernel, type KernelKind } from '../kernel';
-import { forEachBlock, pack } from './words';
+import { forEachBlock, pack, unpack } from './words';
 
 describe.each<KernelKind>(['simd', 'scalar'])('the %s kernel', (kind) => {
   const kernel = new Kernel(kind);
@@ -30,4 +30,22 @@ describe.each<KernelKind>(['simd', 'scalar'])('the %s kernel', (kind) => {
     );
     expect(kernel.bytes(start, kernel.call.memory.buffer.byteLength - start).every((byte) => byte === 0)).toBe(true);
   });
+});
+
+it('wipes the intermediate copies of packed and unpacked words', () => {
+  const [Words, copies] = [BigUint64Array, [] as BigUint64Array[]];
+  // The kernel also creates views of its memory, which have a buffer as their first argument.
+  globalThis.BigUint64Array = new Proxy(Words, {
+    construct(target, args) {
+      const words = Reflect.construct(target, args) as BigUint64Array;
+      if (typeof args[0] === 'number') copies.push(words);
+      return words;
+    },
+  });
+  try {
+    expect(unpack(pack(Float64Array.of(5, 7), 48), 48, 2)).toEqual(Float64Array.of(5, 7));
+  } finally {
+    globalThis.BigUint64Array = Words;
+  }
+  expect(copies.map((words) => words.some(Boolean))).toEqual([false, false]);
 });

@@ -161,7 +161,9 @@ export function pack(words: Float64Array, bits: number): Uint8Array {
   }
   const vector = new BigUint64Array(words.length);
   addIntegers(vector, words);
-  return packWords(vector, bits);
+  const packed = packWords(vector, bits);
+  vector.fill(0n);
+  return packed;
 }
 
 /**
@@ -174,7 +176,9 @@ export function unpack(packed: Uint8Array, bits: number, dimension: number): Flo
   checkPacked(packed, dimension, bits);
   const vector = new BigUint64Array(dimension);
   addPackedWords(vector, packed, bits);
-  return readWords(vector, bits, 'unsigned');
+  const words = readWords(vector, bits, 'unsigned');
+  vector.fill(0n);
+  return words;
 }
 
 /** The number of keystreams generated per batch. Each one uses a few hundred bytes of cipher state. */

@@ -148,7 +148,12 @@ export class LocalMember extends LocalParty<MemberState, MemberEvent> {
     if (!secrets) throw new SecaggError('no_seat', 'the secret keys of the epoch are no longer available');
     const { views, closing } = memberViewsMessage.view(coordinator.views(key, member));
     const opened = openViews(round, member, secrets.kemSecret, views);
-    checkClosing(opened, closing);
+    try {
+      checkClosing(opened, closing);
+    } catch (error) {
+      wipeSeeds(opened);
+      throw error;
+    }
     this.opened.set(key, opened);
     return opened;
   }

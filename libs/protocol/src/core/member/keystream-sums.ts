@@ -28,21 +28,22 @@ function sumKeystreams(opened: OpenedViews, group: DecidedGroup): PieceSums {
   const { round, member } = opened;
   const index = new Map(opened.headers.map((entry, i) => [entry.header.router, i]));
   const held = round.epoch.pieces.filter((piece) => holds(member, piece));
+  // Find every seed first, so that a missing one leaves no derived key or partial sum in memory.
+  const routers = group.members.map(({ header: { router } }) => {
+    const known = opened.seeds[index.get(router) as number];
+    const seeds = held.map((piece) => {
+      const seed = known?.get(piece);
+      if (seed) return seed;
+      const at = { party: router, round: round.config.round };
+      throw new SecaggError('recovery_failed', `the seeds of ${router} are missing`, at);
+    });
+    return { router, seeds };
+  });
   const cipher = round.cipher();
   const sums = held.map(() => cipher.newKeystreamSum());
-  for (let next = 0; next < group.members.length; next += ROUTERS_PER_BATCH) {
-    const keys = group.members.slice(next, next + ROUTERS_PER_BATCH).map(({ header: { router } }) => {
-      const seeds = opened.seeds[index.get(router) as number];
-      return round.pad(router).streamKeys(
-        held,
-        held.map((piece) => {
-          const seed = seeds?.get(piece);
-          if (seed) return seed;
-          const at = { party: router, round: round.config.round };
-          throw new SecaggError('recovery_failed', `the seeds of ${router} are missing`, at);
-        }),
-      );
-    });
+  for (let next = 0; next < routers.length; next += ROUTERS_PER_BATCH) {
+    const batch = routers.slice(next, next + ROUTERS_PER_BATCH);
+    const keys = batch.map(({ router, seeds }) => round.pad(router).streamKeys(held, seeds));
     sums.forEach((sum, i) => sum.addKeystreams(keys.map((routerKeys) => routerKeys[i])));
     wipe(...keys.flat());
   }
