@@ -76,13 +76,15 @@ function describeUsage(result: GenerateResult, { usdPerMillionTokens: price }: C
   const { usage } = result;
   const statedUsd = readStatedCost(result);
   const [input, output] = [usage?.inputTokens.total, usage?.outputTokens.total];
-  if (input === undefined || output === undefined) return { response_cost: statedUsd };
+  if (output === undefined) return { response_cost: statedUsd };
+  const reasoning = { completion_tokens_details: { reasoning_tokens: usage?.outputTokens.reasoning } };
+  if (input === undefined) {
+    // A node would divide the whole cost by a top-level `completion_tokens`.
+    const answer = { completion_tokens: output, ...reasoning };
+    return { response_cost: statedUsd, metadata: { ...metadata, usage_object: answer } };
+  }
   const [cacheRead, cacheWrite] = [usage?.inputTokens.cacheRead ?? 0, usage?.inputTokens.cacheWrite ?? 0];
-  const details = {
-    cache_read_input_tokens: cacheRead,
-    cache_creation_input_tokens: cacheWrite,
-    completion_tokens_details: { reasoning_tokens: usage?.outputTokens.reasoning },
-  };
+  const details = { cache_read_input_tokens: cacheRead, cache_creation_input_tokens: cacheWrite, ...reasoning };
   const tokens = { prompt_tokens: input, completion_tokens: output, metadata: { ...metadata, usage_object: details } };
   if (statedUsd !== undefined || !price) return { ...tokens, response_cost: statedUsd };
   // The node accepts a cost of 0 only together with an explicit price.

@@ -20,8 +20,12 @@ export function toTokenUsage(reported: ReportedTokens): TokenUsage {
   // Anthropic's own count of the input excludes the cache. Some providers count reasoning only in the total.
   const wholeInput =
     cached > input || unexplained >= cached + reasoning || unexplained === cached ? input + cached : input;
-  const wholeOutput = Math.max(reasoning > output ? output + reasoning : output, input > 0 ? total - wholeInput : 0);
-  return { input: wholeInput, output: wholeOutput, cacheRead, cacheWrite };
+  const remainder = input > 0 ? Math.max(0, total - wholeInput - output) : 0;
+  // A remainder above the stated reasoning is input, such as the results of Gemini's built-in tools.
+  const possibleReasoning = reasoning === 0 || remainder <= reasoning ? remainder : 0;
+  const addedOutput = reasoning > output ? reasoning : possibleReasoning;
+  const addedInput = Math.max(0, remainder - addedOutput);
+  return { input: wholeInput + addedInput, output: output + addedOutput, cacheRead, cacheWrite };
 }
 
 /** Reads the details of a usage object in the format of OpenAI's chat or Responses API, or of Anthropic's API. */
@@ -63,8 +67,9 @@ export const readPayloadCost = (payload: JsonObject): number =>
   readBilledCost(payload.response_cost, findUsage(payload));
 
 export function readPayloadUsage(payload: JsonObject): TokenUsage {
-  const { prompt_tokens: input, completion_tokens: output, total_tokens: total } = payload;
-  return toTokenUsage({ input, output, total, ...readUsageDetails(findUsage(payload)) });
+  const usage = findUsage(payload);
+  const { prompt_tokens: input, completion_tokens: output = usage.completion_tokens, total_tokens: total } = payload;
+  return toTokenUsage({ input, output, total, ...readUsageDetails(usage) });
 }
 
 /** The size of the prompt is known only if the observation has both the total and the length of the answer. */

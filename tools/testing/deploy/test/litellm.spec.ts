@@ -39,6 +39,8 @@ describeWithLitellm('the LiteLLM hook', () => {
         expect(rows).toMatchObject([
           { status: 'success', model_group: 'large', found_task: 'writing', metadata: { user_api_key_hash: caller } },
         ]);
+        // The node derives the speed from this count. LiteLLM counts the text itself if a stream has no usage.
+        expect(rows[0].completion_tokens).toBeGreaterThanOrEqual(stream ? 1 : 10);
         expect(rows[0].secagg.outcome).toBeUndefined();
         expect(JSON.stringify([rows, caller])).not.toMatch(/poem|I am|sk-master/);
       });

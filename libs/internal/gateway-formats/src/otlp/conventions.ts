@@ -63,7 +63,7 @@ export const NAMES = {
     'ai.usage.outputTokenDetails.reasoningTokens',
     'ai.usage.reasoningTokens',
   ],
-  tokens: ['gen_ai.usage.total_tokens', 'llm.usage.total_tokens', 'llm.token_count.total'],
+  tokens: ['gen_ai.usage.total_tokens', 'llm.usage.total_tokens', 'llm.token_count.total', 'ai.usage.totalTokens'],
   requester: ['litellm.end_user.id', 'metadata.user_api_key_end_user_id'],
   key: ['metadata.user_api_key_hash'],
 } as const;
@@ -169,7 +169,7 @@ function sumLangfuseCounts(langfuse: JsonObject, cached: number): Pick<TokenUsag
   return { input: Math.max(readCount(langfuse.input) + cached, Math.min(input, limit)), output };
 }
 
-/** Returns the counts that determine the price of a call. All are 0 if they contradict the span's convention. */
+/** Returns the counts that determine a call's price and speed. The prompt's are 0 if they contradict each other. */
 export function readSpanUsage(attributes: Attributes): TokenUsage {
   const { input, output, tokens } = readUsage(attributes);
   const langfuse = asObject(readStructure(attributes, 'langfuse.observation.usage_details')) ?? {};
@@ -178,7 +178,7 @@ export function readSpanUsage(attributes: Attributes): TokenUsage {
   if (langfuse.input !== undefined && findScalar(attributes, NAMES.input) === undefined)
     return { ...sumLangfuseCounts(langfuse, cached), ...cache };
   const total = readCount(findScalar(attributes, NAMES.tokens) ?? tokens);
-  if (cached > Math.max(readCount(input), total - readCount(output))) return toTokenUsage({});
   const reasoning = findScalar(attributes, NAMES.reasoning) ?? readUsageDetails(langfuse).reasoning;
+  if (cached > Math.max(readCount(input), total - readCount(output))) return toTokenUsage({ output, reasoning });
   return toTokenUsage({ input, output, total, reasoning, ...cache });
 }
