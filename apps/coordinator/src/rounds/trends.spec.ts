@@ -54,6 +54,11 @@ it('follows the served mean latency, which limits slow requests', async () => {
     finishedRounds: async () => [{ key: '1', round: 1, finishedAtMs: 1 }],
     signal: async () => JSON.stringify(result),
   } as unknown as Parameters<typeof buildTrends>[0];
-  const { keys } = await buildTrends(store, 'c', 'avg_latency', 1, async (round) => ({ round, layout, source }));
+  const { keys, limited } = await buildTrends(store, 'c', 'avg_latency', 1, async (round) => ({
+    round,
+    layout,
+    source,
+  }));
   expect(keys['m:t'][0]?.[0]).toBeCloseTo(2.15, 1);
+  expect(limited).toEqual(['m:t']);
 });

@@ -22,6 +22,7 @@ export async function buildTrends(
   let keys: Trends['keys'] = {};
   let requests: Required<Trends>['requests'] = {};
   let latencyOf: string | undefined;
+  const limited = new Set<string>();
   const records = await store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, limit);
   // Read sequentially, because signals may be large.
   for (const { key, round, finishedAtMs } of records.reverse()) {
@@ -36,6 +37,7 @@ export async function buildTrends(
       latencyOf = latency_of;
       keys = {};
       requests = {};
+      limited.clear();
     }
     for (const [name, entry] of Object.entries(signal.reward_signals)) {
       const value = entry[measure];
@@ -44,7 +46,9 @@ export async function buildTrends(
       const counts = (requests[name] ??= []);
       while (series.length < rounds.length) series.push(null);
       while (counts.length < rounds.length) counts.push(null);
-      series.push(readLimitedMean(served, name) ?? [value, details[name]?.standard_errors[measure] ?? 0]);
+      const limitedMean = readLimitedMean(served, name);
+      if (limitedMean) limited.add(name);
+      series.push(limitedMean ?? [value, details[name]?.standard_errors[measure] ?? 0]);
       const measured = latencyOf
         ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
         : entry.total_samples;
@@ -55,5 +59,13 @@ export async function buildTrends(
   }
   for (const series of [...Object.values(keys), ...Object.values(requests)])
     while (series.length < rounds.length) series.push(null);
-  return { cluster, measure, latency_of: latencyOf, rounds, keys, requests };
+  return {
+    cluster,
+    measure,
+    latency_of: latencyOf,
+    rounds,
+    keys,
+    requests,
+    ...(limited.size > 0 && { limited: [...limited] }),
+  };
 }

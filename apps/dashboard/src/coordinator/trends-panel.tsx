@@ -1,11 +1,11 @@
 /** Charts one metric for each model across recent rounds, for the selected task. */
 import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
-import { LOWER_BOUND_NOTE } from '@secagg/schema/internal';
+import { LIMITED_NOTE, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
 import { useState } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { Chart } from '../parts/chart';
 import { formatEstimate, formatNumber, isKnown } from '../parts/format';
-import { getBounds, listSeries, markLowerBound, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
+import { getBounds, listSeries, markLatency, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
 import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
@@ -69,8 +69,11 @@ function Lines({ trends, task, signal }: { trends: Trends; task: string | undefi
   const models = found.flatMap(({ model, series }) => {
     const key = `${model}:${task}`;
     let last = series.findLast((point) => point !== null);
-    if (last && measure === 'avg_latency')
-      last = (signal && readEstimate(signal, key, measure)) ?? markLowerBound(last, signal, key);
+    if (last && measure === 'avg_latency') {
+      const latest = (signal && readEstimate(signal, key, measure)) ?? markLatency(last, signal, key);
+      // The legend also stands for the earlier points of the line.
+      last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
+    }
     const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
     return last
       ? [{ model, last, values: shown.map((at) => at?.value ?? null), errors: shown.map((at) => at?.error ?? null) }]
@@ -104,6 +107,7 @@ function Lines({ trends, task, signal }: { trends: Trends; task: string | undefi
       {coloured.some(({ last }) => last.atLeast !== undefined) ? (
         <p class="note">{LOWER_BOUND_NOTE} The lines and bands also omit those requests.</p>
       ) : null}
+      {coloured.some(({ last }) => last.isLimited) ? <p class="note">{LIMITED_NOTE}</p> : null}
       {models.length > MAX_LINES ? (
         <p class="note">{models.length - MAX_LINES} more models are in the table above.</p>
       ) : null}

@@ -4,7 +4,6 @@ import {
   COST_NOTE,
   describeClosedPairs,
   formatRange,
-  LIMITED_MARK,
   LIMITED_NOTE,
   LOWER_BOUND_NOTE,
   readDisplayedValue,
@@ -41,9 +40,8 @@ function listRows(published: PublishedSignal) {
     const success = read('success_rate') as Estimate;
     const median = readDisplayedValue(published, key, 'latency_p50');
     const speed = readDisplayedValue(published, key, 'speed_p50');
-    const isLimited = readDisplayedValue(published, key, 'avg_latency')?.unlimited !== undefined;
     const rank = isKnown(success, RATE_LIMIT) ? success.value : -Infinity;
-    return { ...splitPair(key), read, success, median, speed, isLimited, rank };
+    return { ...splitPair(key), read, success, median, speed, rank };
   });
   return rows.sort((a, b) => (a.task === b.task ? b.rank - a.rank : a.task < b.task ? -1 : 1));
 }
@@ -52,10 +50,9 @@ function listRows(published: PublishedSignal) {
 function buildColumn(rows: readonly Row[], measure: Quantity, title: string): Column<Row>[] {
   const estimates = rows.map(({ read }) => read(measure));
   const { limit, max } = getBounds(measure, estimates);
-  const cell = ({ read, isLimited }: Row): string => {
+  const cell = ({ read }: Row): string => {
     const estimate = read(measure);
-    const mark = isLimited && measure === 'avg_latency' ? LIMITED_MARK : '';
-    return estimate ? formatEstimate(estimate, limit, max) + mark : '–';
+    return estimate ? formatEstimate(estimate, limit, max) : '–';
   };
   return estimates.some(Boolean) ? [{ title, kind: 'number', cell }] : [];
 }
@@ -112,7 +109,7 @@ function Models({ signal }: { signal: PublishedSignal }) {
         {` ${LIMIT_NOTE}`}
         {rows.some(({ read }) => read('cost_efficiency')) ? ` ${COST_NOTE}` : ''}
         {rows.some(({ read }) => read('avg_latency')?.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
-        {rows.some(({ isLimited }) => isLimited) ? ` ${LIMITED_NOTE}` : ''}
+        {rows.some(({ read }) => read('avg_latency')?.isLimited) ? ` ${LIMITED_NOTE}` : ''}
         {rows.some(({ speed }) => speed) ? ` ${SPEED_NOTE}` : ''}
         {withheld > 0
           ? ` ${withheld} model–task ${withheld === 1 ? 'pair was' : 'pairs were'} withheld ` +

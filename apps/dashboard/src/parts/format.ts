@@ -1,5 +1,5 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
-import { formatRange } from '@secagg/schema/internal';
+import { formatRange, LIMITED_MARK } from '@secagg/schema/internal';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -33,6 +33,8 @@ export interface Estimate {
   readonly error: number;
   /** Present for a mean latency of which only this lower bound is known. */
   readonly atLeast?: number;
+  /** Whether a mean latency limits slow requests. */
+  readonly isLimited?: boolean;
 }
 
 /** If two standard errors exceed this limit, the interval is wider than a rate's whole range of 0 to 1. */
@@ -48,9 +50,14 @@ export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * erro
  * Formats a non-negative estimate as value ± two standard errors, rounded to the precision of the error.
  * @param max The largest possible value, such as 1 for a rate.
  */
-export function formatEstimate({ value, error, atLeast }: Estimate, limit: number, max = Infinity): string {
-  if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity });
-  if (!isKnown({ value, error }, limit)) return 'not known yet';
+export function formatEstimate(estimate: Estimate, limit: number, max = Infinity): string {
+  const { value, atLeast, isLimited } = estimate;
+  const mark = isLimited ? LIMITED_MARK : '';
+  if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity }) + mark;
+  return isKnown(estimate, limit) ? formatMargin(estimate, max) + mark : 'not known yet';
+}
+
+function formatMargin({ value, error }: Estimate, max: number): string {
   const spread = 2 * error;
   const decimals = error > 0 ? Math.min(12, Math.max(0, -Math.floor(Math.log10(error)))) : 3;
   const text = (part: number): string =>

@@ -1,7 +1,7 @@
-import { type PublishedSignal } from '@secagg/client';
+import { type PublishedSignal, type Trends } from '@secagg/client';
 import { rateError } from '@secagg/schema/internal';
 import { formatEstimate, RATE_LIMIT } from './format';
-import { combineEstimates, estimateSuccess, readEstimate } from './measures';
+import { combineEstimates, estimateSuccess, listSeries, markLatency, readEstimate } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -97,6 +97,28 @@ it('shows only the lower bound of a mean with a hidden tail', () => {
   const published = { signal: { reward_signals: { 'm:t': details.unclamped } }, details: { 'm:t': details } };
   const estimate = readEstimate(published as unknown as PublishedSignal, 'm:t', 'avg_latency');
   expect(estimate && formatEstimate(estimate, 0)).toBe('at least 2.1');
+});
+
+describe('when the mean latency is limited', () => {
+  const details = {
+    unclamped: { avg_latency: 90 },
+    standard_errors: { avg_latency: 0.1 },
+    highest_knots: { avg_latency: 2048 },
+    latency_limit_s: 16,
+    latency_intervals: { mean: { low: 2.8, high: 3.2 } },
+  };
+  const signal = { reward_signals: { 'm:t': { avg_latency: 3 } } };
+  const published = { signal, details: { 'm:t': details } } as unknown as PublishedSignal;
+  const trends = { measure: 'avg_latency', keys: { 'm:t': [[3, 0.1]] }, limited: ['m:t'] } as unknown as Trends;
+
+  it.each([
+    ['a result', () => readEstimate(published, 'm:t', 'avg_latency')],
+    ['a prior', () => markLatency({ value: 3, error: 0.1 }, published, 'm:t')],
+    ['a trend', () => listSeries(trends)[0].series[0]],
+  ])('marks the estimate of %s', (_, read) => {
+    const estimate = read();
+    expect(estimate && formatEstimate(estimate, 1)).toBe('3.0 ± 0.2*');
+  });
 });
 
 it.each([

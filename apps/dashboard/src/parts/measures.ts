@@ -1,6 +1,6 @@
 /** Converts published measures to the estimates that tables, charts and heat maps show. */
 import { type Prior, type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/client';
-import { rateError, readDisplayedValue } from '@secagg/schema/internal';
+import { type DisplayedValue, rateError, readDisplayedValue } from '@secagg/schema/internal';
 import { type Estimate, isKnown, RATE_LIMIT } from './format';
 
 export type Quantity = TrendMeasure | 'total_samples';
@@ -38,11 +38,14 @@ export function estimateSuccess({ alpha, beta }: Prior['success']): Estimate {
 }
 
 /** Lists each model–task pair with its estimate in every round, or null if the round has none. */
-export const listSeries = ({ measure, keys, requests }: Trends) =>
-  Object.entries(keys).map(([key, points]) => ({
-    ...splitPair(key),
-    series: points.map((point, i) => point && toEstimate(measure, point, requests?.[key]?.[i])),
-  }));
+export const listSeries = ({ measure, keys, requests, limited }: Trends) =>
+  Object.entries(keys).map(([key, points]) => {
+    const mark = limited?.includes(key) && { isLimited: true };
+    const series = points.map(
+      (point, i): Estimate | null => point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...mark },
+    );
+    return { ...splitPair(key), series };
+  });
 
 /** Converts a value and its error to the displayed unit. With `requests`, a success rate includes sampling error. */
 export function toEstimate(
@@ -55,6 +58,9 @@ export function toEstimate(
   return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
 }
 
+const markLimit = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited'> =>
+  shown?.unlimited === undefined ? {} : { isLimited: true };
+
 /**
  * Reads a published pair's estimate, which is never a placeholder. The pages show margins, so they can also use a value
  * that the signal withholds as mostly noise. Only the error of a success rate includes sampling error.
@@ -62,18 +68,19 @@ export function toEstimate(
 export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
   const shown = readDisplayedValue(published, key, measure);
   if (!shown) return undefined;
-  const estimate = toEstimate(measure, [shown.value, shown.error ?? 0]);
+  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...markLimit(shown) };
   return shown.high === Infinity ? { ...estimate, atLeast: shown.low } : estimate;
 }
 
 /**
  * Reduces a mean latency that was derived from single rounds, such as a prior, to its lower bound, unless the pair's
- * latency has an upper bound in the latest round.
+ * latency has an upper bound in the latest round. Also marks it if that round's mean is limited.
  */
-export function markLowerBound(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
+export function markLatency(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
   const shown = latest && readDisplayedValue(latest, key, 'avg_latency');
-  if (shown && shown.high < Infinity) return latency;
-  return { ...latency, atLeast: Math.max(0, latency.value - 2 * latency.error) };
+  const marked = { ...latency, ...markLimit(shown) };
+  if (shown && shown.high < Infinity) return marked;
+  return { ...marked, atLeast: Math.max(0, latency.value - 2 * latency.error) };
 }
 
 /**
@@ -89,5 +96,6 @@ export function combineEstimates(estimates: readonly Estimate[]): Estimate | und
   const value = estimates.reduce((sum, estimate, i) => sum + (weights[i] / total) * estimate.value, 0);
   const scatter = estimates.reduce((sum, estimate, i) => sum + weights[i] * (estimate.value - value) ** 2, 0);
   const error = Math.sqrt(Math.max(1, scatter / (estimates.length - 1)) / total);
-  return { value, error: error < 1e-9 ? 0 : error };
+  const mark = estimates.some(({ isLimited }) => isLimited) && { isLimited: true };
+  return { value, error: error < 1e-9 ? 0 : error, ...mark };
 }

@@ -278,6 +278,8 @@ export const trendsSchema = z.looseObject({
    * this field.
    */
   requests: z.record(z.string(), z.array(z.number().nullable())).optional(),
+  /** The pairs whose mean latency limits slow requests in any of the rounds. Absent if there are none. */
+  limited: z.array(z.string()).optional(),
 });
 
 export type Trends = z.infer<typeof trendsSchema>;
