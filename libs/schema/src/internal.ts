@@ -123,6 +123,7 @@ export { limitKnots } from './layout/limited-mean';
 export { presentResult } from './layout/present-result';
 export { type DrawnRow, selectRows, trimLargest } from './layout/select-rows';
 export { addBounds } from './layout/result-bounds';
+export { SPEED_STATEMENT } from './signal/measures';
 export { countOutputTokens } from './signal/observation';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys, selectResultKeys } from './layout/omit-watch-keys';

@@ -9,6 +9,7 @@ import {
   getChangedRequestFactor,
   listSignedKeys,
   ROWS_PER_NODE,
+  SPEED_STATEMENT,
 } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
 import { positive } from '../parse';
@@ -21,10 +22,7 @@ const DEFAULT_DELTA = 1e-6;
 const MAX_CHANGED_FACTOR = 4;
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
-const describeSpeed = (policy: ClusterPolicy): string[] =>
-  hasSpeed(policy)
-    ? ['The fleet measures speed, so the output tokens per second of your requests enter its sums.']
-    : [];
+const describeSpeed = (policy: ClusterPolicy): string[] => (hasSpeed(policy) ? [SPEED_STATEMENT] : []);
 
 export const maxDrawnEpsilonOption = [
   '--max-drawn-epsilon <e>',

@@ -1,5 +1,9 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type FleetView } from '@secagg/protocol';
-import { checkWeakerPolicy, logWeakerPolicy } from './weaker-policy';
+import { SPEED_STATEMENT } from '@secagg/schema/internal';
+import { useTestFolder } from '../../test/support/test-directory';
+import { checkWeakerPolicy, logUnstatedSpeed, logWeakerPolicy } from './weaker-policy';
 
 const DAY_MS = 86_400_000;
 
@@ -44,4 +48,21 @@ it.each<[number[], number, string[], number]>([
   expect(checkWeakerPolicy(view, 'c', day * DAY_MS).map(({ detail }) => detail)).toEqual(
     details.map((text): unknown => expect.stringContaining(text)),
   );
+});
+
+describe("with a node's first policy", () => {
+  const directory = useTestFolder();
+
+  it.each([
+    ['warns if join did not state its speed', accept(['speed']), 'Noise protects each request.', [1, 0]],
+    ['is silent if join stated it', accept(['speed']), `Noise protects each request. ${SPEED_STATEMENT}`, [0, 0]],
+    ['states it if join left no record', accept(['speed']), undefined, [0, 1]],
+    ['is silent without speed', accept([]), 'Noise protects each request.', [0, 0]],
+    ['does not repeat the warning', accept(['speed'], ['speed']), 'Noise protects each request.', [0, 0]],
+  ])('%s', (_, view, guarantee, expected) => {
+    if (guarantee) writeFileSync(join(directory(), 'privacy.txt'), guarantee);
+    const log = { warn: jest.fn(), info: jest.fn() };
+    logUnstatedSpeed(view, { cluster: 'c', authorityKeyFile: join(directory(), 'authority.pub') }, log);
+    expect([log.warn.mock.calls.length, log.info.mock.calls.length]).toEqual(expected);
+  });
 });

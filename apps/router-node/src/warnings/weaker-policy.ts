@@ -1,7 +1,10 @@
 /** Notifies the owner that a new policy reveals more than the one before it, in a way that no setting of the node limits. */
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { type Problem } from '@secagg/node-feature/warning';
 import { type FleetView } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
+import { SPEED_STATEMENT } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 const NOTICE_MS = 30 * 86_400_000;
@@ -48,6 +51,29 @@ export function logWeakerPolicy(view: FleetView, cluster: string, log: Pick<Logg
     const problem = check(findLayout(view.previous, cluster), findLayout(view, cluster));
     if (problem) log.warn({ code: problem.reason }, `${problem.detail}; ${problem.action}`);
   }
+}
+
+/** Returns the guarantee that `secagg join` saved next to the authority's key, unless the node cannot read it. */
+function readGuarantee(authorityKeyFile: string | undefined): string | undefined {
+  try {
+    return authorityKeyFile && readFileSync(join(dirname(authorityKeyFile), 'privacy.txt'), 'utf8');
+  } catch {
+    return undefined;
+  }
+}
+
+/** A node's first policy has no predecessor, but the fleet may have added speed after the node joined. */
+export function logUnstatedSpeed(
+  view: FleetView,
+  { cluster, authorityKeyFile }: { readonly cluster: string; readonly authorityKeyFile?: string | undefined },
+  log: Pick<Logger, 'info' | 'warn'>,
+): void {
+  const problem = view.previous ? undefined : checkSpeed(undefined, findLayout(view, cluster));
+  if (!problem) return;
+  const guarantee = readGuarantee(authorityKeyFile);
+  if (guarantee?.includes(SPEED_STATEMENT)) return;
+  // Without a record, the fleet may have had speed from the start.
+  log[guarantee ? 'warn' : 'info']({ code: problem.reason }, `${problem.detail}; ${problem.action}`);
 }
 
 /** Compares the latest policy with those that it replaced in the past month, as far as the node retains them. */

@@ -101,6 +101,10 @@ export const SPEED = {
   minOutputTokens: 100,
 } as const;
 
+/** `secagg join` records this sentence, and a node searches that record for it, so the text must not change. */
+export const SPEED_STATEMENT =
+  'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
+
 function readSpeed(observation: RewardObservation): number | undefined {
   const { success, latency_s: latency } = observation;
   const tokens = countOutputTokens(observation) ?? 0;
