@@ -37,6 +37,7 @@ it('publishes accurate values for generated traffic', () => {
   expect(result.success_error_points).toBeLessThan(0.5);
   expect(result.latency_error).toBeLessThan(0.05);
   expect(result.interval_coverage).toBeGreaterThan(0.9);
+  expect(result.latency_interval_coverage).toBeGreaterThan(result.plain_latency_interval_coverage);
 });
 
 describe('when every router reaches every limit', () => {

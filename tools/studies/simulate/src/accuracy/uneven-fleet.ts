@@ -22,6 +22,8 @@ const MODELS = Array.from({ length: 12 }, (_, m) => `model-${m}`);
 /** A pair is dominated if one router has more than this share of its counted requests. */
 const DOMINANT_SHARE = 0.9;
 const NOISE_DRAWS = 20;
+/** A marked mean claims to count each latency as at most this many medians. */
+const MAX_MEDIANS = 8;
 
 interface StudyOptions {
   readonly routers: number;
@@ -34,7 +36,7 @@ interface StudyOptions {
 }
 
 /** A statistic is NaN if no request has such a value. */
-type Statistics = Record<DisplayedQuantity, number>;
+type Statistics = Record<DisplayedQuantity | 'limited_latency', number>;
 type Figures = Record<string, number | null>;
 
 interface Trial {
@@ -76,13 +78,17 @@ function computeStatistics(rows: Rows): Statistics {
       return speed === undefined ? [] : [[speed, count] as const];
     })
     .sort(([a], [b]) => a - b);
+  const median = findRank(latencies, 0.5);
   return {
     total_samples: sum(rows.map(([, count]) => count)),
     success_rate: average(({ success }) => Number(success)),
     quality_score: average(({ quality }) => quality),
     cost_efficiency: average(costPerToken),
     avg_latency: average(({ success, latency_s }) => (success ? latency_s : undefined)),
-    latency_p50: findRank(latencies, 0.5),
+    limited_latency: average(({ success, latency_s }) =>
+      success ? Math.min(latency_s, MAX_MEDIANS * median) : undefined,
+    ),
+    latency_p50: median,
     latency_p95: findRank(latencies, 0.95),
     speed_p50: findRank(speeds, 0.5),
   };
@@ -111,12 +117,12 @@ function listErrors(trials: readonly Trial[], quantity: DisplayedQuantity): numb
 function getShare(
   trials: readonly Trial[],
   quantity: DisplayedQuantity,
-  test: (shown: DisplayedValue, truth: number) => boolean = () => true,
+  test: (shown: DisplayedValue, truth: Statistics) => boolean = () => true,
 ): number {
   const results = trials.flatMap(({ truth, displays }) =>
     displays.map((display) => {
       const shown = display(quantity);
-      return Number(shown !== undefined && test(shown, truth[quantity]));
+      return Number(shown !== undefined && test(shown, truth));
     }),
   );
   return getMean(results);
@@ -126,8 +132,12 @@ const selectPublished = (trials: readonly Trial[], quantity: DisplayedQuantity):
   trials.map(({ truth, displays }) => ({ truth, displays: displays.filter((display) => display(quantity)) }));
 
 function summariseHonest(trials: readonly HonestTrial[]): Figures {
-  const getCoverage = (quantity: DisplayedQuantity): number =>
-    getShare(trials, quantity, ({ low, high }, truth) => low <= truth && truth <= high) / getShare(trials, quantity);
+  /** @param ifLimited the true value with which a limited mean is compared */
+  const getCoverage = (quantity: DisplayedQuantity, ifLimited: keyof Statistics = 'limited_latency'): number =>
+    getShare(trials, quantity, ({ low, high, unlimited }, truth) => {
+      const value = truth[unlimited === undefined ? quantity : ifLimited];
+      return low <= value && value <= high;
+    }) / getShare(trials, quantity);
   const countPublished = (some: readonly Trial[]): number =>
     sum(selectPublished(some, 'success_rate').map(({ displays }) => displays.length));
   const dominated = trials.filter(({ isDominated }) => isDominated);
@@ -149,9 +159,12 @@ function summariseHonest(trials: readonly HonestTrial[]): Figures {
     quality_published: getShare(trials, 'quality_score'),
     published_quality_error_points: findQuantile(listPublishedErrors('quality_score')),
     latency_interval_coverage: findQuantile([getCoverage('avg_latency')]),
+    plain_latency_interval_coverage: findQuantile([getCoverage('avg_latency', 'avg_latency')]),
     speed_interval_coverage: findQuantile([getCoverage('speed_p50')]),
     interval_coverage: findQuantile(
-      (['success_rate', 'avg_latency', 'latency_p50', 'latency_p95', 'speed_p50'] as const).map(getCoverage),
+      (['success_rate', 'avg_latency', 'latency_p50', 'latency_p95', 'speed_p50'] as const).map((quantity) =>
+        getCoverage(quantity),
+      ),
       0,
     ),
   };
@@ -175,7 +188,7 @@ function summariseAttacks({ failures, slowness, erasure }: Record<string, readon
     attacked_latency_error_p90: findQuantile(listErrors(slowness, 'avg_latency'), 0.9),
     attacked_published_latency_error: findQuantile(listErrors(selectPublished(slowness, 'avg_latency'), 'avg_latency')),
     attacked_median_latency_error: findQuantile(listErrors(slowness, 'latency_p50')),
-    attacked_medians_doubled: getShare(slowness, 'latency_p50', ({ value }, truth) => value >= 2 * truth),
+    attacked_medians_doubled: getShare(slowness, 'latency_p50', ({ value }, truth) => value >= 2 * truth.latency_p50),
     attacked_pairs_published: getShare(erasure, 'total_samples'),
   };
 }
