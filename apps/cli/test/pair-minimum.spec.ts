@@ -82,11 +82,14 @@ describe('a default fleet of several owners', () => {
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
-  it('agrees with privacy plan', async () => {
-    const options = '--epsilon 0.5 --input requests --routers 6 --min-routers-per-pair 3 --json';
-    const plan = await json('privacy', 'plan', ...options.split(' '));
-    expect(plan).toMatchObject({ closed_below_requests: 1116, counted_requests_per_router: 418 });
-  });
+  it.each(['--owners several', '--input requests --min-routers-per-pair 3'])(
+    'agrees with privacy plan %s',
+    async (terms) => {
+      const options = `--epsilon 0.5 --routers 6 ${terms} --json`;
+      const plan = await json('privacy', 'plan', ...options.split(' '));
+      expect(plan).toMatchObject({ closed_below_requests: 1116, counted_requests_per_router: 418 });
+    },
+  );
 
   it('retains the minimum, and adapts it to more noise', async () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
@@ -118,7 +121,20 @@ it.each([
 
 it('is suggested by a privacy plan that lacks it', async () => {
   const { out } = await onTerminal(...'privacy plan --epsilon 0.5 --input requests'.split(' '));
-  expect(out).toContain('add --min-routers-per-pair 3');
+  expect(out).toContain('add --owners');
+});
+
+it.each([
+  ['one --routers 6', '--input requests --routers 6 --measures success,latency,quality,cost,speed'],
+  ['several --routers 6 --min-routers-per-pair 1', '--owners one --routers 6'],
+  ['several --routers 6 --input signals', '--input signals --routers 6 --min-routers-per-pair 3'],
+  [
+    'several --routers 40',
+    '--input requests --routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4',
+  ],
+])('plans the terms of --owners %s', async (owners, explicit) => {
+  const plan = (options: string) => json(...`privacy plan --epsilon 0.5 ${options}`.split(' '));
+  expect(await plan(`--owners ${owners}`)).toEqual(await plan(explicit));
 });
 
 it('warns if one dishonest router can open a lone pair', async () => {

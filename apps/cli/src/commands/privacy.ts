@@ -79,6 +79,11 @@ const planOptions = () =>
       'window' as const,
     )
     .option('--delta <d>', 'delta at which epsilon is measured', delta, 1e-6)
+    .option(
+      '--owners <kind>',
+      'with --routers, use the measures, quorum and minimum per pair of `fleet init --owners`: one or several',
+      oneOf('one', 'several'),
+    )
     .option('--routers <n>', 'expected number of contributions per group (default: the minimum)', positiveCount)
     .option(
       '--min-participants <n>',
@@ -87,11 +92,10 @@ const planOptions = () =>
     )
     .option(
       '--assumed-colluders <n>',
-      'routers per group assumed to collude or to add no noise, in addition to up to t-1 committee members',
+      'routers per group assumed to collude or to add no noise, in addition to up to t-1 committee members (default: 1)',
       count,
-      1,
     )
-    .option('--threshold <t>', 'committee threshold', positiveCount, 2)
+    .option('--threshold <t>', 'committee threshold (default: 2)', positiveCount)
     .option('--separate-committee', 'assume that no committee candidate is a router in the cluster')
     .option('--groups <n>', 'number of groups whose sums are added in a round', positiveCount, 1)
     .option('--keys <n>', 'number of model–task pairs in the catalogue', positiveCount, 100)
@@ -116,18 +120,17 @@ const planOptions = () =>
     )
     .option(
       '--input <kind>',
-      'use the layout of `fleet init --input`, which has the same noise with --owners: requests or signals',
+      'use the layout of `fleet init --input`: requests or signals',
       oneOf('requests', 'signals'),
     )
     .option(
       '--measures <names>',
-      'with --input, the measures to publish (default: success,latency,quality,cost, and speed with a minimum)',
+      'with --input, the measures to publish (default: success,latency,quality,cost, and speed with --owners or a minimum)',
       list,
     )
     .option(
       '--min-routers-per-pair <n>',
-      'with --input, decrypt a pair only if this many routers used it',
+      'with --input, decrypt a pair only if this many routers used it (default: 1)',
       parseRoutersPerPair,
-      1,
     )
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);

@@ -12,7 +12,7 @@ import {
   unitsToRho,
 } from '@secagg/dp-noise';
 import { protectionStatement, scheduleAdvice } from '@secagg/protocol';
-import { HONEST_BY_DEFAULT, planPairMinimum, recommendTerms } from '@secagg/protocol/internal';
+import { HONEST_BY_DEFAULT, type Owners, planPairMinimum, recommendTerms } from '@secagg/protocol/internal';
 import { DEFAULT_ROUND_PLAN, DEFAULT_WITHHOLD_BELOW, defaultFields, requestNorm } from '@secagg/schema';
 import {
   getChangedRequestFactor,
@@ -37,10 +37,11 @@ interface PlanOptions {
   readonly rounds?: number;
   readonly budgetProtects: 'window' | 'event';
   readonly delta: number;
+  readonly owners?: Owners;
   readonly routers?: number;
   readonly minParticipants?: number;
-  readonly assumedColluders: number;
-  readonly threshold: number;
+  readonly assumedColluders?: number;
+  readonly threshold?: number;
   readonly separateCommittee?: boolean;
   readonly groups: number;
   readonly keys: number;
@@ -51,9 +52,30 @@ interface PlanOptions {
   readonly quality?: boolean;
   readonly fleetFields?: boolean;
   readonly input?: 'requests' | 'signals';
-  readonly measures?: string[];
+  readonly measures?: readonly string[];
   readonly minRoutersPerPair?: number;
   readonly scores?: number;
+}
+
+/** Fills in the omitted options as `fleet init --owners` does. */
+function applyOwners(options: PlanOptions): PlanOptions {
+  const { owners, routers: nodes, input = 'requests', threshold, minParticipants } = options;
+  if (!owners) return options;
+  if (nodes === undefined) throw new UsageError('--owners requires --routers, the number of routers in the fleet');
+  const terms = recommendTerms({
+    ...{ owners, nodes, input, threshold, minParticipants },
+    otherColluders: options.assumedColluders,
+    corruptCandidates: options.separateCommittee ? 0 : undefined,
+  });
+  return {
+    ...options,
+    input,
+    measures: options.measures ?? terms.measures,
+    threshold: terms.committee.threshold,
+    assumedColluders: terms.otherColluders,
+    minParticipants: terms.minParticipants,
+    minRoutersPerPair: options.minRoutersPerPair ?? terms.routersPerPair,
+  };
 }
 
 /** The names and limits of the pairs do not affect the noise. */
@@ -105,9 +127,10 @@ function chooseFields(options: PlanOptions): ReturnType<typeof defaultFields> {
   });
 }
 
-export function planPrivacy(options: PlanOptions) {
-  const { keys, requests, groups, delta: atDelta, requestsPerRequester } = options;
-  const assumedColluders = options.assumedColluders + (options.separateCommittee ? 0 : options.threshold - 1);
+export function planPrivacy(given: PlanOptions) {
+  const options = applyOwners(given);
+  const { keys, requests, groups, delta: atDelta, requestsPerRequester, threshold = 2 } = options;
+  const assumedColluders = (options.assumedColluders ?? 1) + (options.separateCommittee ? 0 : threshold - 1);
   const minParticipants = options.minParticipants ?? assumedColluders + HONEST_BY_DEFAULT;
   const routers = options.routers ?? minParticipants;
   if (assumedColluders >= minParticipants)

@@ -112,8 +112,8 @@ describe('privacy plan', () => {
   const plan = async (...args: string[]) => (await onTerminal('privacy', 'plan', '--epsilon', '1', ...args)).out;
 
   it('states if its estimate is not for the recommended fleet', async () => {
-    expect(await plan()).toContain('add --input requests');
-    expect(await plan('--input', 'requests')).not.toContain('add --input');
+    expect(await plan()).toContain('add --owners');
+    expect(await plan('--owners', 'one', '--routers', '6')).not.toContain('add --owners');
   });
 
   it('states the units of its standard errors', async () => {

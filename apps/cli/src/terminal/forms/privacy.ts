@@ -1,6 +1,6 @@
 /** The terminal forms of the `privacy` and `budget` commands. */
 import { roundUpCost } from '../../privacy/round-up';
-import { type Fields, hide, type Invocation, type TerminalForm, type TerminalForms } from '../form';
+import { type Fields, hide, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';
 import { formatCluster } from '../../problems';
 
@@ -39,13 +39,7 @@ const converted: TerminalForm = (result, invocation) => {
   };
 };
 
-/** Names the next option that a plan needs in order to match a new fleet. */
-function suggestFleetOptions({ input, minRoutersPerPair }: Invocation['options']): string | undefined {
-  if (!input) return 'For a fleet with --owners or --local, add --input requests or --input signals.';
-  return minRoutersPerPair === 1
-    ? 'For --owners several, add --min-routers-per-pair 3 to see the traffic that a model needs.'
-    : undefined;
-}
+const OWNERS_HINT = 'For a fleet with --owners or --local, add --owners one|several and --routers.';
 
 export const PRIVACY_FORMS: TerminalForms = {
   'privacy rho-to-epsilon': converted,
@@ -58,7 +52,7 @@ export const PRIVACY_FORMS: TerminalForms = {
       standard_errors: labelErrors(result.standard_errors as StandardErrors),
       ...hide('rho', 'tau', 'rho_with_all_participants', 'noise_per_router', 'sensitivity', 'dimension', 'protects'),
     },
-    verbatim: suggestFleetOptions(options),
+    verbatim: options.owners ? undefined : OWNERS_HINT,
     next: ['vary --routers and --requests to match your fleet, or add --json for the parameters of the noise'],
   }),
   'budget show': (result, invocation) => {
