@@ -54,6 +54,11 @@ export interface KeyEvidence {
 
 /** Fallback bounds if no round specifies any. They match `defaultFields`. */
 const BOUND = { latency: 60, cost: 1e-4 };
+/** Without a histogram, no estimate is below this fraction of the bound. */
+const MIN_FRACTION = 1e-4;
+
+/** Returns the estimate that own requests alone approach if their mean is lower, as for a free model. */
+export const getMinEstimate = (measure: HistogramMeasureName): number => MIN_FRACTION * BOUND[measure];
 
 export const cellOf = ({ source }: RoundEvidence, key: string): CellEvidence | undefined =>
   source.kind === 'sums' ? readCellFromSums(source, key) : readCellFromResult(source, key);
@@ -243,7 +248,7 @@ function estimatePositiveMean(
   const hasKnots = used.some(
     ({ round: { source } }) => source.kind === 'sums' && findHistogram(source.layout.fields, measure),
   );
-  const low = hasKnots ? KNOTS[measure][1] / 16 : high * 1e-4;
+  const low = hasKnots ? KNOTS[measure][1] / 16 : high * MIN_FRACTION;
   const moments = computeMoments(logDensity, Math.log(low), Math.log(high), Math.exp);
   const { mean, variance } = moments;
   return { ...summarise(moments), shape: (mean * mean) / variance, rate: mean / variance };

@@ -2,7 +2,7 @@
  * Replaces the parts of a private prior that the gateway's own requests contradict. A prior pools all members' requests
  * as if they were the gateway's own, although workloads and hosts differ (docs/design/adr/0177).
  */
-import { summariseBeta } from './combine';
+import { getMinEstimate, summariseBeta } from './combine';
 import { type Measure, MEASURES } from './evidence';
 import { type Estimates, type Prior, selectEstimates } from './prior';
 
@@ -14,6 +14,8 @@ const CONTRADICTION_DEVIATIONS = 3;
 const AMPLE_OWN_EVIDENCE = 200;
 /** A latency or cost with a larger relative error rests on few values, even if the pair has many requests. */
 const MAX_AMPLE_ERROR = 0.25;
+/** From ten values of zero, an estimate is within this factor of the lowest possible estimate. */
+const MIN_ESTIMATE_FACTOR = 1.2;
 
 type Moments = ReturnType<typeof summariseBeta>;
 
@@ -38,12 +40,23 @@ export function contradicts(first: Estimates, second: Estimates, measure: Measur
   );
 }
 
+/** Counts the values behind an own estimate. Unlike `own_requests`, it ignores expired requests if there are newer ones. */
+function countOwnValues(prior: Prior, own: Estimates, measure: Measure): number {
+  if (measure === 'quality') return own.scores ?? 0;
+  // The model may have changed since the gateway last used it.
+  if (own.state === 'expired' && prior.state !== 'expired') return 0;
+  return Math.min(prior.own_requests, own.mass);
+}
+
 function isOwnBetter(prior: Prior, own: Estimates, measure: Measure): boolean {
   const [pooled, alone] = [readMoments(prior, measure), readMoments(own, measure)];
-  const count = measure === 'quality' ? (own.scores ?? 0) : prior.own_requests;
+  const count = countOwnValues(prior, own, measure);
   if (!pooled || !alone || count < MIN_OWN_EVIDENCE) return false;
+  const isRate = measure === 'success' || measure === 'quality';
+  // The two estimates have different lower limits, so they differ even if a model is free for every member.
+  if (!isRate && Math.max(pooled.mean, alone.mean) < MIN_ESTIMATE_FACTOR * getMinEstimate(measure)) return false;
   if (contradicts(prior, own, measure)) return true;
-  const isAmple = count >= AMPLE_OWN_EVIDENCE && alone.standard_deviation <= MAX_AMPLE_ERROR * alone.mean;
+  const isAmple = count >= AMPLE_OWN_EVIDENCE && (isRate || alone.standard_deviation <= MAX_AMPLE_ERROR * alone.mean);
   // A uniform prior moves an estimated rate by up to 1 / count from the observed one, which the interval must also cover.
   const shift = measure === 'success' ? 1 / count : 0;
   return isAmple && Math.abs(alone.mean - pooled.mean) + shift > 1.96 * pooled.standard_deviation;

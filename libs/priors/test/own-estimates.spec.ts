@@ -5,6 +5,7 @@ import {
   catalogueOf,
   indexPriors,
   noOwnStatistics,
+  type OwnBucket,
   type Prior,
   priorOf,
   priorOptionsSchema,
@@ -34,11 +35,15 @@ function createRequests(length: number, changes: Partial<typeof FLEET> = {}): Re
 
 const others = accumulate(layout, createRequests(12_500, { quality: 0.8 })).vector;
 
-function computePrior(requests: readonly RewardObservation[]): Prior {
-  const source = { kind: 'sums', layout, sums: others, noiseVariance: (20 * fields[0].scale) ** 2 } as const;
-  const rounds: RoundEvidence[] = [{ cluster: 'c', round: 1, timeMs: 0, participants: 6, epsilon: 0.5, source }];
+const createBuckets = (requests: readonly RewardObservation[], ageDays = 0): OwnBucket[] => {
   const statistics = requests.map(statisticsOf).reduce((a, b) => addStatistics(a, b), noOwnStatistics);
-  const own = requests.length > 0 ? [{ timeMs: 0, statistics }] : [];
+  return requests.length > 0 ? [{ timeMs: -ageDays * 86_400_000, statistics }] : [];
+};
+
+function computePrior(requests: readonly RewardObservation[], older: OwnBucket[] = [], sums = others): Prior {
+  const source = { kind: 'sums', layout, sums, noiseVariance: (20 * fields[0].scale) ** 2 } as const;
+  const rounds: RoundEvidence[] = [{ cluster: 'c', round: 1, timeMs: 0, participants: 6, epsilon: 0.5, source }];
+  const own = [...older, ...createBuckets(requests)];
   const catalogue = catalogueOf([KEY], { rounds, own: () => own, nowMs: 0 }, options);
   return priorOf(KEY, { rounds, own, nowMs: 0, isListed: true, catalogue }, options);
 }
@@ -86,4 +91,41 @@ it.each([
 ])("retains the fleet's estimate with %s", (_, requests) => {
   const prior = computePrior(requests);
   expect(preferOwnEstimates(prior)).toBe(prior);
+});
+
+describe('if many own requests are past the age limit', () => {
+  it("retains the fleet's current estimates without newer requests", () => {
+    const prior = computePrior([], createBuckets(createRequests(5000, { latency: 2 }), 10));
+    expect(preferOwnEstimates(prior).own_measures).toBeUndefined();
+  });
+
+  it('does not rely on a few newer requests', () => {
+    const prior = computePrior(createRequests(5), createBuckets(createRequests(5000), 10));
+    expect(preferOwnEstimates(prior).own_measures).toBeUndefined();
+  });
+
+  it('uses enough newer requests', () => {
+    const prior = computePrior(createRequests(100, { latency: 2 }), createBuckets(createRequests(5000), 10));
+    expect(preferOwnEstimates(prior).own_measures).toEqual(['latency']);
+  });
+});
+
+describe('with 500 own requests of a rare kind', () => {
+  const sumFleet = (changes: Partial<typeof FLEET>) => accumulate(layout, createRequests(12_500, changes)).vector;
+
+  it('covers a success rate near zero', () => {
+    const prior = computePrior(createRequests(500, { success: 0.01 }), [], sumFleet({ success: 0.03 }));
+    const shown = summariseBeta(preferOwnEstimates(prior).success);
+    expect(Math.abs(shown.mean - 0.01)).toBeLessThan(2 * shown.standard_deviation);
+  });
+
+  it('finds no contradiction if the model is free for every member', () => {
+    const prior = computePrior(createRequests(500, { cost: 0 }), [], sumFleet({ cost: 0 }));
+    expect(preferOwnEstimates(prior).own_measures).toBeUndefined();
+  });
+
+  it('shows almost no cost if the model is free only for the gateway', () => {
+    const shown = preferOwnEstimates(computePrior(createRequests(500, { cost: 0 })));
+    expect(shown.cost_usd_per_token?.mean).toBeLessThan(FLEET.cost / 100);
+  });
 });
