@@ -11,6 +11,7 @@ const describeAt = (hours: number, changes: Partial<ScheduleFacts> = {}) =>
     joinedAtMs: at(-100),
     served: { round: 3, timeMs: at(0) },
     verifiedAtMs: at(0),
+    verifiedRound: 3,
     nowMs: at(hours),
     ...changes,
   });
@@ -50,6 +51,13 @@ it('counts from the latest round, even if it was empty', () => {
 it('lets a round outlast a short period', () => {
   expect(describeAt(0.5, { periodMs: 10_000 }).is_overdue).toBe(false);
   expect(describeAt(0.6, { periodMs: 10_000 }).is_overdue).toBe(true);
+});
+
+describe('after a result, until the next poll of the schedule', () => {
+  it.each([0.001, 3])('ignores that the same round was expected at hour %d', (hours) => {
+    schedule.recordHint({ round: 2, phase: 'published', next: { at_ms: at(hours) } }, at(-1));
+    expect(describeAt(0.01).next_at).toBe(new Date(at(6)).toISOString());
+  });
 });
 
 describe('before the first result', () => {

@@ -46,19 +46,20 @@ export interface ScheduleFacts {
   readonly served: DatedRound | undefined;
   /** The time of the latest verified round, which may have withheld every pair. */
   readonly verifiedAtMs: number | undefined;
+  readonly verifiedRound: number | undefined;
   readonly nowMs: number;
 }
 
 /** The facts with which the node judges a hint. */
-interface HintFacts extends Pick<ScheduleFacts, 'periodMs'> {
-  readonly verifiedRound: number | undefined;
-}
+type HintFacts = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound'>;
 
 type Hint = Partial<Pick<LatestRound, 'round' | 'phase' | 'next' | 'manual'>>;
 
 export class ResultSchedule {
   private isManual = false;
   private nextAtMs: number | undefined;
+  /** The round after which the coordinator expected the next round at `nextAtMs`. */
+  private hintedRound: number | undefined;
   /** Outlives its hint, because the deferred round still has to finish. */
   private deferral: { readonly purpose?: string; readonly untilMs: number; readonly seenAtMs: number } | undefined;
 
@@ -66,6 +67,7 @@ export class ResultSchedule {
     const next = latest?.next && Math.abs(latest.next.at_ms - nowMs) <= MAX_HINT_DISTANCE_MS ? latest.next : undefined;
     this.isManual = latest?.manual === true;
     this.nextAtMs = next?.at_ms;
+    this.hintedRound = latest?.round;
     if (!latest || !next || !facts || !this.followsVerifiedRound(latest, facts)) return;
     const purpose = DEFERRALS.get(next.put_off?.reason ?? '');
     // The policy signs only the shortest period, so a working fleet may wait much longer. A late round is never due more
@@ -86,9 +88,8 @@ export class ResultSchedule {
     const isScheduled = periodMs !== undefined && sinceMs !== undefined && !this.isManual;
     const isLate = periodMs !== undefined && sinceMs !== undefined && nowMs > this.findDeadline(sinceMs, periodMs);
     const isOverdue = isLate && !this.isManual;
-    const hintedMs = this.nextAtMs !== undefined && this.nextAtMs > (sinceMs ?? 0) ? this.nextAtMs : undefined;
     const regularMs = isScheduled ? sinceMs + periodMs : undefined;
-    const nextAtMs = isOverdue ? regularMs : (hintedMs ?? regularMs);
+    const nextAtMs = isOverdue ? regularMs : (this.findHintedTime(sinceMs, facts.verifiedRound) ?? regularMs);
     return {
       last: served ? { round: served.round, time: new Date(served.timeMs).toISOString() } : null,
       next_at: nextAtMs === undefined ? null : new Date(nextAtMs).toISOString(),
@@ -115,6 +116,12 @@ export class ResultSchedule {
         action: `set observationRetentionHours to at least ${Math.ceil((2 * lengthMs) / HOUR_MS)}`,
       },
     ];
+  }
+
+  /** A result can arrive before the next poll. The hint then describes the result's own round, which can start early. */
+  private findHintedTime(sinceMs = 0, verifiedRound = 0): number | undefined {
+    const { nextAtMs, hintedRound = verifiedRound } = this;
+    return nextAtMs !== undefined && nextAtMs > sinceMs && hintedRound >= verifiedRound ? nextAtMs : undefined;
   }
 
   private findDeadline(sinceMs: number, periodMs: number): number {
@@ -161,7 +168,7 @@ interface Sources extends Pick<Node, 'config' | 'now'> {
 export const describeResults = (sources: Sources): Results | undefined =>
   sources.config.standalone ? undefined : sources.schedule.describe(readScheduleFacts(sources));
 
-export function readScheduleFacts({ config, store, periods, now }: Sources): ScheduleFacts & HintFacts {
+export function readScheduleFacts({ config, store, periods, now }: Sources): ScheduleFacts {
   const view = store.journal.hasBegun ? store.journal.state.view : undefined;
   const minMs = periods.terms?.minMs;
   const certifiedAtMs = view?.certificates.get(config.id)?.not_before_ms;
