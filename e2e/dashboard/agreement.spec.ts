@@ -1,7 +1,7 @@
 /** Runs one real round, and compares every display of its result with the CSV, which has the most digits. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { type Browser } from 'playwright-core';
+import { type Browser, type Page } from 'playwright-core';
 import { type PublishedSignal } from '@secagg/client';
 import { type RewardObservation } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
@@ -89,6 +89,14 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     readCsv(model).forEach((interval, i) => expectCell(cells[i], interval));
   }
 
+  async function logIn(url: string, prepare?: (page: Page) => Promise<void>): Promise<Page> {
+    const { page } = await openPage(await browser.newContext(), `${url}/dashboard/`);
+    await prepare?.(page);
+    await page.getByLabel('Your token').fill(fleet.token);
+    await page.keyboard.press('Enter');
+    return page;
+  }
+
   beforeAll(async () => {
     // With one task, a model's row must equal the row of its only pair.
     const pairs = { models: [...MODELS, 'open-70b'], maxRequests: 4000, proofs: false };
@@ -151,9 +159,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
   });
 
   it.each(['coordinator', 'node'] as const)("shows the same values on the %s's page", async (service) => {
-    const { page } = await openPage(await browser.newContext(), `${urls[service]}/dashboard/`);
-    await page.getByLabel('Your token').fill(fleet.token);
-    await page.keyboard.press('Enter');
+    const page = await logIn(urls[service]);
     await page.getByLabel('Period of the table').selectOption('Last round');
     for (const model of MODELS) {
       const button = page.getByRole('button', { name: model });
@@ -175,6 +181,34 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     }
     // A node hides the map, because this fleet has only one task.
     expect(await heatMap.count()).toBe(Number(service === 'coordinator'));
+    await page.context().close();
+  });
+
+  it("fits all columns of a model's tasks on a laptop", async () => {
+    const page = await logIn(urls.node);
+    await page.getByRole('button', { name: MODELS[0] }).click();
+    const tasks = page.getByRole('group', { name: `Tasks of ${MODELS[0]}` });
+    const clipped: number[] = [];
+    for (const width of [900, 980, 1100, 1200]) {
+      await page.setViewportSize({ width, height: 800 });
+      if (await tasks.evaluate((table) => table.scrollWidth > table.clientWidth)) clipped.push(width);
+    }
+    await page.context().close();
+    expect(clipped).toEqual([]);
+  });
+
+  it("still shows the node's own values after an empty first round", async () => {
+    const result = (await (await get(`${urls.node}/v1/signal`)).json()) as PublishedSignal;
+    const report = (await (await get(`${urls.node}/v1/regressions`)).json()) as object;
+    const empty = { ...result, signal: { ...result.signal, reward_signals: {} }, details: {} };
+    const page = await logIn(urls.node, async (opened) => {
+      await opened.route(/\/v1\/signal/, (route) => route.fulfill({ json: empty }));
+      await opened.route(/\/v1\/regressions/, (route) => route.fulfill({ json: { ...report, models: [] } }));
+    });
+    const names = page.getByRole('group', { name: 'Your own values' }).getByRole('rowheader');
+    await names.getByText(MODELS[1]).waitFor();
+    expect(await names.allTextContents()).toEqual(MODELS);
+    expect(await page.getByRole('region', { name: 'Models across the fleet' }).count()).toBe(1);
     await page.context().close();
   });
 });

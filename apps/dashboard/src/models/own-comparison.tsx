@@ -32,7 +32,10 @@ export function OwnComparisonTable({ model, rounds, latestRound }: Props): JSX.E
 
 function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element {
   const { model, rounds, own, others } = comparison;
-  if (!own) return <p class="note">The published values of {model} in this period include none of your reports.</p>;
+  if (!own)
+    return (
+      <p class="note">This node has no record of your requests in the published values of {model} for this period.</p>
+    );
   return (
     <>
       <Table

@@ -1,4 +1,4 @@
-/** Shows the gateway's own values in place of the fleet's table, until the node has a result. */
+/** Shows the gateway's own values until the fleet has published values. */
 import { COST_NOTE, type OwnValues } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { usePolled } from '../api/request';
@@ -14,9 +14,11 @@ export function OwnValuesPanel(): JSX.Element {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
   const period = values.data && `last ${formatDuration(values.data.hours * 3_600_000)}`;
   return (
-    <Panel id="models" title="Your own values" aside={period}>
-      <Loaded from={values}>{(known) => <Values {...known} />}</Loaded>
-    </Panel>
+    <div class="models">
+      <Panel id="own-values" title="Your own values" aside={period}>
+        <Loaded from={values}>{(known) => <Values {...known} />}</Loaded>
+      </Panel>
+    </div>
   );
 }
 
@@ -32,7 +34,7 @@ function Values({ models, omitted_models: omitted }: OwnValues): JSX.Element {
   return (
     <>
       <Table
-        panel="models"
+        panel="own-values"
         rows={rows}
         keyOf={({ name }) => name}
         columns={[

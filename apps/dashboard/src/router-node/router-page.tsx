@@ -54,7 +54,10 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   const isMember = status !== undefined && !status.standalone;
   const report = usePolled<RegressionReport>(isMember ? '/v1/regressions' : undefined, REPORT_POLL_MS, latest);
   // Rounds that withheld every pair can still support a regression report together.
-  const awaitsResult = isMember && latest === undefined && !report.data?.models.some(({ measures }) => measures.length);
+  const hasReport = report.data?.models.some(({ measures }) => measures.length) === true;
+  // A fleet's first round often precedes its traffic, or leaves every pair closed.
+  const isEmpty = signal.data && !signal.data.vector && Object.keys(signal.data.signal.reward_signals).length === 0;
+  const awaitsValues = isMember && !hasReport && (latest === undefined || isEmpty);
   // A node that only compares models or contributes to a fleet has nothing to report about routing.
   const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
   return (
@@ -73,8 +76,8 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
               {status.results && renderInlineCode(status.results.summary)} {describeRequests(status)}{' '}
               {describeMembership(status, now)}
             </Verdict>
-            {awaitsResult ? <OwnValuesPanel /> : null}
-            {isMember && !awaitsResult ? (
+            {awaitsValues ? <OwnValuesPanel /> : null}
+            {isMember && (latest !== undefined || hasReport) ? (
               <ModelsPanel
                 report={report}
                 signalPath={latest === undefined ? undefined : '/v1/signal'}
