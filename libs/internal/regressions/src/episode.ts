@@ -12,9 +12,10 @@ import { type RoundTime } from './summary';
 export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 'offset'> {
   readonly model: string;
   readonly task: string | null;
+  /** The first round of the window that raised the alarm. The frozen baseline ends before it. */
   readonly start: RoundTime;
-  /** The number of further rounds in which `start` may be revised. */
-  readonly revisions?: number;
+  /** Absent if a release before 0.8.0 raised the alarm. */
+  readonly estimate?: StartEstimate;
   readonly detected: RoundTime;
   /** Present if the number of participants changed in the first round. */
   readonly participants?: { readonly before: number; readonly after: number };
@@ -26,20 +27,34 @@ export interface Episode extends Pick<Table, 'measure' | 'settings' | 'scale' | 
   readonly end?: RoundTime & { readonly reason: 'recovered' | 'no_data' | 'new_level' };
 }
 
+/** The values that the report shows in place of the episode's own. The rule never reads them. */
+export interface StartEstimate extends Pick<Episode, 'start' | 'participants' | 'fall'> {
+  /** The number of further rounds in which `start` may be estimated. */
+  readonly attempts: number;
+}
+
 /** Two parts of a regression have different sizes if they are this many standard errors apart. */
 const STEP_ERRORS = 4;
 
 export const belongsTo = (episode: Episode, { measure, settings }: Table): boolean =>
   episode.measure === measure && episode.settings === settings;
 
+/** Uses only the number of participants, because a node verifies a round without learning their names. */
+export function describeParticipants({ rounds }: Table, start: RoundTime): Pick<Episode, 'participants'> {
+  const position = rounds.findIndex(({ round }) => round === start.round);
+  if (position < 1) return {};
+  const [before, after] = [rounds[position - 1].participants, rounds[position].participants];
+  return before === after ? {} : { participants: { before, after } };
+}
+
 /** Omits the comparisons with a rival that has its own regression, because they would hide this model's fall. */
-function readOwnStrata(table: Table, { model }: Episode, episodes: readonly Episode[]): Stratum[] {
+export function readOwnStrata(table: Table, { model }: Episode, episodes: readonly Episode[]): Stratum[] {
   if (table.measure !== 'comparison') return table.readStrata(model);
   const others = episodes.filter((other) => other.model !== model);
   return readHealthyStrata(table, model, others);
 }
 
-const findPosition = ({ rounds }: Table, firstRound: number): number =>
+export const findPosition = ({ rounds }: Table, firstRound: number): number =>
   Math.max(rounds.length - MAX_WINDOW, rounds.filter(({ round }) => round < firstRound).length);
 
 /** Recovery needs evidence, because a noisy round is consistent with both the baseline and the regression. */
@@ -129,9 +144,9 @@ export function measureCurrentFall(
   const { length } = table.rounds;
   const names = new Set(baseline.strata.map(({ name }) => name));
   const strata = readOwnStrata(table, episode, episodes).filter(({ name }) => names.has(name));
-  const from = findPosition(table, start.round);
+  const from = findPosition(table, (episode.estimate ?? episode).start.round);
   // Sparse traffic may need as many rounds for a confirmation as it needed for the detection.
-  const recent = Math.max(from, length - Math.max(2, detected.round - start.round + 1));
+  const recent = Math.max(findPosition(table, start.round), length - Math.max(2, detected.round - start.round + 1));
   if (!measureFall(measure, strata, baseline, recent)) return undefined;
   return measureFall(measure, strata, baseline, findLastStep(episode, strata, from, length));
 }

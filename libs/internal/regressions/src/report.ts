@@ -18,8 +18,9 @@ const MIN_SKIPPED_NUMBERS = 4096;
 /** A table with each model's totals per round. */
 type PooledTable = Table & { readonly pooled: ReadonlyMap<string, readonly Totals[]> };
 
-function formatEpisode(episode: Episode): Regression {
-  const { model, task, measure, baseline, fall, scale } = episode;
+function formatEpisode(episode: Episode, fall = (episode.estimate ?? episode).fall): Regression {
+  const { model, task, measure, baseline, scale } = episode;
+  const { start, participants } = episode.estimate ?? episode;
   const expected = clamp(fall.expected, 0, 1);
   const limit = (change: number): number => clamp(change, -expected, 1 - expected);
   const value = limit(measure === 'latency' ? fall.value : -fall.value);
@@ -29,7 +30,7 @@ function formatEpisode(episode: Episode): Regression {
     task,
     measure,
     relative_to: measure === 'comparison' && baseline.strata.length === 1 ? baseline.strata[0].name : null,
-    start: formatRound(episode.start),
+    start: formatRound(start),
     detected: formatRound(episode.detected),
     baseline: episode.offset + scale * expected,
     change: {
@@ -38,7 +39,7 @@ function formatEpisode(episode: Episode): Regression {
       high: scale * Math.min(1, value + margin),
     },
     stale: episode.unmeasured > 0,
-    ...(episode.participants && { participants_changed: episode.participants }),
+    ...(participants && { participants_changed: participants }),
   };
 }
 
@@ -54,7 +55,7 @@ function buildSeries(table: PooledTable, model: string, episodes: readonly Episo
   const points = table.pooled.get(model);
   const changes = episodes
     .filter((episode) => episode.measure === measure && (episode.model === model || measure === 'comparison'))
-    .map(({ start, end }) => (end && end.reason !== 'new_level' ? end : start).round);
+    .map(({ start, estimate, end }) => (end && end.reason !== 'new_level' ? end : (estimate?.start ?? start)).round);
   const estimates = points && estimateSeries(table, points, Math.max(0, ...changes));
   if (!estimates) return [];
   const detectable = findDetectableChange(table, readHealthyStrata(table, model, episodes));
@@ -146,7 +147,7 @@ export function buildRegressionReport(
       .filter(({ end }) => !end)
       .map((episode) => {
         const fall = measureCurrentFall(episode, episodes, tables);
-        return fall ? formatEpisode({ ...episode, fall }) : { ...formatEpisode(episode), stale: true };
+        return fall ? formatEpisode(episode, fall) : { ...formatEpisode(episode), stale: true };
       }),
     ended: episodes.flatMap(({ end, ...episode }) =>
       end && end.reason !== 'new_level' ? { ...formatEpisode(episode), end: formatRound(end), reason: end.reason } : [],

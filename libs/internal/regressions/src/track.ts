@@ -1,12 +1,5 @@
 /** Applies the rule after each round, and decides which model or task an alarm names. */
-import {
-  belongsTo,
-  type Episode,
-  findFrozenBaseline,
-  isSteadySince,
-  readHealthyStrata,
-  updateEpisode,
-} from './episode';
+import { describeParticipants, type Episode, findFrozenBaseline, readHealthyStrata, updateEpisode } from './episode';
 import { poolStrata } from './estimates';
 import {
   type Finding,
@@ -19,7 +12,7 @@ import {
   BASELINE_ROUNDS,
 } from './score';
 import { buildTables, sortRounds, type Table } from './series';
-import { estimateStart } from './start';
+import { createEstimate, findAlarmWindow, findFirstRound, updateEstimate } from './start';
 import { type RoundSummary, type RoundTime } from './summary';
 import { hasTraffic } from './totals';
 
@@ -44,9 +37,6 @@ interface Alarm {
 /** A model with this many recent regressions of its success rate is unsteady. */
 const UNSTEADY_EPISODES = 2;
 const MAX_USUAL_DIP = 0.1;
-
-/** The start of a regression is estimated again in this many rounds after its detection. */
-const REVISION_ROUNDS = 7;
 
 const getTime = ({ round, timeMs }: RoundTime): RoundTime => ({ round, timeMs });
 
@@ -97,23 +87,11 @@ function findAlarms(table: Table, model: string, episodes: readonly Episode[]): 
   return isOneTask ? tasks : whole;
 }
 
-/** Uses only the number of participants, because a node verifies a round without learning their names. */
-function describeParticipants({ rounds }: Table, start: RoundTime): Pick<Episode, 'participants'> {
-  const position = rounds.findIndex(({ round }) => round === start.round);
-  if (position < 1) return {};
-  const [before, after] = [rounds[position - 1].participants, rounds[position].participants];
-  return before === after ? {} : { participants: { before, after } };
-}
-
-/** A window can reach back into an earlier regression, whose rounds are absent. */
-const findFirstRound = ({ rounds }: Table, strata: readonly Stratum[], from: number): RoundTime =>
-  rounds[rounds.findIndex((_, i) => i >= from && strata.some(({ points }) => points[i]))];
-
 /** Opens a regression. It replaces those that it includes, and inherits their start and their frozen baselines. */
 function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, now: RoundTime): Episode[] {
   const { measure, settings, scale, offset } = table;
   const { model, task } = alarm;
-  const { baseline, fall, from } = estimateStart(table, alarm.strata, alarm.frozen) ?? alarm.finding;
+  const { baseline, fall, from } = findAlarmWindow(table, alarm.strata, alarm.frozen) ?? alarm.finding;
   const replaced = episodes.filter((other) => isOpenFor(other, table, model) && (task ?? other.task) === other.task);
   const merged = replaced.filter((other) => other.settings === settings);
   const first = findFirstRound(table, alarm.strata, from);
@@ -125,8 +103,7 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
     settings,
     scale,
     offset,
-    start: getTime(start),
-    ...(merged.length === 0 && { revisions: REVISION_ROUNDS }),
+    start,
     detected: now,
     ...describeParticipants(table, start),
     baseline: { ...baseline, strata: [...baseline.strata, ...merged.flatMap((other) => other.baseline.strata)] },
@@ -134,32 +111,8 @@ function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, n
     fall,
     unmeasured: 0,
   };
-  return [...episodes.filter((other) => !replaced.includes(other)), episode];
-}
-
-/**
- * Estimates the start of a young regression again, because an alarm is raised as soon as the evidence barely suffices.
- * Later rounds reveal the size of the fall, and with it the earlier rounds that match that size.
- */
-function reviseStart(episode: Episode, episodes: readonly Episode[], tables: readonly Table[]): Episode {
-  const { model, baseline, detected, revisions } = episode;
-  if (!revisions) return episode;
-  const table = tables.find((candidate) => belongsTo(episode, candidate));
-  const detectedAt = table?.rounds.findIndex(({ round }) => round === detected.round) ?? -1;
-  const unchanged = { ...episode, revisions: revisions - 1 };
-  if (!table || detectedAt < 0) return unchanged;
-  const others = episodes.filter((other) => other !== episode);
-  const names = new Set(baseline.strata.map(({ name }) => name));
-  const strata = readHealthyStrata(table, model, others).filter(({ name }) => names.has(name));
-  // After a recovery or a further fall, a single step no longer describes the rounds.
-  if (!isSteadySince(episode, strata, detectedAt, table.rounds.length)) return { ...episode, revisions: 0 };
-  // The windows must still reach the current start, which could otherwise only move forward.
-  const isReachable = table.rounds.filter(({ round }) => round >= episode.start.round).length <= MAX_WINDOW;
-  const frozen = findFrozenBaseline(table, model, strata, others);
-  const finding = isReachable ? estimateStart(table, strata, frozen, detectedAt) : undefined;
-  if (!finding) return unchanged;
-  const start = getTime(findFirstRound(table, strata, finding.from));
-  return { ...unchanged, start, participants: describeParticipants(table, start).participants };
+  const estimate = createEstimate(episode, merged);
+  return [...episodes.filter((other) => !replaced.includes(other)), { ...episode, estimate }];
 }
 
 /** Ends a regression that has lasted for all the rounds that the rule reads. They become the new baseline. */
@@ -175,9 +128,7 @@ function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[
   const tables = latest.unused ? [] : buildTables(rounds);
   let episodes = previous
     .filter(({ end }) => !end || end.round >= rounds[0].round)
-    .map((episode) =>
-      episode.end ? episode : updateEpisode(reviseStart(episode, previous, tables), previous, tables, now),
-    )
+    .map((episode) => (episode.end ? episode : updateEpisode(episode, previous, tables, now)))
     .map((episode) => endIfPermanent(episode, rounds));
   for (const table of tables) {
     const alarms = table.models.flatMap((model) => findAlarms(table, model, episodes));
@@ -186,7 +137,7 @@ function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[
     for (const alarm of table.measure === 'comparison' ? alarms.slice(0, 1) : alarms)
       episodes = openEpisode(episodes, table, alarm, now);
   }
-  return episodes;
+  return episodes.map((episode) => updateEstimate(episode, episodes, tables));
 }
 
 /**

@@ -36,15 +36,17 @@ interface StudyOptions {
  * @param healthy the same fleet before the loss
  */
 function measureStartErrors(fleet: SimulatedFleet, healthy: SimulatedFleet, loss: number): Record<Moment, number> {
-  const { model, task, measure, start } = fleet.state.episodes[fleet.state.episodes.length - 1];
+  const alarm = fleet.state.episodes[fleet.state.episodes.length - 1];
+  const { model, task, measure } = alarm;
   for (let i = 0; i < LATER_ROUNDS; i++) fleet.runRound({ loss });
   const later = fleet.state.episodes.findLast(
     (other) => other.model === model && other.measure === measure && (other.task ?? task) === task,
   );
   const countBefore = (limit: number): number => fleet.rounds.filter(({ round }) => round < limit).length;
   const lastHealthy = healthy.rounds[healthy.rounds.length - 1].round;
-  const getError = (estimate: number): number => countBefore(estimate) - countBefore(lastHealthy + 1);
-  return { detection: getError(start.round), later: getError((later?.start ?? start).round) };
+  const getError = ({ start, estimate }: typeof alarm): number =>
+    countBefore((estimate?.start ?? start).round) - countBefore(lastHealthy + 1);
+  return { detection: getError(alarm), later: getError(later ?? alarm) };
 }
 
 function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, seed: number) {
