@@ -7,6 +7,7 @@ import {
   describeRegression,
   type RoundSummary,
   summariseWithinLimit,
+  trackRegressions,
 } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
@@ -20,21 +21,36 @@ export async function auditRegressions(client: Client, authorityKey: Uint8Array,
   const served = await client.regressions(cluster);
   if (served.rounds.length === 0) throw new SecaggError('no_round', 'no round has published model–task pairs');
   const { summaries, expiredRound } = await auditRounds(client, authorityKey, cluster, served.rounds);
-  const report = buildRegressionReport(summaries);
   const expiry = expiredRound === undefined ? '' : `; the transcripts up to round ${expiredRound} have expired`;
-  const [expected, actual] = [report, served].map(listFindings);
-  if (expected.join() !== actual.join())
-    throw new SecaggError(
-      'invalid',
-      `the transcripts show "${expected.join(' ')}", but the coordinator reports "${actual.join(' ')}"${expiry}`,
-    );
+  const report = verifyReport(summaries, served, expiry);
   const lines = [
     `VERIFIED regressions of cluster ${clusterName(cluster)} (transcripts: ${summaries.length}${expiry})`,
-    ...expected,
+    ...listFindings(report),
     describeDetection(report),
   ];
   const rounds = summaries.map(({ round }) => round);
   return { text: lines.join('\n  '), json: { cluster, rounds, expired_round: expiredRound ?? null, report } };
+}
+
+/**
+ * Returns the report that follows from the rounds.
+ * @throws SecaggError if the served report has other findings
+ */
+export function verifyReport(summaries: RoundSummary[], served: RegressionReport, expiry = ''): RegressionReport {
+  const state = trackRegressions(summaries);
+  const report = buildRegressionReport(summaries, state);
+  // If a release before 0.8.0 raised an alarm, the coordinator reports the start of the alarm's window.
+  const episodes = state.episodes.map((episode) => ({ ...episode, estimate: undefined }));
+  const sentences = new Set(served.regressions.map(describeRegression));
+  const regressions = buildRegressionReport(summaries, { ...state, episodes }).regressions.map((earlier, i) =>
+    sentences.has(describeRegression(earlier)) ? earlier : report.regressions[i],
+  );
+  const [expected, actual] = [{ ...report, regressions }, served].map(listFindings);
+  if (expected.join() === actual.join()) return report;
+  throw new SecaggError(
+    'invalid',
+    `the transcripts show "${expected.join(' ')}", but the coordinator reports "${actual.join(' ')}"${expiry}`,
+  );
 }
 
 /** The sentences contain rounded numbers, so the last bits of another JavaScript engine do not matter. */

@@ -1,0 +1,39 @@
+import { buildRegressionReport, type RoundSummary, summariseRound, trackRegressions } from '@secagg/regressions';
+import { accumulate, type RoundLayout } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { verifyReport } from './audit-regressions';
+
+const fields = buildSignedFields(createSignedLayout({ pairs: { models: ['a'], maxRequests: 2500 } }));
+const layout = { keys: ['a:general'], fields, max_requests_per_router: 5000 } as RoundLayout;
+
+function summarise(failures: number, index: number): RoundSummary {
+  const rows = Array.from({ length: 100 }, (_, i) => ({
+    model: 'a',
+    task: 'general',
+    success: i >= failures,
+    latency_s: 2,
+  }));
+  const source = { kind: 'sums', sums: accumulate(layout, rows).vector, noiseVariance: 0 } as const;
+  return summariseRound({ round: index + 1, timeMs: index, participants: 5, layout, source });
+}
+
+describe("if the estimated start is later than the start of the alarm's window", () => {
+  const rounds = [...new Array<number>(10).fill(1), 8, 20, 20, 20, 20].map(summarise);
+  const current = buildRegressionReport(rounds);
+  const state = trackRegressions(rounds);
+  const episodes = state.episodes.map((episode) => ({ ...episode, estimate: undefined }));
+  const released = buildRegressionReport(rounds, { ...state, episodes });
+
+  it.each([
+    ['this release', current, 12],
+    ['an earlier release', released, 11],
+  ])('accepts the report of %s', (_, served, round) => {
+    expect(served.regressions).toMatchObject([{ start: { round } }]);
+    expect(verifyReport(rounds, served)).toEqual(current);
+  });
+
+  it('rejects any other start', () => {
+    const regressions = current.regressions.map((entry) => ({ ...entry, start: { ...entry.start, round: 10 } }));
+    expect(() => verifyReport(rounds, { ...current, regressions })).toThrow('the transcripts show');
+  });
+});
