@@ -120,8 +120,7 @@ describe('when the coordinator is killed', () => {
   it('exits cleanly on SIGTERM while a long poll is open', async () => {
     await replaceWithProcess();
     const waiting = coordinator.client.openRound(fleet.cluster, { after: 1000, router: 'router-0', waitMs: 50_000 });
-    // No router has polled before, so the gauge shows that this poll has arrived.
-    await until(async () => /^federation_nodes_active 1$/m.test(await coordinator.client.readMetrics()));
+    await until(async () => (await coordinator.client.overview()).clusters[0].waiting === 1);
     const ended = coordinator.stop();
     expect(await waiting).toBeUndefined();
     expect(await ended).toEqual({ code: 0, signal: null });
