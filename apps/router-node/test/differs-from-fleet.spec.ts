@@ -7,26 +7,25 @@ import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
 import { createRows, PAIRS } from './support/summed-rounds';
 
-/** Signals must not span more than one period. */
 const PERIOD_MS = 60_000;
 
 describe.each(['requests', 'signals'] as const)('when a router reports %s in milliseconds', (input) => {
   let fleet: TestFleet;
   let coordinator: CoordinatorDouble;
   const nodes: LocalNode[] = [];
-  const accumulators: SignalAccumulator[] = [];
 
   async function start(index: number): Promise<void> {
     const environment = fleet.environment(`router-${index}`, coordinator.port);
     nodes[index] = await LocalNode.start(environment, undefined, true);
-    accumulators[index] = new SignalAccumulator();
   }
 
   async function report(index: number, latency: number): Promise<unknown> {
     const rows = createRows(200, { latency_s: latency });
     if (input === 'requests') return nodes[index].client.postObservations(rows);
-    for (const row of rows) accumulators[index].add(row);
-    return nodes[index].client.putSignal({ ...accumulators[index].take(), cluster_hash: fleet.cluster });
+    // An accumulator that outlived a round could span more than one period, which the node rejects.
+    const accumulator = new SignalAccumulator();
+    for (const row of rows) accumulator.add(row);
+    return nodes[index].client.putSignal({ ...accumulator.take(), cluster_hash: fleet.cluster });
   }
 
   async function runRound(round: number, latencies: readonly number[]): Promise<void> {
