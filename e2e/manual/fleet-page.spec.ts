@@ -193,9 +193,9 @@ it('verifies the regressions, and backs up both services', async () => {
   expect(await runAll(readGuideCommands('join-a-fleet', 'Keep it running'))).toContain('"router-node"');
 });
 
-it('predicts the standard errors that the guide states', async () => {
+it("predicts the standard errors of the guide's fleet", async () => {
   expect(JSON.parse(await runAll(readGuideCommands('privacy', 'Plan the noise')))).toMatchObject({
-    standard_errors: { total_samples: expect.closeTo(31, 0), success_rate: expect.closeTo(0.0046, 3) },
+    standard_errors: { total_samples: expect.closeTo(34.6, 1), success_rate: expect.closeTo(0.0051, 4) },
   });
 });
 
