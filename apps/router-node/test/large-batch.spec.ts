@@ -14,9 +14,12 @@ const PROMPT = 200_000;
 const readPeakMemory = (pid: number): number =>
   1024 * Number(/^VmHWM:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
 
-async function* batch(): AsyncGenerator<Buffer> {
-  for (let i = 0; i < ROWS; i++)
-    yield await Promise.resolve(Buffer.from(`${i === 0 ? '[' : ','}${JSON.stringify(payload(i, PROMPT))}`));
+/** Continues only after `onProgress` has resolved, which it calls four times while the body is incomplete. */
+async function* batch(onProgress: () => Promise<unknown>): AsyncGenerator<Buffer> {
+  for (let i = 0; i < ROWS; i++) {
+    yield Buffer.from(`${i === 0 ? '[' : ','}${JSON.stringify(payload(i, PROMPT))}`);
+    if ((i + 1) % (ROWS / 4) === 0) await onProgress();
+  }
   yield Buffer.from(']');
 }
 
@@ -39,20 +42,8 @@ async function* batch(): AsyncGenerator<Buffer> {
       // Send a small batch first to exclude fixed costs.
       await send(Readable.from([Buffer.from(`[${JSON.stringify(payload(100_000, PROMPT))}]`)]));
       const before = readPeakMemory(node.pid);
-      let answered = 0;
-      const sending = send(Readable.from(batch()));
-      const asking = (async () => {
-        for (let done = false; !done; answered += 1) {
-          await node.client.status();
-          done = await Promise.race([
-            sending.then(() => true),
-            new Promise<false>((resolve) => setTimeout(resolve, 5, false)),
-          ]);
-        }
-      })();
-      expect(await sending).toMatchObject({ accepted: ROWS });
-      await asking;
-      expect(answered).toBeGreaterThan(3);
+      const body = Readable.from(batch(() => node.client.status()));
+      expect(await send(body)).toMatchObject({ accepted: ROWS });
       // The body exceeds 100 MB, and would need several times that as text and objects.
       const grown = (readPeakMemory(node.pid) - before) / MIB;
       expect(grown).toBeLessThan(120);
