@@ -1,4 +1,4 @@
-/** Gives the aggregator classes the means of `examples/traffic.mjs`, and checks the figures in the README's "Limits". */
+/** Gives the aggregator classes the means of `examples/traffic.mjs`, and checks the errors in the README's "Limits". */
 import { SignalAccumulator } from '@secagg/schema';
 import { type SecureAggregationOptions } from '../src';
 import { createOwnersFleet, stoppedClock } from './support/owners-fleet';

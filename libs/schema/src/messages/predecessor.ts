@@ -1,5 +1,5 @@
 /**
- * What the authority tells a node about the earlier nodes of its name (docs/design/protocol.md, "Replaced nodes").
+ * The authority's statement about the earlier nodes with the same name (docs/design/protocol.md, "Replaced nodes").
  *
  * The statement travels in the invitation, which the coordinator never sees. If it were a signed document, the
  * coordinator could relay an older one that understates the spending.
