@@ -44,7 +44,7 @@ beforeAll(() => {
   currentNames = JSON.parse(print('-e', list)) as Record<string, string[]>;
 });
 
-describe.each(releases)('a program written against $release', ({ release, before }) => {
+describe.each(releases)('a program written against $release', ({ release }) => {
   it('finds every export of the libraries, and the members of their types', () => {
     const missing = Object.entries(releasedNames(release)).flatMap(([library, names]) => {
       const present = new Set(currentNames[library]);
@@ -52,7 +52,10 @@ describe.each(releases)('a program written against $release', ({ release, before
     });
     expect(missing.filter((name) => !Object.hasOwn(RETIRED, name))).toEqual([]);
   });
+});
 
+/** Each release has the commands and settings of all earlier ones, so the scheduled tier checks those in between. */
+describe.each(selectVersions(releases))('a script written against $release', ({ before }) => {
   it('finds every command with its options', async () => {
     const wordsOf = (script: string): Map<string, string[]> =>
       new Map(
