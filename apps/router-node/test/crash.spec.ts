@@ -5,18 +5,26 @@ import { auditTranscript, type OpenedRound } from '@secagg/protocol';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
 import { NodeProcess } from './support/node-process';
+import { type AnyNode, LocalNode } from './support/running-node';
 
 jest.setTimeout(400_000);
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-const running = new Set<NodeProcess>();
+const running = new Set<AnyNode>();
 
 const start = async (id: string, overrides: Record<string, string> = {}): Promise<NodeProcess> => {
   const node = await NodeProcess.start(fleet.environment(id, coordinator.port, overrides));
   running.add(node);
   return node;
 };
+
+/** Starts a node that will not crash, and so needs no process. */
+async function startSurvivor(id: string): Promise<LocalNode> {
+  const node = await LocalNode.start(fleet.environment(id, coordinator.port));
+  running.add(node);
+  return node;
+}
 
 /** Long enough for all restarts on a busy machine. */
 const plan = { durationMs: 600_000 };
@@ -57,8 +65,8 @@ it('counts observations in exactly one round, whenever the router is killed', as
   const models = points.map((_, i) => `m${String(i).padStart(2, '0')}`);
   const pairs = { models, tasks: [], measures: ['success'] };
   await begin({ routers: points.length + 1, committee: { size: 1, threshold: 1 }, pairs });
-  const witness = await start('router-0');
-  const nodes = await Promise.all(
+  const witness = await startSurvivor('router-0');
+  const nodes: AnyNode[] = await Promise.all(
     points.map((point, i) => start(`router-${i + 1}`, { SECAGG_UNSAFE_CRASH_AT: point })),
   );
   const crashes = points.map(() => 0);
@@ -70,7 +78,7 @@ it('counts observations in exactly one round, whenever the router is killed', as
           if (nodes[i].exit) {
             expect(nodes[i].exit.signal).toBe('SIGKILL');
             crashes[i] += 1;
-            nodes[i] = await start(`router-${i + 1}`);
+            nodes[i] = await startSurvivor(`router-${i + 1}`);
           }
           return nodes[i].port !== undefined && condition(nodes[i].client, i).catch(() => false);
         };
