@@ -4,6 +4,7 @@
  * acts as the gateways, and starts the rounds instead of waiting a day. The tests must run in order.
  */
 import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
+import { type ServiceHandle } from '@secagg/host';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 
@@ -20,17 +21,20 @@ const CALL = { timeoutMs: 120_000 };
 const fleet = new Fleet(ROUTERS, 'trial');
 const nodes: RouterNodeClient[] = [];
 
-/** Ranks and reports requests, with a score whenever the node asks for one. */
-async function sendTraffic(node: RouterNodeClient, count: number, scores: Record<string, number>): Promise<void> {
+/**
+ * Ranks and reports requests, with a score whenever the node asks for one. It ranks with the embedded node's method,
+ * because HTTP costs more than a ranking.
+ */
+async function sendTraffic(id: string, count: number, scores: Record<string, number>): Promise<void> {
+  const { client, handle } = fleet.node(id);
+  const node = handle as ServiceHandle & Pick<RouterNodeClient, 'rank'>;
   for (let sent = 0; sent < count; sent += BATCH) {
-    const rankings = await Promise.all(
-      Array.from({ length: BATCH }, () => node.rank({ ...REQUEST, can_score: true }, CALL)),
-    );
+    const rankings = await Promise.all(Array.from({ length: BATCH }, () => node.rank({ ...REQUEST, can_score: true })));
     const rows = rankings.map(({ best: model, ranking_id, score_requested: isScored }) => ({
       ...{ model, task: REQUEST.task, success: true, latency_s: 1, ranking_id },
       ...(isScored && { quality: scores[model] }),
     }));
-    await node.postObservations(rows, CALL);
+    await client.postObservations(rows, CALL);
   }
 }
 
@@ -68,7 +72,7 @@ describe('after a sampled round in an honest fleet', () => {
   let result: PublishedSignal;
 
   beforeAll(async () => {
-    await Promise.all(nodes.slice(1).map((node) => sendTraffic(node, 1200, TRUE_SCORES)));
+    await Promise.all(ROUTERS.slice(1).map((id) => sendTraffic(id, 1200, TRUE_SCORES)));
     expect(await listChoices(nodes.slice(0, 1))).toEqual(['small']);
     result = await publishRound();
   });
@@ -103,7 +107,7 @@ describe('after a sampled round in an honest fleet', () => {
 describe('after the first gateway has sent false scores', () => {
   beforeAll(async () => {
     await Promise.all(
-      nodes.map((node, i) => sendTraffic(node, i === 0 ? 10_000 : 200, i === 0 ? FALSE_SCORES : TRUE_SCORES)),
+      ROUTERS.map((id, i) => sendTraffic(id, i === 0 ? 10_000 : 200, i === 0 ? FALSE_SCORES : TRUE_SCORES)),
     );
     await publishRound();
   });

@@ -16,6 +16,8 @@ export interface Running {
   readonly url: string;
   /** @throws Error if the service is embedded */
   readonly process: ServiceProcess;
+  /** The methods of an embedded service. */
+  readonly handle?: ServiceHandle;
   /** Returns the log as JSON lines. */
   log(): string;
   /** Kills a process, or closes an embedded service. */
@@ -50,6 +52,7 @@ export class Services {
     this.stops.push(stop);
     return {
       url: service.url,
+      handle: service,
       get process(): never {
         throw new Error(`the ${app} is embedded; start it with a program`);
       },
