@@ -62,32 +62,29 @@ const ids = Array.from({ length: 10 }, (_, i) => `router-${i}`);
   it('trains the same accurate classifier at every party', async () => {
     // This round precedes the trainers, so its sum is only noise.
     await publishRound();
-    const outputs = ids.map(() => '');
-    const trainers = ids.map((id, party) => {
-      const env = { PARTY: String(party), ROUTER_NODE_URL: fleet.node(id).url, OPENBLAS_NUM_THREADS: '1' };
-      const trainer = spawn(python, [join(workspace, 'examples/train-digits.py')], { env });
-      for (const stream of [trainer.stdout, trainer.stderr]) stream.on('data', (text) => (outputs[party] += text));
-      return trainer;
+    const scripts = ['e2e/support/fork_trainers.py', 'examples/train-digits.py'].map((path) => join(workspace, path));
+    // If the test fails, the trainers exit when their nodes close.
+    const trainers = spawn(python, [...scripts, ...ids.map((id) => fleet.node(id).url)], {
+      env: { OPENBLAS_NUM_THREADS: '1' },
+      stdio: ['ignore', 'ignore', 'inherit', ...ids.map(() => 'pipe' as const)],
     });
+    const outputs = ids.map(() => '');
+    for (const party of ids.keys()) trainers.stdio[3 + party]?.on('data', (text) => (outputs[party] += text));
     const waitForAll = (text: string) =>
       eventually(
         `"${text}" from every trainer`,
         () => {
-          const failed = trainers.findIndex(({ exitCode }) => exitCode);
-          if (failed >= 0) throw new Error(outputs[failed]);
+          if (trainers.exitCode) throw new Error(`a trainer has failed:\n${outputs.join('\n')}`);
           return outputs.every((output) => output.includes(text));
         },
         300_000,
       );
-    try {
-      for (let step = 2; step <= ROUNDS; step++) {
-        await waitForAll(`step ${step}: submitted`);
-        await publishRound();
-      }
-      await waitForAll('accuracy');
-    } finally {
-      for (const trainer of trainers) trainer.kill();
+    for (let step = 2; step <= ROUNDS; step++) {
+      await waitForAll(`step ${step}: submitted`);
+      await publishRound();
     }
+    await waitForAll('accuracy');
+    await eventually('the trainers to succeed', () => trainers.exitCode === 0);
     const accuracies = new Set(outputs.map((output) => Number(/accuracy: (.*)/.exec(output)?.[1])));
     console.log('accuracy on the test set:', ...accuracies);
     for (const output of outputs) expect(output).toMatch(/step 1: round \d+ does not include .*\nstep 1: skipped/);
