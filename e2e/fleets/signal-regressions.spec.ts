@@ -43,8 +43,8 @@ async function runRound(successRate: number): Promise<void> {
   await fleet.waitForNodes();
   round += 1;
   const counts = JSON.stringify({ 'large:chat': [4000 * successRate, 4000], 'small:chat': [2800, 4000] });
-  for (const url of listNodes())
-    await promisify(execFile)('python3', [join(__dirname, '../support/gap371_router.py'), url, String(round), counts]);
+  const router = join(__dirname, '../support/gap371_router.py');
+  await promisify(execFile)('python3', [router, listNodes().join(), String(round), counts]);
   await fleet.runRound();
   for (const url of listServices())
     await eventually(`${url} has round ${round}`, async () => (await getReport(url)).rounds.includes(round), WAIT_MS);

@@ -17,7 +17,9 @@ const listSettings = (script: string, ...args: string[]) =>
 
 const apps = ['coordinator', 'router-node', 'parent'].map((app) => `dist/apps/${app}/main.js`);
 const cli = 'dist/tools/cli/main.js';
-const rows = [...apps.flatMap((app) => listSettings(app, '--settings')), ...listSettings(cli, 'settings')];
+const settingsByApp = Object.fromEntries(apps.map((app) => [app, listSettings(app, '--settings')]));
+const appSettings = Object.values(settingsByApp).flat();
+const rows = [...appSettings, ...listSettings(cli, 'settings')];
 const documentation = readFileSync(join(workspace, 'docs/reference/configuration.md'), 'utf8');
 
 it('documents the settings exactly as the executables list them', () => {
@@ -68,7 +70,7 @@ it('mentions no undocumented variable in sources or docs', () => {
 it.each(apps)('lists all settings in %s --help and rejects unknown arguments', (app) => {
   const { stdout, status } = run(app, ['--help']);
   expect(status).toBe(0);
-  for (const { variable } of listSettings(app, '--settings')) expect(stdout).toContain(variable);
+  for (const { variable } of settingsByApp[app]) expect(stdout).toContain(variable);
   for (const args of [['--chek-config'], ['start']]) {
     const refused = run(app, args);
     expect([refused.status, refused.stderr.trim().split('\n').length]).toEqual([64, 1]);
@@ -76,9 +78,7 @@ it.each(apps)('lists all settings in %s --help and rejects unknown arguments', (
 });
 
 it("ignores service variables in the CLI's environment", () => {
-  const environment = Object.fromEntries(
-    apps.flatMap((app) => listSettings(app, '--settings')).map(({ variable }) => [variable || 'SECAGG_ID', 'x']),
-  );
+  const environment = Object.fromEntries(appSettings.map(({ variable }) => [variable || 'SECAGG_ID', 'x']));
   environment.SECAGG_GROUP_ACCESS = 'true';
   const { stderr } = run(cli, ['backup', '--postgres', 'nowhere'], environment);
   expect(stderr).toBe('secagg: config: DATABASE_URL is not a postgres:// URL\n');

@@ -1,6 +1,7 @@
 """A router that knows only the GAP-371 format. It sends one signal, and prints the response's status and warnings.
 
-Usage: gap371_router.py NODE_URL AGGREGATION_ROUND COUNTS [DECIMALS]
+Usage: gap371_router.py NODE_URLS AGGREGATION_ROUND COUNTS [DECIMALS]
+NODE_URLS lists the nodes that receive the signal, separated by commas.
 COUNTS is a JSON object with the successes and requests of each model-task pair.
 """
 
@@ -9,7 +10,7 @@ import sys
 from datetime import datetime, timezone
 from urllib.request import Request, urlopen
 
-url, aggregation_round, counts, *decimals = sys.argv[1:]
+urls, aggregation_round, counts, *decimals = sys.argv[1:]
 signal = {
     "schema_version": 1,
     "aggregation_round": int(aggregation_round),
@@ -29,6 +30,8 @@ signal = {
         for pair, (successes, requests) in json.loads(counts).items()
     },
 }
-request = Request(url + "/v1/signal", json.dumps(signal).encode(), {"Content-Type": "application/json"}, method="PUT")
-with urlopen(request, timeout=60) as response:
-    print(response.status, response.headers["Secagg-Warnings"])
+body = json.dumps(signal).encode()
+for url in urls.split(","):
+    request = Request(url + "/v1/signal", body, {"Content-Type": "application/json"}, method="PUT")
+    with urlopen(request, timeout=60) as response:
+        print(response.status, response.headers["Secagg-Warnings"])

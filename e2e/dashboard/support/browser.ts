@@ -54,6 +54,7 @@ const VIEWPORTS = [
 export async function findPageProblems(page: Page, name: string): Promise<string[]> {
   const directory = process.env.SCREENSHOTS;
   const problems: string[] = [];
+  if (!(await page.evaluate("'axe' in window"))) await page.evaluate(axe);
   for (const { name: sight, colorScheme, viewport } of VIEWPORTS.slice(0, directory ? undefined : 2)) {
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     await page.setViewportSize(viewport);
@@ -61,7 +62,6 @@ export async function findPageProblems(page: Page, name: string): Promise<string
     await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
     if (directory !== undefined)
       await page.screenshot({ path: join(directory, `${name}-${sight}.png`), fullPage: true });
-    await page.evaluate(axe);
     const found: string[] = await page.evaluate(`axe.run({ resultTypes: ['violations'] }).then(({ violations }) =>
       violations.map(({ id, nodes }) => id + ': ' + nodes.map(({ html }) => html.slice(0, 200)).join(' ')))`);
     problems.push(...found.map((problem) => `${sight}: ${problem}`));
