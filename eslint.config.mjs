@@ -243,6 +243,8 @@ export default tseslint.config(
   {
     files: ['**/*.ts', '**/*.tsx'],
     plugins: { '@nx': nx },
+    // No rule needs parsed JSDoc or the standard library's type names, which the parser would define for every file.
+    languageOptions: { parserOptions: { jsDocParsingMode: 'none', lib: [] } },
     rules: {
       '@nx/enforce-module-boundaries': moduleBoundaries(boundaries),
       '@typescript-eslint/no-explicit-any': 'error',

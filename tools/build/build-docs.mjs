@@ -11,6 +11,8 @@ const run = (program, ...args) => {
   const { status } = spawnSync(program, args, { cwd: site, stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
 };
+/** Runs a generator with a large young generation, because most of its allocations are short-lived. */
+const generate = (...args) => run(process.execPath, '--max-semi-space-size=64', ...args);
 
 // The site has its own dependencies, which nothing else needs.
 const installed = join(site, 'node_modules/.package-lock.json');
@@ -31,7 +33,7 @@ cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
   filter: (file) => !file.endsWith('.md'),
 });
 process.env.VITE_EXTRA_EXTENSIONS = 'py';
-run(process.execPath, 'node_modules/vitepress/bin/vitepress.js', 'build', '.');
+generate('node_modules/vitepress/bin/vitepress.js', 'build', '.');
 
 // Give TypeDoc one program with only the public exports. It would ignore `@internal` on a group of re-exports.
 const entryPoints = join(root, 'tmp/reference');
@@ -44,4 +46,4 @@ for (const name of libraries) {
   writeFileSync(join(entryPoints, `${name}.ts`), source);
 }
 // VitePress empties dist/docs, so the library reference must be generated afterwards.
-run(process.execPath, 'node_modules/typedoc/bin/typedoc');
+generate('node_modules/typedoc/bin/typedoc');
