@@ -34,8 +34,8 @@ export function declare(directory, libraries) {
       exclude: [`${up}/libs/**/*.spec.ts`],
     }),
   );
-  execFileSync(process.execPath, [join(root, 'node_modules/typescript-native/bin/tsc'), '-p', tsconfig], {
-    stdio: 'inherit',
-  });
+  const compiler = join(root, 'node_modules/typescript-native/bin/tsc');
+  // Several checkers would each compute the types that the libraries share.
+  execFileSync(process.execPath, [compiler, '-p', tsconfig, '--checkers', '1'], { stdio: 'inherit' });
   return (name) => join(directory, locateSources(name), 'index.d.ts');
 }

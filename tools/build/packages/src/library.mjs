@@ -19,7 +19,7 @@ import { listPublicExports } from '../../site/public-api.cjs';
 import { markInternal } from './mark-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
-import { asPackages, rollUpTypes } from './types.mjs';
+import { asPackages, createTypeBundler } from './types.mjs';
 import { hasSharedInternals, resolveImport } from './internals.mjs';
 import { deferSchema, LIGHT_LIBRARIES, shareLightModules } from './light.mjs';
 import { listImports, libraryManifest, readJson } from './manifest.mjs';
@@ -75,15 +75,15 @@ async function prepareLightModules(name, directory) {
 /** In the other libraries, applications need some of the undocumented types. */
 const MOSTLY_INTERNAL = ['protocol', 'crypto'];
 
-function writeTypes(name, entry, file) {
-  rollUpTypes(entry, file);
+function writeTypes(name, bundleTypes, file) {
+  bundleTypes(name, file);
   if (!MOSTLY_INTERNAL.includes(name)) return;
   const documented = listPublicExports(join(root, 'libs', name, 'src/index.ts'));
   writeFileSync(file, markInternal(readFileSync(file, 'utf8'), documented));
 }
 
-/** Writes the package directory, ready for `npm pack`. Without `declarations`, it has no types, which is much faster. */
-export async function buildLibrary(name, directory, declarations) {
+/** Writes the package directory, ready for `npm pack`. Without `bundleTypes`, it has no types, which is much faster. */
+export async function buildLibrary(name, directory, bundleTypes) {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   // `__filename` is undefined if a consumer bundles the package into an ES module.
@@ -109,7 +109,7 @@ export async function buildLibrary(name, directory, declarations) {
     writeFileSync(join(directory, 'bundler.mjs'), `import './define-require.mjs';\nexport * from './index.mjs';\n`);
   }
 
-  if (declarations) writeTypes(name, declarations(name), join(directory, 'index.d.ts'));
+  if (bundleTypes) writeTypes(name, bundleTypes, join(directory, 'index.d.ts'));
   writeFileSync(join(directory, 'index.d.mts'), `export * from './index.js';\n`);
 
   const builds = isPortable ? [metafile, await buildBrowserModules(name, directory)] : [metafile];
@@ -125,6 +125,7 @@ export async function buildWithTypes(names) {
   const types = join(root, `tmp/types-${names.join('-')}`);
   const declarations = declare(types, [...libraries, 'journal']);
   asPackages(types, libraries, declarations);
-  for (const name of names) await buildLibrary(name, join(root, 'dist/packages', name), declarations);
+  const bundleTypes = createTypeBundler(types, names, declarations);
+  for (const name of names) await buildLibrary(name, join(root, 'dist/packages', name), bundleTypes);
   rmSync(types, { recursive: true, force: true });
 }

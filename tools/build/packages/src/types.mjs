@@ -1,6 +1,7 @@
 /** Bundles a library's type declarations into one file. */
 import { cpSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { CompilerState } from '@microsoft/api-extractor';
 import { configureExtractor, runExtractor } from '../../extractor.mjs';
 
 /**
@@ -15,11 +16,16 @@ export function asPackages(directory, libraries, declarations) {
   }
 }
 
-export function rollUpTypes(entry, out) {
-  const directory = dirname(dirname(dirname(dirname(entry))));
-  const config = configureExtractor(directory, entry, ['journal'], {
-    dtsRollup: { enabled: true, untrimmedFilePath: out },
-  });
-  const { succeeded } = runExtractor(config, { localBuild: true });
-  if (!succeeded) throw new Error(`failed to bundle the type declarations of ${entry}`);
+/**
+ * Returns a function that writes the declarations of one of the named libraries to a file. The libraries share one
+ * compiler, so that the declarations of their dependencies are parsed only once.
+ */
+export function createTypeBundler(directory, names, declarations) {
+  const configure = (name, outputs) => configureExtractor(directory, declarations(name), ['journal'], outputs);
+  const compilerState = CompilerState.create(configure(names[0]), { additionalEntryPoints: names.map(declarations) });
+  return (name, file) => {
+    const config = configure(name, { dtsRollup: { enabled: true, untrimmedFilePath: file } });
+    const { succeeded } = runExtractor(config, { compilerState, localBuild: true });
+    if (!succeeded) throw new Error(`failed to bundle the type declarations of ${name}`);
+  };
 }
