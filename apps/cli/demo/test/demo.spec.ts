@@ -164,29 +164,28 @@ function fileNamedBy(files: ReadonlyMap<string, Uint8Array>): unknown {
   }
 }
 
-it('completes noisy rounds when a member crashes after voting', async () => {
-  const out = join(folder, 'noise.json');
-  const { status, output } = await run(
-    demo,
-    '--routers',
-    '4',
-    '--drop-committee',
-    '1',
-    '--drop-committee-at',
-    'answer',
-    '--rounds',
-    '2',
-    '--input',
-    join(folder, 'rows.jsonl'),
-    '--out',
-    out,
-  );
-  if (status !== 0) throw new Error(output);
-  // Three of the four members decide a round, so the slowest may not be asked to vote.
-  expect(output).toMatch(/router-\d (crashed between its vote and its answer|was not asked for a vote)/);
-  const { rounds, participants } = JSON.parse(readFileSync(out, 'utf8')) as Out;
-  expect(rounds.map(({ outcome }) => outcome)).toEqual(['published', 'published']);
-  expect(participants).toHaveLength(4);
+describe('on a terminal, with a member that crashes after voting', () => {
+  let terminal: Terminal;
+  let out: string;
+  beforeAll(async () => {
+    out = join(folder, 'noise.json');
+    const fleet = ['--routers=4', '--drop-committee=1', '--drop-committee-at=answer', '--rounds=2'];
+    terminal = new Terminal([process.execPath, demo, ...fleet, '--input', join(folder, 'rows.jsonl'), '--out', out]);
+    if ((await terminal.exited) !== 0) throw new Error(terminal.text);
+  });
+
+  it('completes noisy rounds', () => {
+    // Three of the four members decide a round, so the slowest may not be asked to vote.
+    expect(terminal.text).toMatch(/router-\d (crashed between its vote and its answer|was not asked for a vote)/);
+    const { rounds, participants } = JSON.parse(readFileSync(out, 'utf8')) as Out;
+    expect(rounds.map(({ outcome }) => outcome)).toEqual(['published', 'published']);
+    expect(participants).toHaveLength(4);
+  });
+
+  it("suggests the README's next command", async () => {
+    const [, command] = await terminal.waitFor(/\nNext, .+:\n {2}(.+)\n$/);
+    expect(readFileSync(join(workspace, 'README.md'), 'utf8')).toContain(`\n${command}\n`);
+  });
 });
 
 it('aborts without decrypting if too few routers remain', async () => {
@@ -208,14 +207,6 @@ it('aborts without decrypting if too few routers remain', async () => {
   const result = JSON.parse(readFileSync(out, 'utf8')) as Out;
   expect(result.rounds).toMatchObject([{ outcome: 'aborted', reason: 'insufficient_participants' }]);
   expect(result.signal).toBeNull();
-});
-
-it("suggests the README's next command on a terminal", async () => {
-  const args = ['--routers=3', '--committee=3', '--input', join(folder, 'rows.jsonl')];
-  const terminal = new Terminal([process.execPath, demo, ...args]);
-  expect(await terminal.exited).toBe(0);
-  const [, command] = await terminal.waitFor(/\nNext, .+:\n {2}(.+)\n$/);
-  expect(readFileSync(join(workspace, 'README.md'), 'utf8')).toContain(`\n${command}\n`);
 });
 
 it.each([

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { auditFiles } from '@secagg/protocol';
 import { audit } from '../audit.mjs';
-import { type Scenario, scenarios, generateTranscript } from './transcripts';
+import { type Scenario, scenarios, generateTranscripts } from './transcripts';
 
 /**
  * Flip fewer bits in subdirectories, which contain many similar files, and in lattice rounds, which are slow to audit.
@@ -70,10 +70,11 @@ const run = (directory: string) => spawnSync(process.execPath, [program, directo
 describe.each(scenarios)('round: $name', (scenario) => {
   const isImplausible = scenario.lies === true || scenario.undecodable === true;
   let files: Map<string, Uint8Array>;
+  let before: Map<string, Uint8Array>;
   let directory: string;
 
   beforeAll(() => {
-    files = generateTranscript(scenario);
+    ({ files, before } = generateTranscripts(scenario));
     directory = join(root, scenario.name.replaceAll(' ', '-'));
     write(directory, files);
   });
@@ -103,7 +104,6 @@ describe.each(scenarios)('round: $name', (scenario) => {
   it('omits excluded ciphertexts but accepts older transcripts that include them', () => {
     const signal = files.get('signal.json');
     const leftOut = signal ? (JSON.parse(Buffer.from(signal).toString()).left_out as { router: string }[]) : [];
-    const before = generateTranscript(scenario, true);
     const surplus = [...before.keys()].filter((path) => !files.has(path));
     expect(surplus.sort()).toEqual(leftOut.map(({ router }) => `contributions/${router}.ciphertext`).sort());
     const older = join(root, `older-${scenario.name.replaceAll(' ', '-')}`);

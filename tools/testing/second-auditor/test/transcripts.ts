@@ -181,8 +181,8 @@ function startEpochWithEmptySeat({ coordinator, members }: LocalFleet): void {
   runCommittee(coordinator, members.slice(1), now);
 }
 
-/** @param asBefore whether to include the ciphertexts of excluded contributions, as earlier releases did */
-export function generateTranscript(scenario: Scenario, asBefore = false): Map<string, Uint8Array> {
+/** Runs a round, and returns its files. Like earlier releases, `before` has the ciphertexts of excluded routers. */
+export function generateTranscripts(scenario: Scenario): Record<'files' | 'before', Map<string, Uint8Array>> {
   const { size, threshold } = scenario.committee;
   const withoutNoise = scenario.rho === 'unsafe-none';
   const unit = scenario.unit ?? 'request';
@@ -268,21 +268,16 @@ export function generateTranscript(scenario: Scenario, asBefore = false): Map<st
   const published = fleet.coordinator.transcript(key);
   const getCiphertext = (router: PartyId) =>
     contributionMessage.decode(fleet.coordinator.contributions(key).get(router) as Uint8Array).ciphertext;
-  const transcript = !asBefore
-    ? published
-    : {
-        ...published,
-        contributions: published.contributions.map(({ header }) => ({
-          header,
-          ciphertext: getCiphertext(headerMessage.decode(header.body).router),
-        })),
-      };
-  const audited = auditTranscript(fleet.authority.publicKey, transcript);
-  return splitTranscript(
-    fleet.authority.publicKey,
-    transcript,
-    audited.kind === 'opened' ? publishedResult(audited) : undefined,
-  );
+  const contributions = published.contributions.map(({ header }) => ({
+    header,
+    ciphertext: getCiphertext(headerMessage.decode(header.body).router),
+  }));
+  const [files, before] = [published, { ...published, contributions }].map((transcript) => {
+    const audited = auditTranscript(fleet.authority.publicKey, transcript);
+    const result = audited.kind === 'opened' ? publishedResult(audited) : undefined;
+    return splitTranscript(fleet.authority.publicKey, transcript, result);
+  });
+  return { files, before };
 }
 
 /** Flips one bit of a residue. The value stays below the prime, but the error is too large to be encryption noise. */
