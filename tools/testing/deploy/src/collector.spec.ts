@@ -33,6 +33,12 @@ describe('in a large span', () => {
     'ai.prompt',
     'ai.prompt.messages',
     'langfuse.observation.input',
+    'gen_ai.system_instructions',
+    // LiteLLM repeats the request in a child span, under the provider's names.
+    'llm.openai.messages',
+    'llm.openai.input',
+    'llm.anthropic.system',
+    'llm.vertex_ai.contents',
   ])('removes %s', (name) => expect(name).toMatch(new RegExp(pattern)));
 
   it.each([
@@ -42,5 +48,8 @@ describe('in a large span', () => {
     'gen_ai.usage.prompt_tokens',
     'llm.token_count.prompt',
     'ai.prompt.tools',
+    'gen_ai.system',
+    'llm.system',
+    'llm.output_messages.0.message.content',
   ])('retains %s', (name) => expect(name).not.toMatch(new RegExp(pattern)));
 });
