@@ -1,9 +1,6 @@
 # syntax=docker/dockerfile:1
-# Builds one image per service, and one for the CLI. Run these commands from the repository root:
-#   docker build -f deploy/docker/Dockerfile --target coordinator -t secagg/coordinator .
-#   docker build -f deploy/docker/Dockerfile --target router-node -t secagg/router-node .
-#   docker build -f deploy/docker/Dockerfile --target parent -t secagg/parent .
-#   docker build -f deploy/docker/Dockerfile --target secagg -t secagg/secagg .
+# Builds one image per service, and one for the CLI. The targets are coordinator, router-node, parent and secagg.
+# To build the images and push them to your registry, see docs/reference/deploy.md, "In containers".
 
 # To use a mirror or another Debian-based image with Node.js and npm, pass --build-arg BASE_IMAGE=NAME.
 ARG BASE_IMAGE=node:24.21.0-bookworm-slim

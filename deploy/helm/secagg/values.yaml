@@ -44,11 +44,9 @@ coordinator:
     tlsSecret: ''
     # Number of proxies that append to X-Forwarded-For, including the controller. It overrides limits.trustedProxies.
     trustedProxies: 1
-    # Allow large bodies and long polls (docs/reference/deploy.md, "TLS"). Add the equivalents for your controller.
-    annotations:
-      nginx.ingress.kubernetes.io/proxy-body-size: 128m
-      nginx.ingress.kubernetes.io/proxy-read-timeout: '90'
-      nginx.ingress.kubernetes.io/proxy-request-buffering: 'off'
+    # The chart allows large bodies and long polls in ingress-nginx (docs/reference/deploy.md, "TLS"). Add the
+    # equivalents for another controller here. These annotations override the chart's.
+    annotations: {}
   resources: { requests: { cpu: 250m, memory: 320Mi }, limits: { memory: 1Gi } }
   # Additional volumes for the pod, and additional mounts for the coordinator's container.
   extraVolumes: []
@@ -66,7 +64,8 @@ maintainer:
 # One entry per node, including committee members. For example:
 # - id: router-0
 #   # Omit `id` if node.invitationsSecret contains only this node's own file, ID.txt. The chart then uses this value in
-#   # the names of the node's resources.
+#   # the names of the node's resources, which it must create before the node reads its invitation. Only one invited
+#   # node in a release can omit `id`.
 #   name: node
 #   # Additional options for `secagg join`, such as [--several-senders].
 #   joinArgs: []

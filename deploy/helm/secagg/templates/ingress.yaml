@@ -3,14 +3,18 @@
 {{- $name := printf "%s-coordinator" .Release.Name }}
 {{- with .Values.coordinator.ingress }}
 {{- $host := required "coordinator.ingress.host is required: set it to the host name in the fleet's URL" .host }}
+{{- /* These are not in values.yaml, because `helm upgrade --reuse-values` omits the defaults that a release lacked. */}}
+{{- $defaults := dict
+  "nginx.ingress.kubernetes.io/proxy-body-size" "128m"
+  "nginx.ingress.kubernetes.io/proxy-read-timeout" "90"
+  "nginx.ingress.kubernetes.io/proxy-request-buffering" "off"
+}}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ $name }}
   labels: {{- include "secagg.labels" $ | nindent 4 }}
-  {{- with .annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  annotations: {{- merge (deepCopy (.annotations | default dict)) $defaults | toYaml | nindent 4 }}
 spec:
   {{- with .className }}
   ingressClassName: {{ . }}
@@ -23,7 +27,7 @@ spec:
   rules:
     - host: {{ quote $host }}
       http:
-        # Metrics and readiness details are not public.
+        # The public paths are listed because an Ingress cannot exclude /metrics and /readyz.
         paths:
           {{- range $path, $type := dict "/" "Exact" "/healthz" "Exact" "/dashboard" "Prefix" "/v1" "Prefix" }}
           - { path: {{ $path }}, pathType: {{ $type }}, backend: { service: { name: {{ $name }}, port: { name: http } } } }

@@ -1,6 +1,7 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- if .Values.coordinator.enabled }}
 # The coordinator accepts all ingress because it authenticates by signature. Egress is limited to its database and DNS.
+# The policy cannot admit only the Ingress controller, because the chart does not know that controller's labels.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,14 @@
+{{- $hasInvitedNodeWithoutId := false }}
 {{- range $node := .Values.nodes }}
+{{- if not (include "secagg.nodeKey" $node) }}
+{{- fail "nodes[].id is required: set it to the node's name in the fleet, or set nodes[].name if the invitation's file name supplies the id" }}
+{{- end }}
+{{- if not (or $node.identity (include "secagg.string" $node.id)) }}
+{{- if $hasInvitedNodeWithoutId }}
+{{- fail "only one invited node can omit nodes[].id, because all nodes read the same Secret: set each id, and concatenate the invitations as invitations.txt" }}
+{{- end }}
+{{- $hasInvitedNodeWithoutId = true }}
+{{- end }}
 {{- $name := include "secagg.nodeName" (dict "root" $ "node" $node) }}
 {{- if and $node.shared (not (and (kindIs "map" $node.shared) $node.shared.tokenSecret)) }}
 {{- fail "nodes[].shared.tokenSecret is required: set it to the name of a Secret with the key `token`" }}
