@@ -1,6 +1,14 @@
 /**
  * The finish reasons and error types of OpenAI, Anthropic, Gemini and Bedrock, each with its verdict. The node applies
  * this table to every source. `npm test -- outcome-table` checks it against the enumerations of the official SDKs.
+ *
+ * A call is a success unless the node recognises its failure, so every missing code raises a model's success rate. An
+ * unknown reason still does not make a call fail, because a provider's new name for a normal ending would then fail all
+ * its calls. Unknown reasons are the sender's text, so they never reach a round or a metric.
+ *
+ * A code is looked up without its provider, because gateways pass on one provider's codes in another's format. If a
+ * report has both a gateway's reason and the provider's, the more decisive verdict wins, because LiteLLM translates
+ * most failures to `stop`.
  */
 
 /**

@@ -1,4 +1,11 @@
-/** Restricts the results and estimates on the monitor port (docs/reference/monitoring.md, "Protect the results"). */
+/**
+ * Restricts the results and estimates on the monitor port (docs/reference/monitoring.md, "Protect the results").
+ *
+ * Every node has the whole fleet's results, so one open monitor port would defeat `--readers members`. The port has its
+ * own token, because the gateway's token can also write. A caller without a token still receives the operational
+ * series, so existing alerts continue to work. The images do not set the token's file, because that would change
+ * existing deployments.
+ */
 import { timingSafeEqual } from 'node:crypto';
 import { getErrorMessage, hashToken, readTokenFile, settingName, watched } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
@@ -6,7 +13,7 @@ import { type Logger } from 'pino';
 import { parseHostname } from './access';
 import { type Call, type Operation } from './operation';
 
-/** Matches the samples that name a model or a task, or that contain an estimate. */
+/** Matches the samples that name a model or a task, or that contain an estimate, including those of new metrics. */
 const RESULT_SAMPLE = /^\w+\{(?:.*,)?(?:model|task|key|estimate|choice)="/;
 const LOOPBACK_ADDRESS = /^(?:(?:::ffff:)?127(?:\.\d{1,3}){3}|::1)$/;
 const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip', 'via'];
