@@ -63,7 +63,5 @@ jobs:
           init-shell: none
       # One spec measures timing, so the specs run one at a time.
       - run: .ci/run scheduled --runInBand
-      - run: npm run crash-test -- --kills 1
-        if: ${{ !cancelled() }}
       - run: npm run soak
         if: ${{ !cancelled() }}

@@ -24,11 +24,10 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   },
   // The script only passes its options to replicas.spec.ts, which CI runs with 80 routers.
   'replica-test': { args: '--help', prints: /Usage: / },
-  // This run starts no fleet. crash-test.spec.ts calls the same code with kills, and the weekly job runs the script.
-  'crash-test': { args: '--kills 0 --seed 1', prints: /^failures +0$/m },
+  'crash-test': { args: '--kills 1 --seed 1', prints: /^failures +0$/m },
   // simulator.spec.ts runs seeds with the same program.
   simulator: { args: '--help', prints: /Usage: / },
-  soak: { args: '--rounds 2', prints: /^rounds +\d+, [1-9]\d* with a result/m },
+  soak: { args: '--rounds 6', prints: /^rounds +\d+, [1-9]\d* with a result/m },
   secagg: { args: '--help', prints: /Usage: secagg/ },
   // A real run would rewrite the reports while lint, which runs the same program, compares them.
   api: { args: '--help', prints: /Usage: api-report/ },
