@@ -7,7 +7,7 @@ import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
 type GatewayLines = Record<string, string[]>;
 
 const HEADINGS: Readonly<Record<string, string>> = {
-  litellm_shell: 'To connect LiteLLM, run this in the directory of its config.yaml:',
+  litellm_shell: 'To connect LiteLLM, install Secagg in the directory of its config.yaml, and run there:',
   litellm_config_yaml: 'Then add this to config.yaml:',
   or_opentelemetry: 'Or, to connect a gateway with OpenTelemetry:',
   then_check: 'To check that requests arrive:',
