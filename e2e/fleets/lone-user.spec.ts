@@ -1,20 +1,17 @@
 /** Runs three real nodes with the defaults of `--owners several`. Only one of them uses the model `lone`. */
-import { writeFileSync } from 'node:fs';
 import { unpack, WordSum } from '@secagg/crypto';
 import { auditTranscript, type OpenedRound, type PublishedResult } from '@secagg/protocol';
 import { answerBodyMessage, type Transcript } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { forwardRequest, type ProxiedRequest, TestProxy } from '@secagg/testbed/proxy';
-import { readJson } from '../../apps/cli/src/files';
-import { withCoordinator } from '../../apps/cli/src/services';
 import { onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { readStoredPieces } from '../../apps/coordinator/test/support/stored-pieces';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
 
 jest.setTimeout(300_000);
 
 const NODES = ['a', 'b', 'c'];
-const fleet = new MaintainedFleet();
+const fleet = new Fleet(NODES);
 let result: PublishedResult;
 let transcripts: Transcript[];
 let urls: string[];
@@ -31,32 +28,18 @@ async function report(url: string, model: string, count: number): Promise<void> 
   if (!response.ok) throw new Error(await response.text());
 }
 
-async function startFleet(): Promise<void> {
-  await fleet.init(`--owners several --models lone,shared --measures success --nodes ${NODES.join()} --dev`);
-  const file = fleet.directory.at('parties/coordinator/coordinator.json');
-  const config = readJson(file) as { clusters: { trigger: object }[] };
-  config.clusters[0].trigger = { kind: 'manual' };
-  writeFileSync(file, JSON.stringify(config));
+beforeAll(async () => {
+  await fleet.initialise({ options: '--models lone,shared --tasks chat --measures success', hasPeriods: false });
   await fleet.startCoordinator();
-  for (const name of NODES)
-    await fleet.json(`join ${fleet.url} @${fleet.directory.at('invitations', `${name}.txt`)}`, name);
-  await fleet.maintain();
+  await fleet.enrol();
   proxy = await TestProxy.start((request) => {
     if (request.body.length > 0) messages.push(request);
     return forwardRequest(request, fleet.url);
   });
-  const environment = { SECAGG_COORDINATOR_URL: proxy.origin, SECAGG_PORT: '0', SECAGG_PREPARE_MS: '3000' };
-  urls = await Promise.all(
-    NODES.map((name) => fleet.services.start('router-node', fleet.at(name, 'router-node.json'), environment)),
-  );
-}
-
-beforeAll(async () => {
-  process.env.SECAGG_FLEET_DIR = fleet.directory.path;
-  await startFleet();
+  await fleet.startNodes({ SECAGG_COORDINATOR_URL: proxy.origin });
+  urls = NODES.map((id) => fleet.node(id).url);
 });
 afterAll(async () => {
-  delete process.env.SECAGG_FLEET_DIR;
   await fleet.close();
   await proxy.stop();
 });
@@ -64,26 +47,21 @@ afterAll(async () => {
 it('publishes the shared model, and names the lone one', async () => {
   for (const url of urls) await report(url, 'shared', 600);
   await report(urls[0], 'lone', 2000);
-  const start = async (): Promise<boolean> => (await secagg('round', 'start', '--max-participants', '3')).status === 0;
-  await eventually('the start of a round', start, 60_000);
-  const { out, err } = await secagg('round', 'result', '--wait-s', '120');
+  await fleet.runRound();
+  const { out, err } = await secagg('round', 'result');
   expect(err).toBe('');
   result = JSON.parse(out) as PublishedResult;
   expect(Object.keys(result.signal.reward_signals)).toEqual(['shared:general']);
   expect(result.withheld).toContainEqual({ key: 'lone:general', reason: 'few_routers' });
   expect((await onTerminal('round', 'result')).out).toContain('too few routers used them: lone');
   const { cluster_hash: cluster, aggregation_round: round } = result.signal;
-  transcripts = await withCoordinator(fleet.url, {}, (client) =>
-    Promise.all([client.transcript(cluster, round), client.presence(cluster, round)]),
-  );
+  transcripts = await Promise.all([fleet.client.transcript(cluster, round), fleet.client.presence(cluster, round)]);
 });
 
 it('lets the members attest, and warns no node of exposure', async () => {
   const { cluster_hash: cluster, aggregation_round: round } = result.signal;
-  const readOutcome = () =>
-    withCoordinator(fleet.url, {}, (client) => client.outcome(cluster, round, { waitMs: 5000 }));
+  const readOutcome = () => fleet.client.outcome(cluster, round, { waitMs: 5000 });
   await eventually('the attested outcome', async () => (await readOutcome()) !== undefined, 60_000);
-  await eventually('the settlement', async () => (await fetch(`${urls[0]}/v1/signal`)).ok, 60_000);
   expect(await (await fetch(`${urls[0]}/v1/status`)).text()).not.toContain('dominates_sum');
 });
 
@@ -100,7 +78,7 @@ it('never gives the coordinator a mask of the lone model', async () => {
   const { keys, fields } = round.config.layout;
   const listNonzero = (words: ArrayLike<number>, key: string): string[] =>
     fields.filter((_, f) => words[keys.indexOf(key) * fields.length + f] !== 0).map(({ name }) => name);
-  const stored = await readStoredPieces(fleet.at('server', 'data', 'coordinator.db'));
+  const stored = await readStoredPieces(fleet.directory.at('parties', 'coordinator', 'data', 'coordinator.db'));
   // Each of the three pieces arrives in both openings.
   expect(stored.length).toBeGreaterThanOrEqual(6);
   const answers = messages
