@@ -1,4 +1,5 @@
 /** Tests how the aggregator classes with `owners` recover from restarts and from a caller's mistakes. */
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createSecureAggregationKeys,
   parseCoordinatorKeys,
@@ -22,8 +23,10 @@ function createFleet(routers: number, clock = stoppedClock) {
     new SecureRewardAggregatorCoordinator(parseCoordinatorKeys(saved.coordinator, { clock }), {
       save: (json) => (saved.coordinator = json),
     });
+  // Fresh noise would close the pair of exactly three routers in one of 50,000 rounds.
+  const randomSources = keys.routers.map(({ id }) => unsafeSeededRandom(id));
   const startNode = (i: number, send: (message: string) => Promise<string>) =>
-    new SecureRewardAggregatorNode(parseRouterKeys(saved.routers[i], { clock }), {
+    new SecureRewardAggregatorNode(parseRouterKeys(saved.routers[i], { clock, random: randomSources[i] }), {
       send,
       save: (json) => (saved.routers[i] = json),
     });

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Forgery } from '@secagg/crypto';
 import { transcriptMessage } from '@secagg/schema';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   auditTranscript,
   buildContribution,
@@ -23,12 +24,11 @@ function createFleet(routers: number, options: Partial<SecureAggregationOptions>
   const clock = (): number => time.nowMs;
   const keys = createSecureAggregationKeys(routers, { catalogue, owners: 'several', clock, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
-  const nodes = keys.routers.map(
-    (router) =>
-      new SecureRewardAggregatorNode(parseRouterKeys(JSON.stringify(router), { clock }), coordinator, {
-        signalPeriodsDisjoint: true,
-      }),
-  );
+  const nodes = keys.routers.map((router) => {
+    // Fresh noise would close the pair of exactly three routers in one of 50,000 rounds.
+    const restored = parseRouterKeys(JSON.stringify(router), { clock, random: unsafeSeededRandom(router.id) });
+    return new SecureRewardAggregatorNode(restored, coordinator, { signalPeriodsDisjoint: true });
+  });
   const contribute = (index: number, rate = 0.95, requests = 2000, pairs = catalogue) => {
     const entry = { success_rate: rate, avg_latency: 1.5, total_samples: requests };
     const reward_signals = Object.fromEntries(pairs.map((pair) => [pair, entry]));
