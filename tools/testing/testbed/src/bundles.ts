@@ -17,7 +17,7 @@ const shipped = createRequire(__filename)('../../../build/split-bundle.cjs') as 
 /** The shipped programs omit the unused parts of these packages, which shortens every start. */
 const TRIMMED_PACKAGES = ['undici', 'zod'];
 const bundles = new Map<string, Promise<string>>();
-/** Old bundles are retained for this long, because another test run may still be using them. */
+/** Bundles of earlier sources are retained for this long, because another test run may still be using them. */
 const RETENTION_MS = 3_600_000;
 
 /**
@@ -80,7 +80,7 @@ async function bundle(app: keyof typeof directories, kind: string, plugins: read
     // Another process finished the same bundle first.
     rmSync(making, { recursive: true, force: true });
   }
-  removeOld(dirname(directory));
+  removeOutdatedBundles(directory, String(newest));
   return main;
 }
 
@@ -97,10 +97,19 @@ export function toFunction(code: string): string {
   return `(function (require, module, exports, __filename, __dirname) {${body}\n})`;
 }
 
-function removeOld(directory: string): void {
+/**
+ * Removes the bundles of earlier sources next to a new bundle. Another worker may be running any bundle of the current
+ * sources, however old it is.
+ * @param version the end of the name of every current bundle
+ */
+export function removeOutdatedBundles(newBundle: string, version: string): void {
+  // The calling test may have shifted `Date.now`.
+  const { mtimeMs: nowMs } = statSync(newBundle);
+  const directory = dirname(newBundle);
   for (const path of readdirSync(directory).map((name) => join(directory, name))) {
+    if (path.endsWith(`-${version}`)) continue;
     // Another worker may have renamed or removed the entry since the listing.
     const status = statSync(path, { throwIfNoEntry: false });
-    if (status && Date.now() - status.mtimeMs > RETENTION_MS) rmSync(path, { recursive: true, force: true });
+    if (status && nowMs - status.mtimeMs > RETENTION_MS) rmSync(path, { recursive: true, force: true });
   }
 }
