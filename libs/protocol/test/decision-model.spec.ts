@@ -21,7 +21,9 @@ function check(options: readonly string[]): string {
   };
   try {
     run('spin', ...options, '-a', model);
-    run('gcc', '-O1', '-w', '-DSAFETY', '-DNOCLAIM', '-o', 'pan', 'pan.c');
+    // The optimiser needs more time than it saves, unless the search covers a large committee.
+    const optimisation = options.includes('-DMEMBERS=7') ? '-O1' : '-O0';
+    run('gcc', optimisation, '-w', '-DSAFETY', '-DNOCLAIM', '-o', 'pan', 'pan.c');
     const found = run(join(directory, 'pan'), '-m100000');
     const isComplete = found.includes('errors: 0') && !/truncated|not completed|max search depth/i.test(found);
     return isComplete ? 'nothing' : (/assertion violated|invalid end state/.exec(found)?.[0] ?? found);
