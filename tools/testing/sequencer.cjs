@@ -6,7 +6,7 @@ const LONGEST = [
   /\.slow\.spec\.ts$/,
   /[\\/](one-package|crash-test|crash|power-loss|gateways|simulator|dashboard|kubernetes)\.spec\.ts$/,
   /(litellm[\w-]*|signal-regressions|gap371-routers|fleet-page)\.spec\.ts$/,
-  /[\\/](hook-proxy|hook-package|ai-sdk-7|closed-loop-periods|busy-week|command-lines|outcome-table)\.spec\.ts$/,
+  /[\\/](hook-proxy|hook-package|ai-sdk-7|closed-loop-unsigned|busy-week|command-lines|outcome-table)\.spec\.ts$/,
   /on-postgres\.spec\.ts$/,
 ];
 

@@ -8,7 +8,6 @@ import { auditTranscript } from '@secagg/protocol';
 import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
 import { TrialService } from '../src/rounds/trial-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
@@ -65,20 +64,22 @@ const SCENARIOS: Scenario[] = [
   },
 ];
 const CONTROL: Scenario = { name: 'control', coin: PRIVATE_COIN, outcomes: SCORES };
+const ALL = [...SCENARIOS, CONTROL];
 
 const listModels = ({ name }: Scenario): string[] => [0, 1, 2, 3, 4, 5].map((i) => `${name}-${i}`);
 const getTask = ({ name }: Scenario, side: number): string => `${name}-side-${side}`;
 const listKeys = (scenario: Scenario, side: number): string[] =>
   listModels(scenario).map((model) => `${model}:${getTask(scenario, side)}`);
 
-const hasPeriods = expect.getState().testPath?.endsWith('closed-loop-periods.spec.ts');
+const isRecommended = !expect.getState().testPath?.endsWith('closed-loop-unsigned.spec.ts');
 const fleet = new TestFleet({
+  preset: isRecommended ? 'recommended-exact' : 'unsigned-layout',
   routers: 2,
   committee: { size: 1, threshold: 1 },
-  // Signed pairs would be every model of every scenario with every task.
-  ...(hasPeriods
-    ? { cluster: { periods: { min_ms: 1 }, layout: createSignedLayout(), privacy_units: ['request'] } }
-    : { preset: 'unsigned-layout' }),
+  pairs: {
+    models: ALL.flatMap(listModels),
+    tasks: ALL.flatMap((scenario) => [0, 1].map((side) => getTask(scenario, side))),
+  },
 });
 
 const coordinator = new CoordinatorDouble(fleet);
@@ -99,7 +100,7 @@ async function post(side: number, path: string, body: object): Promise<void> {
 function report(side: number, row: RewardObservation, asPayload: boolean): Promise<void> {
   if (!asPayload) return post(side, '/v1/observations', row);
   // A period lasts a millisecond here, so a report would expire unless its end is still ahead on arrival.
-  const endTime = Math.floor(Date.now() / 1000) + (hasPeriods ? 120 : 1);
+  const endTime = Math.floor(Date.now() / 1000) + (isRecommended ? 120 : 1);
   return post(side, '/v1/ingest/litellm', {
     ...{ id: row.id, model_group: row.model, request_tags: [`task:${row.task}`] },
     ...{ startTime: endTime - row.latency_s, endTime, secagg: { ranking_id: row.ranking_id } },
@@ -193,7 +194,7 @@ async function runControl(): Promise<void> {
 }
 
 async function publishRound(): Promise<void> {
-  const keys = [...SCENARIOS, CONTROL].flatMap((scenario) => [0, 1].flatMap((side) => listKeys(scenario, side))).sort();
+  const keys = ALL.flatMap((scenario) => [0, 1].flatMap((side) => listKeys(scenario, side))).sort();
   const key = await coordinator.publishRound(nodes, { keys, fields: defaultFields({ quality: true }) });
   ({ config } = coordinator.round(key).verified);
   const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
@@ -202,11 +203,12 @@ async function publishRound(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const all = [...SCENARIOS, CONTROL];
   const draw = jest.spyOn(TrialService.prototype, 'draw');
   const settings = {
     SECAGG_SCORED_SHARE: String(SCORED_SHARE),
     SECAGG_MAX_COST_RATIO: '2',
+    // This exceeds every history. With so many pairs, the default makes the send slot too long for a held round.
+    ...(isRecommended && { SECAGG_MAX_REQUESTS_PER_ROUND: '2000' }),
     SECAGG_LOG_LEVEL: 'warn',
   };
   await coordinator.listen();
@@ -217,7 +219,7 @@ beforeAll(async () => {
   const seedRow = { success: true, latency_s: 1, quality: 0.5 };
   for (const [side, { client }] of nodes.entries())
     await client.postObservations(
-      all.flatMap((scenario) =>
+      ALL.flatMap((scenario) =>
         listModels(scenario).map((model) => ({ ...seedRow, model, task: getTask(scenario, side) })),
       ),
     );
@@ -231,7 +233,7 @@ beforeAll(async () => {
   draw.mockRestore();
 
   for (const [side, { client }] of nodes.entries()) {
-    for (const scenario of all) await sendChangedRequest(scenario, side);
+    for (const scenario of ALL) await sendChangedRequest(scenario, side);
     const { quality } = CONTROL.outcomes[side];
     await eventually('the last score in the private priors', async () => {
       const candidates = listModels(CONTROL).slice(0, 2);
