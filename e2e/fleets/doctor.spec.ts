@@ -9,9 +9,12 @@ import { bundled } from '@secagg/testbed/bundles';
 import { DAY_MS } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
-const fleet = new TrialFleet(['r1', 'r2', 'r3', 'r4']);
+const fleet = new Fleet(['r1', 'r2', 'r3', 'r4', 'r5'], 'trial');
+const coordinatorFile = fleet.at('fleet/parties/coordinator/coordinator.json');
+/** This key was issued by hand, so no store key binds it to its party's name. */
+const unsealedKey = fleet.at('fleet/parties/old/identity.key');
 const page = createServer((_, response) => response.end('<title>a wiki</title>'));
 const listening = (server: Server): Promise<number> =>
   new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port)));
@@ -19,13 +22,8 @@ const before = { ...process.env };
 let other = 0;
 
 const router = (changes: Record<string, string> = {}): Record<string, string> => ({
-  SECAGG_ID: 'r1',
+  SECAGG_CONFIG: fleet.at('r1/router-node.json'),
   SECAGG_PORT: '0',
-  SECAGG_CLUSTER: fleet.cluster,
-  SECAGG_COORDINATOR_URL: fleet.url,
-  SECAGG_DATA_DIR: fleet.at('data-r1'),
-  SECAGG_IDENTITY_KEY_FILE: fleet.at('fleet/parties/r1/identity.key'),
-  SECAGG_AUTHORITY_KEY_FILE: fleet.at('fleet/authority.pub'),
   ...changes,
 });
 
@@ -45,13 +43,17 @@ async function doctor(environment: Record<string, string>, ...args: string[]) {
 }
 
 beforeAll(async () => {
-  const plan = { minParticipantsPerGroup: 5, maxParticipants: 8, privacy: { epsilon: 0.1 } };
-  await fleet.create(['--committee', '4', '--threshold', '2', '--candidates', 'r1,r2,r3,r4'], plan);
+  // The fixture's short period would exhaust the budget, which the doctor reports.
+  const policy = `--owners several --nodes ${fleet.ids.join()}`;
+  await fleet.initialise({ policy, options: '--models m --tasks chat', isScheduled: true });
   const now = jest.spyOn(Date, 'now').mockReturnValue(Date.now() - 30 * DAY_MS);
   await json('fleet', 'issue', 'old', '--roles', 'router', '--days', '1', '--dir', fleet.at('fleet'));
   now.mockRestore();
   await json('fleet', 'roster', '--dir', fleet.at('fleet'));
   await fleet.startCoordinator();
+  await fleet.enrol();
+  // Commands would otherwise find the fleet directory and its keys.
+  process.chdir(fleet.at('fleet/invitations'));
   other = await listening(page);
 }, 600_000);
 afterEach(() => {
@@ -80,7 +82,7 @@ it('lists its checks and finds no problem in a correct setup', async () => {
 });
 
 it('queries a running coordinator about itself', async () => {
-  const own = { SECAGG_CONFIG: fleet.at('coordinator.json'), SECAGG_PORT: new URL(fleet.url).port };
+  const own = { SECAGG_CONFIG: coordinatorFile, SECAGG_PORT: new URL(fleet.url).port };
   const { codes, findings } = await doctor(own);
   expect(codes).toEqual([]);
   expect(findings.map(({ check }) => check)).toEqual(
@@ -107,18 +109,24 @@ it.each<[string, () => Record<string, string>, string, RegExp]>([
     'coordinator_not_secagg',
     /is not a coordinator/,
   ],
+  // A party that cannot prove its membership cannot read the roster, so the doctor cannot tell these two cases apart.
   [
     'the key of another router',
-    () => ({ SECAGG_IDENTITY_KEY_FILE: fleet.at('fleet/parties/r2/identity.key') }),
-    'key_mismatch',
-    /key for r1 does not match/,
+    () => ({ SECAGG_IDENTITY_KEY_FILE: unsealedKey }),
+    'coordinator_refuses',
+    /missing from the coordinator's roster/,
+  ],
+  [
+    'an unknown router',
+    () => ({ SECAGG_ID: 'r9', SECAGG_IDENTITY_KEY_FILE: unsealedKey }),
+    'coordinator_refuses',
+    /missing from the coordinator's roster/,
   ],
   ['a port in use', () => ({ SECAGG_PORT: String(other) }), 'port_taken', /SECAGG_PORT/],
   ['a mistyped setting', () => ({ SECAGG_COORDINATOR_ULR: 'x' }), 'settings', /do you mean SECAGG_COORDINATOR_URL/],
-  ['an unknown router', () => ({ SECAGG_ID: 'r9' }), 'not_on_roster', /secagg fleet issue/],
   [
     'an expired certificate',
-    () => ({ SECAGG_ID: 'old', SECAGG_IDENTITY_KEY_FILE: fleet.at('fleet/parties/old/identity.key') }),
+    () => ({ SECAGG_ID: 'old', SECAGG_IDENTITY_KEY_FILE: unsealedKey }),
     'certificate_expired',
     /until \d{4}-/,
   ],
@@ -131,10 +139,11 @@ it.each<[string, () => Record<string, string>, string, RegExp]>([
 
 it('suggests a fix for a world-readable key', async () => {
   const file = fleet.at('r1.key');
-  writeFileSync(file, readFileSync(fleet.at('fleet/parties/r1/identity.key')));
+  writeFileSync(file, readFileSync(fleet.at('r1/identity.key')));
   chmodSync(file, 0o644);
   const { codes, told } = await doctor(router({ SECAGG_IDENTITY_KEY_FILE: file }));
-  expect(codes).toEqual(['identity_key']);
+  // Without a usable key, the doctor cannot read the fleet's documents either.
+  expect(codes).toEqual(['identity_key', 'coordinator_refuses']);
   expect(told).toContain(`chmod 600 ${file}`);
 });
 
@@ -148,17 +157,20 @@ it('measures the clock offset', async () => {
 });
 
 it("reports errors from the service's own configuration check", async () => {
-  const config = JSON.parse(readFileSync(fleet.at('coordinator.json'), 'utf8'));
+  const config = JSON.parse(readFileSync(coordinatorFile, 'utf8'));
   config.clusters[0].minParticipantsPerGrup = 3;
-  writeFileSync(fleet.at('mistyped.json'), JSON.stringify(config));
+  writeFileSync(`${coordinatorFile}.mistyped`, JSON.stringify(config));
   const command = ['--', process.execPath, await bundled('coordinator')];
-  const { findings } = await doctor({ SECAGG_CONFIG: fleet.at('mistyped.json') }, ...command);
+  const { findings } = await doctor({ SECAGG_CONFIG: `${coordinatorFile}.mistyped` }, ...command);
   expect(findings.filter(({ state }) => state === 'fault').map(({ detail }) => detail)).toEqual([
     expect.stringContaining('do you mean minParticipantsPerGroup?'),
   ]);
 });
 
 describe('status', () => {
+  // Only members can read the fleet's status.
+  beforeEach(() => process.chdir(fleet.root));
+
   it('shows the committee and exits with 2 if attention is needed', async () => {
     const { status, out } = await secagg('status', fleet.url);
     expect(out).toMatch(/^fleet trial: degraded\n/);
@@ -168,7 +180,6 @@ describe('status', () => {
   });
 
   it('lists the same problems as the doctor in a fleet directory', async () => {
-    await json('fleet', 'coordinator', fleet.url, '--dir', fleet.at('fleet'));
     const { findings } = await doctor({ SECAGG_FLEET_DIR: fleet.at('fleet') });
     const { due } = JSON.parse((await secagg('status', '--json')).out) as Overview;
     expect(findings.map(({ check }) => check)).toEqual(
@@ -203,21 +214,14 @@ describe('status', () => {
   });
 
   it('exits with 0 once the committee and enough routers are running', async () => {
-    // A round needs five routers, and a revoked one does not count.
-    await json('fleet', 'issue', 'r5', '--roles', 'router', '--dir', fleet.at('fleet'));
-    await json('fleet', 'roster', '--revoke', 'old', '--dir', fleet.at('fleet'));
-    await json('fleet', 'publish', fleet.url, '--dir', fleet.at('fleet'));
-    await fleet.startNodes();
+    await fleet.operate('routers revoke old');
+    await Promise.all(['r1', 'r2', 'r3'].map((id) => fleet.startNode(id)));
     expect((await secagg('status', fleet.url)).status).toBe(2);
-    await fleet.startNode('r5', { SECAGG_STORE_KEY_FILE: fleet.at('r1.store.key') });
-    await eventually('r5 has connected', async () => (await secagg('status', fleet.url)).status === 0);
+    await fleet.startNodes();
+    await eventually('the committee', async () => (await secagg('status', fleet.url)).status === 0);
     const found = await secagg('status', fleet.url, '--json');
     expect(found.status).toBe(0);
-    expect(JSON.parse(found.out)).toMatchObject({
-      state: 'well',
-      due: expect.arrayContaining([expect.objectContaining({ reason: 'no_periods', severity: 'note' })]),
-      epoch: { epoch: 1 },
-    });
+    expect(JSON.parse(found.out)).toMatchObject({ state: 'well', epoch: { epoch: expect.any(Number) } });
   }, 600_000);
 
   it("shows each node's last contact in the fleet directory", async () => {
@@ -233,6 +237,7 @@ describe('status', () => {
     ));
 
   it("lets the doctor show a running node's warnings with their fixes", async () => {
+    process.chdir(fleet.at('r1'));
     const environment = router({ SECAGG_PORT: new URL(fleet.node('r1').url).port });
     await eventually('the doctor names the renamed model', async () => {
       await fleet.node('r1').client.rank({ task: 'chat', candidates: ['vendor/M'] });
@@ -252,13 +257,13 @@ describe('status', () => {
     await fetch(`${url}/v1/warnings`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
 
     const status = await secagg('status', url);
-    const key = fleet.at('fleet/parties/r2/identity.key');
-    process.env = router({ SECAGG_ID: 'r2', SECAGG_PORT: new URL(url).port, SECAGG_IDENTITY_KEY_FILE: key });
+    process.chdir(fleet.at('r2'));
+    process.env = { SECAGG_CONFIG: fleet.at('r2/router-node.json'), SECAGG_PORT: new URL(url).port };
     const { out } = await secagg('doctor');
     const reasons = (await listDue()).map(({ reason }) => reason);
     expect(reasons).toEqual(expect.arrayContaining(['custom', 'no_scores']));
     expect(status.out.match(/(?<=^ {2})\w+(?=:)/gm)).toEqual(reasons);
-    expect(out.match(/(?<=^WARN +)\w+/gm)).toEqual(reasons.filter((reason) => reason !== 'no_periods'));
+    expect(out.match(/(?<=^WARN +)\w+/gm)).toEqual(reasons);
     expect([status.status, (await json('doctor', '--json')).well]).toEqual([2, false]);
   });
 
