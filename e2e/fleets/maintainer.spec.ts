@@ -62,7 +62,8 @@ async function respond(route: string, body: Uint8Array): Promise<Uint8Array | st
   return undefined;
 }
 
-const readToken = (name: string) => readInvitationFile(fleet.file).get(name) as InvitationToken;
+const readToken = (name: string) =>
+  readInvitationFile(fleet.directory.at('invitations', `${name}.txt`)).get(name) as InvitationToken;
 const readOperatorKey = () => readSecret(fleet.directory.at('parties', 'operator', 'identity.key'));
 const listMembers = () =>
   [...view.certificates.values()].flatMap(({ id, serial }) => (view.revoked.has(serial) ? [] : id));
@@ -88,7 +89,7 @@ beforeEach(async () => {
   });
   fleet = new MaintainedFleet();
   fleet.url = await listen(server);
-  await fleet.init('--nodes a,b,c,d');
+  await fleet.init('--owners several --nodes a,b,c,d');
   view = verifyFleet(fleet.directory.publicKey(), fleet.directory.documents());
   proof = new Uint8Array(fs.readFileSync(fleet.directory.at('freshness.cbor')));
   relay(askToEnrol(readToken('a'), node.secretKey));

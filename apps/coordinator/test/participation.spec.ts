@@ -7,7 +7,6 @@ import { HttpRouter, operatorRequest } from './support/parties';
 
 const small = createClusterHash('small', 'a-salt-for-tests-only');
 const fleet = new CoordinatorFleet({
-  preset: 'recommended-exact',
   routers: 7,
   committee: { size: 1, threshold: 1 },
   otherClusters: [small],
@@ -17,7 +16,7 @@ const plan = {
   minParticipantsPerGroup: 2,
   maxParticipants: 7,
   sendDelayMs: 0,
-  privacy: { rho: 'unsafe-none' },
+  privacy: { rho: fleet.terms.rho },
 };
 /** The coordinator's clock stands still until the test closes a round. */
 let nowMs = Date.now();

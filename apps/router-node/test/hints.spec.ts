@@ -35,7 +35,6 @@ let forgeries: Forgery[] = [];
 
 beforeEach(async () => {
   fleet = new TestFleet({
-    preset: 'recommended-exact',
     routers: 3,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,

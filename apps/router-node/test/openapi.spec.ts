@@ -10,7 +10,7 @@ import { TestFleet } from './support/fleet';
 import { observationProgram } from './support/node-process';
 
 describe('the OpenAPI document of a router-node', () => {
-  const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   const token = 'correct-horse-battery';
   const nodes: RouterNode[] = [];
