@@ -10,7 +10,10 @@ import { operatorRequest } from './support/parties';
 let fleet: CoordinatorFleet;
 let running: InProcessCoordinator;
 
-/** Starts a coordinator for four routers, and then admits the others. */
+/**
+ * Starts a coordinator for four routers, and then admits the others. The policy has no periods, because they would
+ * forbid a round that is limited to fewer than three quarters of the routers.
+ */
 async function grow(routers: number, plan: object = {}, policy: Partial<ClusterPolicy> = {}): Promise<void> {
   const fleetPolicy = { protocol_versions: [1, 3, 4] };
   fleet = new CoordinatorFleet({

@@ -1,4 +1,7 @@
-/** Tests rounds whose sums honest routers could not have produced. They must finish and be reported as implausible. */
+/**
+ * Tests rounds whose sums honest routers could not have produced. They must finish and be reported as implausible. The
+ * fleets have no proofs, which would exclude the contributions that cause such sums.
+ */
 import { groupOf, type VerifiedRound } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
 import { request } from 'undici';

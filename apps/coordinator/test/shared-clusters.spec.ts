@@ -10,6 +10,7 @@ afterAll(() => server?.stop());
 
 (server ? it : it.skip)('propagates reloaded clusters to replicas that had the same configuration', async () => {
   useDatabases(() => (server as TestPostgres).createDatabase());
+  // With signed pairs, the policy would determine the catalogue, and not the reloaded configuration.
   const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 3, committee: { size: 1, threshold: 1 } });
   const more = [...keys, 'm3:t1'];
   const before = fleet.config({ autoEpochs: false });

@@ -12,6 +12,7 @@ import { TestFleet } from './support/fleet';
 import { LocalNode } from './support/running-node';
 
 it("retains the last usable result and names the implausible round's routers", async () => {
+  // Proofs would exclude the contribution that makes the sum implausible.
   const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();

@@ -122,6 +122,7 @@ it('counts rounds and local requests once, and retains priors across restarts', 
 });
 
 it("gives an idle node the fleet's evidence across catalogue changes", async () => {
+  // Only without signed pairs can the coordinator change the catalogue from one round to the next.
   await begin({ preset: 'unsigned-layout' });
   const [idle, busy] = nodes;
   const getProblems = async (node: AnyNode) => (await getPack('private', node))?.problems.map(({ code }) => code);
