@@ -22,9 +22,14 @@ let contributedMs: number | undefined;
 
 beforeAll(async () => {
   // The victim's slot is under test, so its rounds are not held.
-  harness = await AttackHarness.create({ pairs: { maxRequests: BUSY } }, { SECAGG_PREPARE_MS: '500' });
+  harness = await AttackHarness.create(
+    { preset: 'recommended', pairs: { maxRequests: BUSY } },
+    { SECAGG_PREPARE_MS: '500', SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '1000' },
+  );
   const round = harness.planRound();
   fair = round.config;
+  // Only a busy node is present for the pair, so the minimum per pair is a further way to leak.
+  expect(fair.layout.pair_minimum).toBeDefined();
   epoch = round.epoch.certificate;
 
   // The victim needs only the epoch's certificate, so the members would only add load.
