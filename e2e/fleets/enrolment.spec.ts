@@ -66,8 +66,8 @@ afterEach(() => {
 
 const at = (...names: string[]) => join(folder, ...names);
 const dir = (name: string) => ['--dir', at(name)];
-const init = () =>
-  json('fleet', 'init', 'trial', '--cluster', 'eu', '--coordinator', url, '--models', 'm', ...dir('a'));
+const POLICY = '--owners several --nodes router-1,router-2,router-3,router-4,router-7,router-8 --models m'.split(' ');
+const init = () => json('fleet', 'init', 'trial', '--cluster', 'eu', '--coordinator', url, ...POLICY, ...dir('a'));
 
 async function createInvitation(name: string): Promise<string> {
   const { invitations } = (await json('routers', 'invite', name, ...dir('a'))) as { invitations: { join: string }[] };
@@ -232,14 +232,15 @@ it('admits only the confirmed key, and neither of two competing keys', async () 
 
 it("adds a router to its cluster's explicit member list", async () => {
   await init();
-  await json('fleet', 'policy', '--cluster', 'eu', '--members', 'router-1,router-2', ...dir('a'));
+  const members = ['router-1', 'router-2', 'router-3', 'router-4', 'router-8'];
+  await json('fleet', 'policy', '--cluster', 'eu', '--members', members.join(), ...dir('a'));
   shown = [askToEnrol(parseInvitation(await createInvitation('router-7')), new Uint8Array(32).fill(5))];
   await json('routers', 'approve', '--all', ...dir('a'));
   const { policy } = verifyFleet(
     new FleetDirectory(at('a')).publicKey(),
     fleetDocumentsMessage.decode(published as Uint8Array),
   );
-  expect(policy.clusters[0].members).toEqual(['router-1', 'router-2', 'router-7']);
+  expect(policy.clusters[0].members).toEqual([...members, 'router-7'].sort());
 });
 
 it("rotates a party's key without a revocation", async () => {

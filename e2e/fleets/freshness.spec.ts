@@ -5,10 +5,9 @@
 import { bundled } from '@secagg/testbed/bundles';
 import { eventually } from '@secagg/test-support/wait';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
-const fleet = new TrialFleet(['router-0']);
-const plan = { minParticipantsPerGroup: 4, maxParticipants: 4, privacy: { epsilon: 0.5 } };
+const fleet = new Fleet();
 let renewing: ChildProcess | undefined;
 
 afterAll(() => {
@@ -19,13 +18,14 @@ afterAll(() => {
 const documents = async () => (await fleet.status('router-0')).documents;
 
 it('publishes freshness statements directly to a coordinator and a node', async () => {
-  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0'], plan);
+  await fleet.initialise({ options: '--models m' });
   await fleet.startCoordinator();
+  await fleet.enrol(['router-0']);
   await fleet.startNode('router-0');
   await eventually('its documents', async () => (await documents())?.freshness === 'fresh');
   await fleet.secagg('fleet', 'roster');
   await fleet.secagg('fleet', 'publish', fleet.node('router-0').url);
-  expect(await documents()).toMatchObject({ policy: 1, roster: 2, freshness: 'fresh' });
+  expect(await documents()).toMatchObject({ policy: 1, roster: 3, freshness: 'fresh' });
   await fleet.secagg('fleet', 'publish', fleet.url, fleet.node('router-0').url);
 });
 

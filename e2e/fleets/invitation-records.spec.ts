@@ -13,6 +13,7 @@ afterEach(() => {
   return fleet.close();
 });
 
+// `--owners` requires named nodes, and the released CLI below predates that option.
 describe('in a fleet without named nodes', () => {
   beforeEach(() => fleet.init('--cluster eu'));
 
@@ -43,7 +44,7 @@ describe('in a fleet without named nodes', () => {
 it('warns about expired invitations until they are replaced', async () => {
   const invite = async (names: string): Promise<string> =>
     String((await fleet.json(`routers invite ${names} --preapprove`)).warnings);
-  await fleet.init('--nodes a,b,c,d');
+  await fleet.init('--owners several --nodes a,b,c,d');
   jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 73 * 3_600_000);
   expect(await invite('a b c')).toContain('still counts d, whose invitations or certificates have expired');
   expect(await invite('d')).not.toContain('expired');

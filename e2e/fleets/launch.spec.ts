@@ -24,7 +24,8 @@ function spawnCli(args: readonly string[], environment: Record<string, string> =
 beforeAll(async () => {
   const fleet = join(directory, 'fleet');
   url = `http://127.0.0.1:${await freePort()}`;
-  await json('fleet', 'init', 'demo', '--dir', fleet, '--cluster', 'eu', '--coordinator', url, '--models', 'gpt-4o');
+  const policy = '--owners several --nodes a,b,c --models gpt-4o'.split(' ');
+  await json('fleet', 'init', 'demo', '--dir', fleet, '--coordinator', url, ...policy);
   await spawnCli(['coordinator'], { SECAGG_CONFIG: join(fleet, 'parties/coordinator/coordinator.json') }).url;
   const { invitations } = await json('routers', 'invite', 'router-0', '--dir', fleet, '--json');
   invitation = (invitations as { join: string }[])[0].join.split(' ').at(-1) as string;
@@ -87,6 +88,8 @@ it('waits for fleet up, and later restarts without it or the file', async () => 
     join(directory, 'acme'),
     '--coordinator',
     address,
+    '--owners',
+    'several',
     '--models',
     'm',
     '--nodes',
@@ -96,7 +99,7 @@ it('waits for fleet up, and later restarts without it or the file', async () => 
   const args = [
     'join',
     address,
-    '@acme/invitations.txt',
+    '@acme/invitations/b.txt',
     '--start',
     '--dir',
     'node',
@@ -114,6 +117,6 @@ it('waits for fleet up, and later restarts without it or the file', async () => 
   await eventually('the approval', () => existsSync(join(directory, 'acme/parties/b/certificate.cbor')));
   expect(await up.stop()).toEqual({ code: 0, signal: null });
   await node.stop();
-  rmSync(join(directory, 'acme/invitations.txt'));
+  rmSync(join(directory, 'acme/invitations/b.txt'));
   await expect(spawnCli(args, { SECAGG_ID: 'renamed' }).url).resolves.toBe(await node.url);
 });

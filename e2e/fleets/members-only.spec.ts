@@ -20,7 +20,7 @@ const writeToken = (name: string, token: unknown): void =>
 const startCoordinator = (): Promise<string> =>
   fleet.services.start('coordinator', fleet.at('server/coordinator.json'), { SECAGG_LOGINS_FILE: fleet.at('logins') });
 
-async function start(options = '--owners one'): Promise<Record<string, unknown>> {
+async function start(options = '--owners several'): Promise<Record<string, unknown>> {
   const created = await fleet.init(`--nodes a,b,c,d,e,f ${options}`);
   writeToken('login.key', (await json('login', 'add', 'reader', '--file', fleet.at('logins'))).token);
   cpSync(fleet.directory.at('parties/coordinator'), fleet.at('server'), { recursive: true });
@@ -103,7 +103,7 @@ it('maintains a coordinator that was restored from before a hand-over', async ()
 
 it('changes the readers only with --readers, after checking the nodes', async () => {
   expect((await start('--periods')).readers).toContain('anyone');
-  await fleet.json('fleet upgrade --owners one');
+  await fleet.json('fleet upgrade --owners several');
   await fleet.admit('a');
   expect((await fleet.run('fleet upgrade --readers members')).err).toContain('started: a;');
   expect(await readAsStranger()).toBe(200);
@@ -118,7 +118,7 @@ it('approves a foreign invitation only by name', async () => {
   await start();
   cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
   await fleet.json('routers invite x --preapprove', 'copy');
-  await fleet.json(`join ${fleet.url} @${fleet.at('copy/invitations.txt')}`, 'x');
+  await fleet.json(`join ${fleet.url} @${fleet.at('copy/invitations/x.txt')}`, 'x');
   await fleet.join('a');
   expect(await fleet.json('routers approve --all')).toMatchObject({
     approved: [{ id: 'a' }],

@@ -36,14 +36,14 @@ async function start(options: string, ...admitted: string[]): Promise<void> {
 
 describe('a replaced node', () => {
   const getRoundUnits = (): number => fleet.directory.policy().clusters[0].max_round_rho_units;
-  const readToken = () => readInvitationFile(fleet.file).get('f')!;
+  const readToken = () => readInvitationFile(fleet.findInvitationFile('f')).get('f')!;
   async function invite() {
     await fleet.json('routers invite f --preapprove');
     return readToken().predecessor;
   }
 
   it('is charged once per period since its name was first admitted', async () => {
-    await start('--owners one', 'f');
+    await start('--owners several', 'f');
     for (const days of [1, 2]) {
       shiftClock(days * DAY);
       rmSync(fleet.at('f'), { recursive: true });
@@ -63,7 +63,7 @@ describe('a replaced node', () => {
   });
 
   it('pays for looser earlier terms until they leave the window', async () => {
-    await start('--owners one', 'f');
+    await start('--owners several', 'f');
     await fleet.json('fleet policy --cluster default --epsilon 1');
     const looseUnits = getRoundUnits();
     await fleet.json('fleet policy --cluster default --epsilon 0.5');
@@ -80,14 +80,14 @@ describe('a replaced node', () => {
   it('has no bound for the time before an upgrade', async () => {
     await start('', 'f');
     await fleet.json('routers revoke f');
-    await fleet.json('fleet upgrade --owners one');
+    await fleet.json('fleet upgrade --owners several');
     expect(await invite()).toBeUndefined();
     shiftClock(20 * DAY);
     expect((await invite())?.unbounded_until_ms).toBeGreaterThan(readRealClock() + 14 * DAY);
   });
 
   it('has no bound if the directory has missed a policy', async () => {
-    await start('--owners one', 'f');
+    await start('--owners several', 'f');
     cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
     for (const epsilon of [1, 0.5]) await fleet.json(`fleet policy --cluster default --epsilon ${epsilon}`, 'copy');
     await fleet.maintain('copy');
@@ -104,7 +104,7 @@ describe('when six running routers become nine', () => {
       .mockResolvedValue({ signal: { aggregation_round: round, participant_count: 6 } } as PublishedSignal);
 
   beforeEach(async () => {
-    await start('', 'a');
+    await start('--owners several', 'a');
     await fleet.json('routers invite g h i --preapprove');
     claimResult(1);
   });

@@ -28,7 +28,7 @@ describe('fleet init --nodes', () => {
     ['e,d,c,b,a', 4, 4, 2, /^$/],
     ['a,b,c,d', 4, 3, 1, /only corrupt committee members/],
     ['a,b,c', 3, 3, 1, /add a fourth node/],
-  ])('sizes the policy for %s', async (nodes, size, minimum, colluders, warning) => {
+  ])('sizes the policy for %s without --owners', async (nodes, size, minimum, colluders, warning) => {
     const { warnings = [] } = await fleet.init(`--nodes ${nodes}`);
     const { committee, clusters } = fleet.directory.policy();
     expect(committee).toMatchObject({ size, threshold: 2, candidates: nodes.split(',').slice(0, size).sort() });
@@ -37,12 +37,14 @@ describe('fleet init --nodes', () => {
   });
 
   it.each(['a,b', 'a,b,a', 'a,b,operator', 'a,b,C', 'a,b,..'])('rejects %s and writes nothing', async (nodes) => {
-    expect(await fleet.run(`fleet init acme --models m --nodes ${nodes}`)).toMatchObject({ status: 2 });
+    expect(await fleet.run(`fleet init acme --owners several --models m --nodes ${nodes}`)).toMatchObject({
+      status: 2,
+    });
     expect(fleet.directory.findRecord()).toBeUndefined();
   });
 
-  it('keeps the invitations secret', async () => {
-    expect(JSON.stringify(await fleet.init('--nodes a,b,c'))).not.toContain('secagg1-');
+  it('keeps the shared invitation file secret', async () => {
+    expect(JSON.stringify(await fleet.init('--owners one --nodes a,b,c'))).not.toContain('secagg1-');
     expect(statSync(fleet.file).mode & 0o777).toBe(0o600);
     expect(readFileSync(fleet.directory.at('.gitignore'), 'utf8')).toContain('invitations.txt');
   });
@@ -51,14 +53,14 @@ describe('fleet init --nodes', () => {
     jest.spyOn(Object.getPrototypeOf(fleet.directory), 'cancelInvitations').mockImplementationOnce(() => {
       throw new Error('interrupted');
     });
-    const init = 'fleet init acme --models m --nodes a,b,c';
+    const init = 'fleet init acme --owners several --models m --nodes a,b,c';
     expect((await fleet.run(init)).err).toContain('interrupted');
     await fleet.json(init);
     expect(await fleet.run(init)).toMatchObject(failure('already contains'));
   });
 
   it('keeps committee-only candidates out of the cluster', async () => {
-    await fleet.init('--nodes a,b,c --candidates w,x,y,z');
+    await fleet.init('--owners several --nodes a,b,c --candidates w,x,y,z');
     await fleet.startCoordinator();
     await fleet.json('routers invite x --preapprove');
     await fleet.admit('a', 'w', 'x');
@@ -78,15 +80,20 @@ describe('fleet up', () => {
   });
 
   it('rejects a restart with different options', async () => {
-    await fleet.json('fleet init acme --models m --nodes a,b,c');
-    expect(await fleet.run('fleet up acme --models n --nodes a,b,c --dev')).toMatchObject(failure('(--models, --dev)'));
-    expect(await fleet.run('fleet up acme --models n,m --nodes a,b,c')).toMatchObject(failure('(--models)'));
+    await fleet.json('fleet init acme --owners several --models m --nodes a,b,c');
+    expect(await fleet.run('fleet up acme --owners several --models n --nodes a,b,c --dev')).toMatchObject(
+      failure('(--models, --dev)'),
+    );
+    expect(await fleet.run('fleet up acme --owners several --models n,m --nodes a,b,c')).toMatchObject(
+      failure('(--models)'),
+    );
     expect(await fleet.run('fleet up other')).toMatchObject(failure('contains the fleet acme'));
   });
 });
 
-describe('the invitation file', () => {
-  beforeEach(() => fleet.init('--nodes a,b,c'));
+// Several owners have no shared file.
+describe('the shared invitation file', () => {
+  beforeEach(() => fleet.init('--owners one --nodes a,b,c'));
 
   it.each(['\r\n', '\r', ' \n\n# note\n\t'])('may have a BOM and the separator %j', (separator) => {
     const expected = readInvitationFile(fleet.file);
@@ -109,6 +116,7 @@ describe('the invitation file', () => {
 });
 
 it('proposes candidates if the routers have their own names', async () => {
+  // `--owners` requires named nodes.
   await fleet.init('--cluster eu');
   expect(await readWarnings('routers invite a b c d e')).toMatch(
     /no round can run.*fleet policy --candidates a,b,c,d /,
@@ -118,18 +126,8 @@ it('proposes candidates if the routers have their own names', async () => {
 
 describe('with a coordinator', () => {
   beforeEach(async () => {
-    await fleet.init('--nodes a,b,c,d,e,f');
+    await fleet.init('--owners several --nodes a,b,c,d,e,f');
     await fleet.startCoordinator();
-  });
-
-  it('names a node by its directory, then SECAGG_ID, then the host', async () => {
-    const host = hostname().toLowerCase().split('.')[0];
-    expect(await fleet.join('one')).toMatchObject(failure(`no invitation for ${host}`));
-    await fleet.json(`routers invite ${host} --preapprove`);
-    expect(JSON.parse((await fleet.join('one')).out)).toMatchObject({ id: host });
-    process.env.SECAGG_ID = 'b';
-    expect(JSON.parse((await fleet.join('one')).out)).toMatchObject({ id: host });
-    expect(JSON.parse((await fleet.join('two')).out)).toMatchObject({ id: 'b' });
   });
 
   it('rejects an expired invitation', async () => {
@@ -159,6 +157,47 @@ describe('with a coordinator', () => {
     expect(await fleet.run('routers approve --all')).toMatchObject(failure('cancelled'));
   });
 
+  it('readmits a revoked node under a new key', async () => {
+    await fleet.admit('a');
+    const before = await fetchCertificate('a');
+    await fleet.json('routers revoke a');
+    expect(await fleet.join('a')).toMatchObject(failure('was revoked'));
+    await fleet.json('routers invite a --preapprove');
+    await fleet.admit('a');
+    expect((await fetchCertificate('a'))?.public_key).not.toEqual(before?.public_key);
+    expect((await fleet.join('a')).out).toContain('already on the roster');
+  });
+
+  it('exits with status 1 from one pass without the coordinator', async () => {
+    await fleet.services.close();
+    expect(await fleet.run('fleet maintain --once')).toMatchObject(failure('unavailable'));
+  });
+});
+
+describe('with a shared invitation file', () => {
+  beforeEach(async () => {
+    await fleet.init('--owners one --nodes a,b,c,d,e,f');
+    await fleet.startCoordinator();
+  });
+
+  it('names a node by its directory, then SECAGG_ID, then the host', async () => {
+    const host = hostname().toLowerCase().split('.')[0];
+    expect(await fleet.join('one')).toMatchObject(failure(`no invitation for ${host}`));
+    await fleet.json(`routers invite ${host} --preapprove`);
+    expect(JSON.parse((await fleet.join('one')).out)).toMatchObject({ id: host });
+    process.env.SECAGG_ID = 'b';
+    expect(JSON.parse((await fleet.join('one')).out)).toMatchObject({ id: host });
+    expect(JSON.parse((await fleet.join('two')).out)).toMatchObject({ id: 'b' });
+  });
+});
+
+// With `--owners`, `approve --all` skips foreign invitations, and a replaced node pays only for its bounded spending.
+describe('with a coordinator of a fleet without --owners', () => {
+  beforeEach(async () => {
+    await fleet.init('--nodes a,b,c,d,e,f');
+    await fleet.startCoordinator();
+  });
+
   it("leaves another copy's invitation to manual approval, which warns", async () => {
     cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
     await fleet.json('routers invite a --preapprove', 'copy');
@@ -169,17 +208,6 @@ describe('with a coordinator', () => {
     expect((await fleet.json('routers approve --all')).warnings).toEqual([
       expect.stringMatching(/^a: .* did not issue/),
     ]);
-  });
-
-  it('readmits a revoked node under a new key', async () => {
-    await fleet.admit('a');
-    const before = await fetchCertificate('a');
-    await fleet.json('routers revoke a');
-    expect(await fleet.join('a')).toMatchObject(failure('duplicate'));
-    await fleet.json('routers invite a --preapprove');
-    await fleet.admit('a');
-    expect((await fetchCertificate('a'))?.public_key).not.toEqual(before?.public_key);
-    expect((await fleet.join('a')).out).toContain('already on the roster');
   });
 
   it.each([
@@ -200,10 +228,5 @@ describe('with a coordinator', () => {
     const fetchPrivacy = async () => (await withRouterNode(url, undefined, (node) => node.status())).privacy;
     await eventually('the node has the policy', async () => (await fetchPrivacy()) !== null);
     expect((await fetchPrivacy())?.spent_rho).toBeCloseTo(getSpent(budgetRho), 3);
-  });
-
-  it('exits with status 1 from one pass without the coordinator', async () => {
-    await fleet.services.close();
-    expect(await fleet.run('fleet maintain --once')).toMatchObject(failure('unavailable'));
   });
 });

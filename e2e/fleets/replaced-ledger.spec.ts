@@ -11,7 +11,7 @@ jest.setTimeout(120_000);
 const fleet = new MaintainedFleet();
 beforeAll(async () => {
   // With public documents, even a node that the fleet does not know begins a ledger.
-  await fleet.init('--nodes a,b,c,d,e,f,g --owners one --readers anyone');
+  await fleet.init('--nodes a,b,c,d,e,f,g --owners several --readers anyone');
   await fleet.startCoordinator();
   await fleet.admit('a', 'b', 'c', 'd', 'e', 'f', 'g');
 });
@@ -91,7 +91,7 @@ describe("when the directory's ledger lacks the predecessor's spending", () => {
     rmSync(fleet.at('e'), { recursive: true });
     await replaceNode('e');
     await inviteAgain('e');
-    expect(await fleet.join('earlier')).toMatchObject(rejection);
+    expect(await fleet.run(`join ${fleet.url} @${fleet.findInvitationFile('e')}`, 'earlier')).toMatchObject(rejection);
   });
 });
 

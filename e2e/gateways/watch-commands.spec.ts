@@ -6,13 +6,16 @@ import { freePort } from '@secagg/test-support/ports';
 import { parseWatchKeys } from '@secagg/schema/internal';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
+import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { describeComparisons, setUpComparisons } from '../../apps/cli/src/compare/node-set-up';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
+import { withCoordinator } from '../../apps/cli/src/services';
 import { Services } from '../support/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(300_000);
 
+const RECOMMENDED = '--owners several --nodes a,b,c,d,e,f';
 const root = mkdtempSync(join(tmpdir(), 'secagg-watch-'));
 const services = new Services();
 let gateway: MockGateway;
@@ -39,16 +42,22 @@ async function readStatus(directory: string): Promise<unknown> {
 }
 
 async function fetchWatched() {
-  const response = await fetch(`${url}/v1/clusters/${String(fleet.cluster)}/catalogue`);
-  return parseWatchKeys(((await response.json()) as { keys: string[] }).keys);
+  const directory = new FleetDirectory(String(process.env.SECAGG_FLEET_DIR));
+  const catalogue = await withCoordinator(url, { directory }, (client) => client.catalogue(String(fleet.cluster)));
+  return parseWatchKeys(catalogue?.keys ?? []);
+}
+
+/** Starts the fleet that later commands act on. */
+async function startFleet(name: string, policy: string): Promise<void> {
+  process.env.SECAGG_FLEET_DIR = join(root, name);
+  url = `http://127.0.0.1:${await freePort()}`;
+  fleet = await run(`fleet init f ${policy} --coordinator ${url} --watch usual,better,worse --judge judge`);
+  await services.start('coordinator', String(fleet.coordinator));
 }
 
 beforeAll(async () => {
-  process.env.SECAGG_FLEET_DIR = join(root, 'fleet');
   gateway = await startMockGateway();
-  url = `http://127.0.0.1:${await freePort()}`;
-  fleet = await run(`fleet init f --cluster eu --coordinator ${url} --watch usual,better,worse --judge judge`);
-  await services.start('coordinator', String(fleet.coordinator));
+  await startFleet('fleet', RECOMMENDED);
 });
 beforeEach(() => {
   process.env.SECAGG_GATEWAY_KEY = MOCK_KEY;
@@ -62,7 +71,7 @@ afterAll(async () => {
 });
 
 describe('fleet init --watch', () => {
-  const init = 'fleet init f --cluster eu --coordinator http://127.0.0.1:8400 --dry-run';
+  const init = `fleet init f ${RECOMMENDED} --coordinator http://127.0.0.1:8400 --dry-run`;
 
   it('plans daily rounds at epsilon 0.5', () => {
     expect(JSON.parse(readFileSync(String(fleet.coordinator), 'utf8'))).toMatchObject({
@@ -75,8 +84,11 @@ describe('fleet init --watch', () => {
     expect(await fetchWatched()).toMatchObject({ pairs: { length: 3 }, judge: 'judge' });
   });
 
-  it('reports that six gateways do not beat one', () => {
-    expect(String(fleet.detection)).toMatch(/6 gateways.*too small to beat one gateway/);
+  it('reports that six gateways beat one, but five do not', async () => {
+    expect(String(fleet.detection)).toContain('6 gateways');
+    expect(String(fleet.detection)).not.toContain('too small');
+    const { detection } = await run(`${init} --watch usual,better,worse --routers 5`);
+    expect(String(detection)).toMatch(/5 gateways.*too small to beat one gateway/);
   });
 
   it('estimates about 7 points for 40 gateways and one pair', async () => {
@@ -231,14 +243,15 @@ describe('a member that has opted in', () => {
   });
 });
 
+function changeCopy(change: string): Promise<string> {
+  copyFileSync(String(fleet.coordinator), join(root, 'copy.json'));
+  return getError(`cluster ${change} --config ${root}/copy.json`);
+}
+
 describe('the cluster commands', () => {
-  it.each(['watch a,b', 'unwatch', 'add-model m', 'remove-model worse', 'set-vector --vector-length 4 --l2-bound 1'])(
-    'fail if %s edits only a copy',
-    async (change) => {
-      copyFileSync(String(fleet.coordinator), join(root, 'copy.json'));
-      expect(await getError(`cluster ${change} --config ${root}/copy.json`)).toContain('serves a different catalogue');
-    },
-  );
+  it.each(['watch a,b', 'unwatch'])('fail if %s edits only a copy', async (change) => {
+    expect(await changeCopy(change)).toContain('serves a different catalogue');
+  });
 
   it('change the models and retain the judge', async () => {
     await run('cluster watch usual, ollama/llama3.1:8b');
@@ -249,6 +262,18 @@ describe('the cluster commands', () => {
     await run('cluster unwatch');
     expect(await fetchWatched()).toEqual({ models: [], pairs: [] });
   });
+});
+
+// With signed pairs, the policy determines the models and the measures, and excludes vectors.
+describe('the cluster commands without signed pairs', () => {
+  beforeAll(() => startFleet('unsigned', '--cluster eu'));
+
+  it.each(['watch a,b', 'add-model m', 'remove-model worse', 'set-vector --vector-length 4 --l2-bound 1'])(
+    'fail if %s edits only a copy',
+    async (change) => {
+      expect(await changeCopy(change)).toContain('serves a different catalogue');
+    },
+  );
 
   it('give a cluster without scores or a schedule daily comparisons', async () => {
     const plan = {

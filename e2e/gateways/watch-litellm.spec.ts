@@ -91,6 +91,7 @@ jest.setTimeout(1_200_000);
   }
 
   async function startFleet(): Promise<void> {
+    // The sixth member's release rejects a policy with `--owners`.
     const created = await fleet.initialise({ policy: '--cluster eu --watch usual,better --judge judge' });
     // The last release cannot read this field (docs/reference/upgrading.md).
     const file = String(created.coordinator);

@@ -11,7 +11,7 @@ import { type IngestAnswer, type RankAnswer } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { parse } from 'yaml';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
 
 const workspace = resolve(__dirname, '../..');
 const page = readFileSync(join(workspace, 'docs/reference/connect-your-router.md'), 'utf8');
@@ -24,17 +24,13 @@ const examples = (heading: string, language: string, text = page): string[] => {
     .map(([, , text]) => text);
 };
 
-const fleet = new TrialFleet(['router-0']);
+const fleet = new Fleet();
 const scratch = join(workspace, 'tmp', `connect-your-router-${process.pid}`);
 beforeAll(async () => {
   mkdirSync(scratch, { recursive: true });
-  await fleet.create(['--committee', '1', '--threshold', '1', '--candidates', 'router-0'], {
-    keys: ['gpt-4o:writing'],
-    minParticipantsPerGroup: 4,
-    maxParticipants: 4,
-    privacy: { epsilon: 0.5 },
-  });
+  await fleet.initialise({ options: '--models gpt-4o --tasks writing' });
   await fleet.startCoordinator();
+  await fleet.enrol(['router-0']);
   await fleet.startNode('router-0');
   await eventually('the plan', async () => (await fleet.status('router-0')).names?.catalogue === 'planned');
 });
@@ -54,7 +50,8 @@ const shell = async (script: string): Promise<string> => {
 };
 const waiting = async (key: string): Promise<number> => {
   const { keys } = await fleet.node('router-0').client.names();
-  return keys.find((entry) => entry.key === key)?.waiting ?? 0;
+  // A pair has an entry for each deployment's name.
+  return keys.reduce((count, entry) => count + (entry.key === key ? entry.waiting : 0), 0);
 };
 const only = (heading: string, language: string): string => {
   const found = examples(heading, language);

@@ -1,5 +1,5 @@
 /** A fleet for the tests of the maintainer's commands. Its coordinator runs from a copy of its own directory. */
-import { cpSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { type FleetView, verifyFleet } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
 import { withCoordinator } from '../../apps/cli/src/services';
@@ -28,8 +28,14 @@ export class MaintainedFleet extends Fleet {
     return json(...command.split(' '), '--dir', this.at(directory), '--json');
   }
 
+  /** Returns the node's own invitation file, which only fleets with several owners have, or else the shared file. */
+  findInvitationFile(name: string): string {
+    const own = this.directory.at('invitations', `${name}.txt`);
+    return existsSync(own) ? own : this.file;
+  }
+
   join(name: string, ...options: string[]): ReturnType<typeof secagg> {
-    return secagg('join', this.url, `@${this.file}`, '--dir', this.at(name), ...options);
+    return secagg('join', this.url, `@${this.findInvitationFile(name)}`, '--dir', this.at(name), ...options);
   }
 
   async maintain(directory = 'fleet'): Promise<string[]> {
