@@ -2,7 +2,8 @@
  * A gateway that scores nothing learns from the fleet which model to use. The coordinator, five nodes and two LiteLLM
  * proxies are real. The models and the judge are mocks.
  *
- * The fleet has the defaults of `secagg fleet init`, with these exceptions:
+ * The fleet has the recommended policy, with these exceptions:
+ * - It has no minimum per pair, because one gateway supplies all verdicts.
  * - The test starts the rounds, instead of a six-hour schedule.
  * - The first round has no noise, because LiteLLM is too slow to produce the hundreds of verdicts that would stand out
  *   from it. That round contains no scores other than the judge's.
@@ -45,7 +46,8 @@ const SCORES = {
   analytical_reasoning: { small: 0.3, medium: 0.3, large: 0.9 },
   writing: { small: 0.3, medium: 0.9, large: 0.92 },
 };
-const REPORTS_PER_NODE_AND_PAIR = 1000;
+/** The noise on a lead is 0.0065, and at `writing`, `large` would need at least 0.04 more to be chosen. */
+const REPORTS_PER_NODE_AND_PAIR = 1500;
 
 const fleet = new Fleet(ROUTERS, 'trial');
 const gateways: Litellm[] = [];
@@ -63,9 +65,13 @@ function respond({ model, messages }: ProviderCall): string {
   return JSON.stringify({ score: VERDICTS[author] });
 }
 
-/** Follows docs/guide/reward-signals.md, and returns the URLs of the nodes. */
+/** Returns the URLs of the nodes. */
 async function startFleet(): Promise<string[]> {
-  await fleet.initialise({ policy: `--cluster eu --models ${Object.keys(USD_PER_MILLION).join()}`, isExact: true });
+  const tasks = ['code_generation', ...Object.keys(SCORES)].join();
+  await fleet.initialise({
+    options: `--models ${Object.keys(USD_PER_MILLION).join()} --tasks ${tasks}`,
+    isExact: true,
+  });
   await fleet.startCoordinator();
   await fleet.enrol();
   for (const id of ROUTERS) {
@@ -73,6 +79,7 @@ async function startFleet(): Promise<string[]> {
     writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), maxCostRatio: undefined }));
     await fleet.startNode(id, id === ROUTERS[0] ? { SECAGG_FLEET_ADVICE: 'follow' } : { SECAGG_SCORED_SHARE: '1' });
   }
+  await fleet.waitForNodes();
   return ROUTERS.map((id) => fleet.node(id).url);
 }
 
@@ -208,7 +215,8 @@ if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not 
       for (const node of nodes.slice(1)) await node.postObservations(observations);
       expect(await listChoices('analytical_reasoning')).not.toContainEqual(expect.stringContaining('large'));
       const { privacy } = await runRound(`--epsilon ${DEFAULT_ROUND_PLAN.epsilon}`);
-      expect(privacy).toMatchObject({ unit: 'request', epsilon: expect.closeTo(0.5, 1) as number });
+      // The fifth contribution adds noise beyond the quorum's, which lowers the cost.
+      expect(privacy).toMatchObject({ unit: 'request', epsilon: expect.closeTo(0.4, 1) as number });
     });
 
     it('moves to an expensive model that is much better', () => expectMove('analytical_reasoning', 'large'));

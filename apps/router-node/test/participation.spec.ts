@@ -20,7 +20,6 @@ async function begin(
   kind: typeof LocalNode | typeof NodeProcess = LocalNode,
 ): Promise<AnyNode> {
   fleet = new TestFleet({
-    preset: 'recommended-exact',
     routers: 2,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,
@@ -122,7 +121,7 @@ it('exceeds the window budget if policy and node protect single events', async (
 });
 
 it('rejects rounds without noise, and reports that limit until it joins', async () => {
-  const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false' });
+  const node = await begin({ SECAGG_UNSAFE_NO_NOISE: 'false' }, { preset: 'recommended-exact' });
   const polls: URLSearchParams[] = [];
   coordinator.intercept = (incoming) => {
     const { pathname, searchParams } = new URL(incoming.url ?? '', 'http://coordinator');
