@@ -4,7 +4,6 @@ import { promisify } from 'node:util';
 import { type Browser, type Page } from 'playwright-core';
 import { type PublishedSignal } from '@secagg/client';
 import { type RewardObservation } from '@secagg/schema';
-import { createSignedLayout } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CLI } from '@secagg/testbed/comparing-node';
 import { findChromium, launchBrowser, openPage } from './support/browser';
@@ -69,6 +68,8 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       'round',
       'result',
       urls.coordinator,
+      '--token-file',
+      fleet.at('token'),
       ...options,
     ]);
     return stdout.trim().split('\n');
@@ -99,10 +100,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 
   beforeAll(async () => {
     // With one task, a model's row must equal the row of its only pair.
-    const pairs = { models: [...MODELS, 'open-70b'], maxRequests: 4000, proofs: false };
-    fleet = new DashboardFleet(
-      createSignedLayout({ measures: ['success', 'latency', 'quality', 'cost', 'speed'], pairs }),
-    );
+    fleet = new DashboardFleet({ tasks: [], maxRequests: 4000 });
     urls.coordinator = await fleet.startCoordinator(['general']);
     const nodes = await Promise.all(fleet.routers.slice(0, 3).map((id) => fleet.startRouter(id)));
     await Promise.all(nodes.map((url) => fleet.report(url, 0, TRAFFIC)));

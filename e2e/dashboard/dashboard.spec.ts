@@ -28,7 +28,8 @@ withBrowser('the dashboard', () => {
   const routerUrls: string[] = [];
 
   beforeAll(async () => {
-    fleet = new DashboardFleet();
+    // Without the measure quality, noise cannot hide the notice that the rounds contain no scores.
+    fleet = new DashboardFleet({ measures: ['success', 'latency', 'cost'] });
     const [url] = await Promise.all([
       fleet.startCoordinator(),
       launchBrowser(chromium as string).then(async (started) => {

@@ -6,8 +6,8 @@ import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { type RewardObservation, signedMessage } from '@secagg/schema';
-import { LAYOUT_V2_ROUND_VERSION, SIGNED_ROUND_VERSION, type SignedLayout } from '@secagg/schema/internal';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { addRecommendedMinimum, createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { eventually } from '@secagg/test-support/wait';
 import { Launcher } from '@secagg/sandbox/launcher';
 import { HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
@@ -39,8 +39,11 @@ export class DashboardFleet extends TrialFleetDirectory {
   private readonly operator: Identity;
   private coordinatorUrl = '';
 
-  /** @param layout The layout that the policy signs. Without one, rounds have linear fields and no quality. */
-  constructor(private readonly layout?: SignedLayout) {
+  /**
+   * Signs the recommended policy without periods, because a test needs a round to start without enough routers.
+   * @param pairs overrides the signed pairs
+   */
+  constructor(pairs: Partial<Parameters<typeof createPairLayout>[0]> = {}) {
     super({ name: 'north', folder: mkdtempSync(join(tmpdir(), 'secagg-page-')), lifetimeMs: 90 * DAY_MS });
     this.enrol('coordinator', ['coordinator']);
     this.token = this.writeLogin('alice', 'operator');
@@ -50,11 +53,14 @@ export class DashboardFleet extends TrialFleetDirectory {
       this.enrol(id, ['committee', 'router']);
       this.writeStoreKey(id);
     }
+    const layout = createPairLayout({ models: Object.keys(MODELS), tasks: Object.keys(TASKS), ...pairs });
+    const quorum = { nodes: 4, threshold: 2, minParticipants: 3, colluders: 1, rho: ROUND_RHO };
     this.signDocuments({
-      ...(layout && { protocol_versions: [1, layout.version ? LAYOUT_V2_ROUND_VERSION : SIGNED_ROUND_VERSION] }),
+      ...RECOMMENDED_FLEET_TERMS,
       clusters: [
         clusterTerms(this.cluster, {
-          ...(layout && { layout }),
+          privacy_units: ['request'],
+          layout: addRecommendedMinimum(layout, quorum)?.layout ?? layout,
           min_participants_per_group: 3,
           min_assumed_colluders: 1,
           max_round_rho_units: rhoToBudgetUnits(ROUND_RHO),
@@ -77,7 +83,6 @@ export class DashboardFleet extends TrialFleetDirectory {
           cluster: this.cluster,
           models: Object.keys(MODELS),
           tasks,
-          ...(!this.layout && { fields: { quality: false, cost: true } }),
           maxRequestsPerRouter: 4000,
           minParticipantsPerGroup: 3,
           maxParticipants: 4,
@@ -193,7 +198,7 @@ export class DashboardFleet extends TrialFleetDirectory {
 
   /** Waits until the coordinator has scheduled a round, and lets these nodes publish it. */
   async finishRound(number: number, routers: readonly string[]): Promise<void> {
-    const client = new CoordinatorClient({ url: this.coordinatorUrl });
+    const client = new CoordinatorClient({ url: this.coordinatorUrl, token: this.token });
     const nodes = routers.map((url) => new RouterNodeClient({ url, token: this.token, ...CALL_OPTIONS }));
     const round = await HeldRound.waitForAnnouncement(this.clock, client, this.cluster, number - 1);
     const status = await round.finish(nodes);
