@@ -63,10 +63,12 @@ const noReceipt: Scene = async (fixture, { lose }) => {
  * The coordinator's disk is full while contributions arrive. It must not acknowledge a contribution that it cannot
  * store.
  */
-const fullDisk: Scene = (fixture, { chaos }) =>
+const fullDisk: Scene = (fixture, { chaos, watch }) =>
   runRound(fixture, 'ordinary', async () => {
+    const hasContributed = watch('POST contributions');
     const empty = chaos.fillDisk('coordinator');
-    await pause(1500);
+    await retryUntil('a contribution', PHASE_LIMIT_MS, () => Promise.resolve(hasContributed() || undefined));
+    await pause(1000);
     empty();
   });
 
@@ -74,10 +76,10 @@ const fullDisk: Scene = (fixture, { chaos }) =>
 const revoked: Scene = async (fixture, { lose }) => {
   const life = new FleetChurn(fixture);
   let leaving: Promise<void> | undefined;
-  await runRound(fixture, 'ordinary', async () => {
+  await runRound(fixture, 'ordinary', async ({ round }) => {
     // Hold back one contribution, because a full round closes immediately.
     const arrives = lose({ messages: ['POST contributions'], from: [fixture.fleet.members[0]] });
-    await pause(1500);
+    await untilContributions(fixture, round, fixture.fleet.routers.length - 1);
     leaving = life.leave();
     await pause(500);
     arrives();
@@ -86,6 +88,8 @@ const revoked: Scene = async (fixture, { lose }) => {
   await runRound(fixture, 'ordinary');
   await leaving;
   await life.rejoin();
+  // The node cannot verify the rounds that it missed, because they used an earlier roster.
+  await runRound(fixture, 'ordinary');
 };
 
 /** Rolls the coordinator's disk and clock back to an earlier phase of the round, and then delivers the abort votes. */
@@ -111,10 +115,10 @@ const setBackTo =
  * Rolls the coordinator back to a proposal that the members could not vote for, because they had restarted and could
  * not fetch their views. The round is still published if enough members have not yet voted to abort.
  */
-const setBackToVoting: Scene = (fixture, { lose, image, chaos }) =>
+const setBackToVoting: Scene = (fixture, { lose, watch, image, chaos }) =>
   runRound(fixture, 'ordinary', async ({ round, config }) => {
+    const unblockWork = lose({ messages: ['GET work'], when: watch('POST reports') });
     await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
-    const unblockWork = lose({ messages: ['GET work'] });
     await until(fixture, round, 'voting');
     const restore = image('coordinator');
     const unblockViews = lose({ messages: ['GET views'], trouble: 'request-reset' });
@@ -238,6 +242,13 @@ const until = ({ coordinator, fleet }: Fixture, round: number, ...phases: RoundP
   retryUntil(`round ${round} to be ${phases.join(' or ')}`, PHASE_LIMIT_MS, async () => {
     const status = await coordinator.roundStatus(fleet.cluster, round);
     return (status && phases.includes(status.phase)) || undefined;
+  });
+
+/** Waits until the round has `count` contributions, or has closed with fewer. */
+const untilContributions = ({ coordinator, fleet }: Fixture, round: number, count: number): Promise<unknown> =>
+  retryUntil(`${count} contributions to round ${round}`, PHASE_LIMIT_MS, async () => {
+    const status = await coordinator.roundStatus(fleet.cluster, round);
+    return (status && (status.contributions >= count || status.phase !== 'collecting')) || undefined;
   });
 
 /**

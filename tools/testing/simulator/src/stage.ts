@@ -114,6 +114,8 @@ export class Stage {
   /** Blocks matching messages until the returned function is called. */
   readonly lose = (loss: Loss): (() => void) => this.networkFaults.lose(loss);
 
+  readonly watch: NetworkFaults['watch'] = (message) => this.networkFaults.watch(message);
+
   /**
    * Takes a snapshot of a machine's disk. The returned function restores the snapshot, optionally marked as a backup,
    * and returns its age in milliseconds. The machine must be stopped first.

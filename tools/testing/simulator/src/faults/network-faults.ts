@@ -1,4 +1,5 @@
 /** Decides which messages are delayed, lost, truncated or duplicated. */
+import { count, type Counts } from '@secagg/sandbox/report';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { messageKind } from '../coverage';
 import { type Conditions, type Delivery, type NetworkRequest, type NetworkFault } from '../platform/network';
@@ -20,6 +21,8 @@ export interface Loss {
   readonly messages: readonly string[];
   /** Senders to block. Defaults to all senders. */
   readonly from?: readonly string[];
+  /** If set, the rule applies only while this function returns true. */
+  readonly when?: () => boolean;
   /** Defaults to `request-lost`. */
   readonly trouble?: NetworkFault;
 }
@@ -34,6 +37,7 @@ export class NetworkFaults implements Conditions {
   private readonly idle: UnsafeDraw;
   private readonly closed = new Set<string>();
   private readonly losses = new Set<Loss>();
+  private readonly sent: Counts = {};
 
   /** @param isSpared selects senders whose messages are always delivered, such as the test driver */
   constructor(
@@ -47,8 +51,10 @@ export class NetworkFaults implements Conditions {
 
   fate(from: string, { method, path }: Pick<NetworkRequest, 'method' | 'path'>): Delivery {
     if (this.isSpared(from)) return GOOD;
-    for (const { messages, from: senders, trouble = 'request-lost' } of this.losses)
-      if (messages.includes(messageKind(method, path)) && (senders?.includes(from) ?? true))
+    const kind = messageKind(method, path);
+    count(this.sent, kind);
+    for (const { messages, from: senders, when, trouble = 'request-lost' } of this.losses)
+      if (messages.includes(kind) && (senders?.includes(from) ?? true) && (when?.() ?? true))
         return { ...GOOD, trouble };
     if (this.isCalm) return GOOD;
     const { draw, mix } = this;
@@ -65,6 +71,12 @@ export class NetworkFaults implements Conditions {
   lose(loss: Loss): () => void {
     this.losses.add(loss);
     return () => void this.losses.delete(loss);
+  }
+
+  /** Returns a function that reports whether a service has sent a message of this type since the call. */
+  watch(message: string): () => boolean {
+    const before = this.sent[message];
+    return () => this.sent[message] !== before;
   }
 
   isOpen(from: string, to: string): boolean {
