@@ -1,6 +1,7 @@
 /** Runs the measurements. Benchmarks that need the same simulation share a single run. */
 import { type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
+import { measureVerifyMs } from '@secagg/testbed/pace';
 import { HttpCluster } from './http/cluster';
 import { type EncryptionTimes } from './original-classes';
 import { replicaRatio } from './postgres/replicas';
@@ -20,11 +21,13 @@ const CLOSE_REPETITIONS = 5;
 /** Warm-up rounds for the members' JIT compiler. One round has only a few hundred contributions. */
 const CLOSE_WARM_UP = 3;
 const INGEST_REPETITIONS = 3;
+/** A sample of the processor's speed interrupts the load generator for half a millisecond. */
+const SAMPLE_EVERY_MS = 200;
 
 export class Bench {
   /** Additional metrics that have no target. They also come from verified runs. */
   readonly notes: Note[] = [];
-  /** The time to verify one signature during the simulation that was read last. It scales that benchmark's floor. */
+  /** The time to verify one signature during the measurement that was read last. It scales that benchmark's floor. */
   verifyMs?: number;
   readonly note: RecordMetric = (name, value) => void this.notes.push({ name, value });
   private readonly simulations = new Map<string, SimulatorFigures>();
@@ -45,6 +48,19 @@ export class Bench {
     }
     this.verifyMs = figures.reference_verify_ms;
     return figures;
+  }
+
+  /** Runs a measurement, and sets `verifyMs` to the mean of the samples that were taken meanwhile. */
+  async sampleSpeed<T>(measure: () => T | Promise<T>): Promise<T> {
+    const times = [measureVerifyMs()];
+    const timer = setInterval(() => times.push(measureVerifyMs()), SAMPLE_EVERY_MS);
+    try {
+      return await measure();
+    } finally {
+      clearInterval(timer);
+      times.push(measureVerifyMs());
+      this.verifyMs = times.reduce((sum, ms) => sum + ms) / times.length;
+    }
   }
 
   /** Measures a warm call to `encryptRewardSignal` in a fresh process, and records the first call as a note. */

@@ -38,12 +38,12 @@ export function simulated(
   return { name, ...targets, measure: (bench) => bench.simulate(args)[metric] / divisor };
 }
 
-/** Defines a benchmark that runs in a fresh process. */
+/** Defines a benchmark that runs in a fresh process, which samples the processor's speed meanwhile. */
 export const isolated = (
   name: string,
   targets: Targets & Pick<Benchmark, 'rising'>,
   measure: Benchmark['measure'],
-): Benchmark => ({ name, ...targets, alone: true, measure });
+): Benchmark => ({ name, ...targets, alone: true, measure: (bench) => bench.sampleSpeed(() => measure(bench)) });
 
 /** Lets several benchmarks share one run of a measurement. */
 export function shareRun<T>(measure: (bench: Bench) => T): (bench: Bench) => T {

@@ -3,7 +3,19 @@ import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { pack, PackedSum, unpack } from '@secagg/crypto';
 import { median } from '@secagg/testbed/measure';
-import { contributionFloor, inSeconds, longRoundFloor, memberFloor, routerFloor, settleFloor } from './floors';
+import {
+  contributionFloor,
+  ingestFloor,
+  inParallel,
+  inSeconds,
+  jsonFloor,
+  longRoundFloor,
+  memberFloor,
+  MEMBERS,
+  perSecond,
+  routerFloor,
+  settleFloor,
+} from './floors';
 import { historyBenchmarks } from './history';
 import { longestBlockMs } from './http/large-store';
 import { rankCpuRatio } from './http/paced-ranking';
@@ -14,7 +26,7 @@ import { importBenchmarks } from './imports';
 import { ingestionBenchmarks } from './ingestion/benchmarks';
 import { ownersProofBenchmarks } from './owners-proofs';
 import { ownersRoundBenchmarks } from './owners/benchmarks';
-import { type Targets } from './targets';
+import { type Floor, type Targets } from './targets';
 import { verifiedInputBenchmarks } from './verified-inputs';
 import { type Benchmark, isolated, simulated, timesFloor } from './benchmark';
 
@@ -44,13 +56,29 @@ const longRoundTargets = timesFloor(4.5, 2, inSeconds(longRoundFloor(100, 447_00
 const memberTargets = timesFloor(3, 1.5, inSeconds(memberFloor(300, 1025)));
 const longMemberTargets = timesFloor(1.8, 1.2, inSeconds(memberFloor(300, 4096)));
 /** The floor is the cost of writing the sum, at 35 bits per word. */
-const accumulationTargets: Targets = { target: 0.6, stretch: 0.3, floor: ({ copy }) => 0.4375 * copy };
+const accumulationTargets = timesFloor(30, 15, ({ copy }) => 0.4375 * copy);
+/** The members share the cores after the round closes. */
+const closeTargets = timesFloor(6, 2.5, inSeconds(inParallel(memberFloor(MEMBERS * 300, 1025))));
+/** A rate is a fraction of its floor. On average, half of the sender's 96 contributions share a transaction. */
+const ingestTargets = { ...timesFloor(0.25, 0.5, perSecond(ingestFloor(10_000, 48))), rising: true } as const;
+/** No library does the work of these two benchmarks, so parsing a fixed amount of JSON takes the place of the floor. */
+const loopBlockTargets = timesFloor(4, 1.5, jsonFloor(1_000_000));
+const rankTargets = timesFloor(12, 4, jsonFloor(10_000));
+/** A node must parse the batch. */
+const batchTargets = timesFloor(9, 4, jsonFloor(600_000));
+/** All parties of a round share the cores. */
+const wholeRoundFloor: Floor = (floors) =>
+  10_000 * (routerFloor(1025)(floors) + contributionFloor(10_000)(floors) + memberFloor(MEMBERS, 1025)(floors));
+const wholeRoundTargets = timesFloor(7, 2.5, inSeconds(inParallel(wholeRoundFloor)));
 /**
  * Unless the replicas and the database each have a core, replicas can add little throughput (see ../README.md).
  */
 const replicaTargets = { target: availableParallelism() >= 4 ? 1.2 : 1, stretch: 1.5, rising: true } as const;
-/** By default, a node waits five to six seconds before it sends a vector of this length. */
-const vectorTargets: Targets = { target: 9, stretch: 6.5 };
+/**
+ * By default, a node waits up to six seconds before it sends a vector of this length. Two callers then parse the sum as
+ * JSON, at about 20 bytes per element.
+ */
+const vectorTargets: Targets = { ...timesFloor(60, 10, inSeconds(jsonFloor(4_000_000))), delay: 6 };
 
 const defineEncryption = (pairs: number, targetRatio: number, stretchRatio: number): Benchmark => ({
   name: `encrypt_reward_signal_pairs${pairs}_ms`,
@@ -80,16 +108,12 @@ export const figures: readonly Benchmark[] = [
   isolated('accumulation_d100000_ms', accumulationTargets, () => accumulationMs(100_000)),
   simulated('committee_member_cpu_n300_s', n300, 'committee_cpu_ms', memberTargets),
   simulated('committee_member_cpu_n300_d100000_s', long300, 'committee_cpu_ms', longMemberTargets),
-  isolated('close_to_result_n300_s', { target: 1.2, stretch: 0.5 }, (bench) => bench.closeToResult(300)),
+  isolated('close_to_result_n300_s', closeTargets, (bench) => bench.closeToResult(300)),
   isolated('vector_pad_d100000_round_s', vectorTargets, (bench) => bench.timeVectorRounds('pad', 'pad')),
   isolated('vector_rlwe_d100000_round_s', vectorTargets, (bench) => bench.timeVectorRounds('rlwe-4096', 'rlwe')),
   simulated('upload_d1024_bytes', n300, 'upload_bytes', { target: 10_000, stretch: 10_000 }),
   simulated('upload_d100000_bytes', long100, 'upload_bytes', { target: 450_000, stretch: 450_000 }),
-  simulated('router_contribution_rlwe_d100000_ms', long300, 'build_cpu_ms', {
-    target: 30,
-    stretch: 20,
-    floor: routerFloor(4096),
-  }),
+  simulated('router_contribution_rlwe_d100000_ms', long300, 'build_cpu_ms', timesFloor(40, 25, routerFloor(4096))),
   ...[300, 5000].flatMap((n) => {
     const args = ['--routers', String(n), '--settle'];
     return [
@@ -98,21 +122,21 @@ export const figures: readonly Benchmark[] = [
     ];
   }),
   isolated('memory_growth_n100_n1000_mb', { target: 30, stretch: 10 }, (bench) => bench.memoryGrowth(100, 1000)),
-  isolated('ingest_http_per_s', { target: 1000, stretch: 2000, rising: true }, (bench) => bench.ingest(1000)),
+  isolated('ingest_http_per_s', ingestTargets, (bench) => bench.ingest(1000)),
   // Also records the rates of one and three replicas, the CPU time of each party, and the rate of plain batched
   // inserts.
   isolated('ingest_postgres_ratio', replicaTargets, (bench) => bench.replicaRatio(1500)),
-  isolated('router_loop_block_1m_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(longestBlockMs)),
+  isolated('router_loop_block_1m_ms', loopBlockTargets, (bench) => bench.onNode(longestBlockMs)),
   ...idleBenchmarks,
   ...importBenchmarks,
-  isolated('rank_p99_ms', { target: 1, stretch: 0.3 }, (bench) => bench.onNode(rankP99Ms)),
+  isolated('rank_p99_ms', rankTargets, (bench) => bench.onNode(rankP99Ms)),
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
-  isolated('litellm_batch_cpu_ms', { target: 50, stretch: 20 }, (bench) => bench.onNode(batchCpuMs)),
+  isolated('litellm_batch_cpu_ms', batchTargets, (bench) => bench.onNode(batchCpuMs)),
   ...ingestionBenchmarks,
   ...historyBenchmarks,
   ...verifiedInputBenchmarks,
   ...ownersProofBenchmarks,
-  simulated('simulate_n10000_s', ['--routers', '10000'], 'wall_s', { target: 60, stretch: 20 }),
+  simulated('simulate_n10000_s', ['--routers', '10000'], 'wall_s', wholeRoundTargets),
   ...ownersRoundBenchmarks,
 ];
 

@@ -1,13 +1,17 @@
 /**
- * Measures the cost of cryptographic and memory primitives on this machine. A benchmark's floor is the total cost of
- * the primitives that it cannot avoid.
+ * Measures the cost of cryptographic, memory and disk primitives on this machine. A benchmark's floor is the total cost
+ * of the primitives that it cannot avoid.
  */
 import { createCipheriv, createHash, diffieHellman, generateKeyPairSync, randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { median } from '@secagg/testbed/measure';
 import { measureVerifyMs, signReference } from '@secagg/testbed/pace';
+import { diskFloor } from './load/floor';
 
 /** CPU time per operation, in milliseconds. */
-export type Floors = {
+type CpuCosts = {
   readonly sign: number;
   readonly verify: number;
   /** One X25519 key exchange with an already imported key. */
@@ -20,9 +24,17 @@ export type Floors = {
   readonly copy: number;
   /** Writing one megabyte to new memory, which the operating system must first map and clear. */
   readonly allocate: number;
+  /** Parsing one megabyte of JSON that consists of small objects. */
+  readonly parse: number;
+};
+
+export type Floors = CpuCosts & {
+  /** Returns the elapsed time per row, in milliseconds, of durable inserts with `group` rows per transaction. */
+  readonly measureInsert: (bytes: number, group: number) => number;
 };
 
 const MEGABYTE = 1_000_000;
+const INSERT_SECONDS = 2;
 
 /** Returns the CPU time of an operation in signature verifications, from nine paired series. */
 function measureCost(times: number, run: () => unknown, summarise = median): number {
@@ -38,15 +50,26 @@ function measureCost(times: number, run: () => unknown, summarise = median): num
 /** Page faults can double the time of an operation that allocates, so only its fastest series is a lower bound. */
 const fastest = (series: readonly number[]): number => Math.min(...series);
 
-let costs: Floors | undefined;
+let costs: CpuCosts | undefined;
 
 /** Returns the floors at a moment when verifying a signature takes `verifyMs`. */
 export function getFloors(verifyMs: number): Floors {
   costs ??= measureCosts();
-  return Object.fromEntries(Object.entries(costs).map(([name, cost]) => [name, cost * verifyMs])) as Floors;
+  const times = Object.entries(costs).map(([name, cost]) => [name, cost * verifyMs]);
+  return { ...(Object.fromEntries(times) as CpuCosts), measureInsert };
 }
 
-function measureCosts(): Floors {
+/** Uses the file system on which the benchmarks' fleets store their data. */
+function measureInsert(bytes: number, group: number): number {
+  const directory = mkdtempSync(join(tmpdir(), 'secagg-bench-'));
+  try {
+    return 1000 / diskFloor(join(directory, 'floor.db'), bytes, group, INSERT_SECONDS);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function measureCosts(): CpuCosts {
   const [own, other] = [generateKeyPairSync('x25519'), generateKeyPairSync('x25519')];
   const pair = { privateKey: own.privateKey, publicKey: other.publicKey };
   const bytes = Buffer.alloc(MEGABYTE);
@@ -55,6 +78,7 @@ function measureCosts(): Floors {
   const to = Buffer.alloc(MEGABYTE);
   // Retain the outputs. The allocator would otherwise reuse their memory in some runs, which cuts the time to a third.
   const outputs: Buffer[] = [];
+  const json = JSON.stringify(Array.from({ length: 100 }, (_, i) => ({ id: `call-${i}`, ok: true, cost: i / 7 })));
   return {
     sign: measureCost(500, signReference),
     verify: 1,
@@ -63,13 +87,14 @@ function measureCosts(): Floors {
     hash: measureCost(20, () => createHash('sha256').update(bytes).digest()),
     copy: measureCost(500, () => to.set(bytes)),
     allocate: measureCost(20, () => outputs.push(Buffer.from(bytes)), fastest),
+    parse: measureCost(1000, () => JSON.parse(json)) / (json.length / MEGABYTE),
   };
 }
 
 /** Returns the keystream size for 48-bit words, in megabytes. */
 const keystream = (words: number): number => (6 * words) / MEGABYTE;
 
-const MEMBERS = 7;
+export const MEMBERS = 7;
 const PIECES = 21;
 /** Number of pieces that each member holds. */
 const HELD = 15;
@@ -92,6 +117,22 @@ export const memberFloor = (routers: number, words: number) => (floor: Floors) =
 
 /** A router verifies a quorum of votes and the attestations of t members. */
 export const settleFloor = (floor: Floors): number => (5 + 3) * floor.verify;
+
+/** A coordinator processes each contribution and stores it durably, with `group` contributions per transaction. */
+export const ingestFloor = (bytes: number, group: number) => (floor: Floors) =>
+  contributionFloor(bytes)(floor) + floor.measureInsert(bytes, group);
+
+export const jsonFloor = (bytes: number) => (floor: Floors) => (bytes / MEGABYTE) * floor.parse;
+
+/**
+ * Converts CPU time to elapsed time. More than two cores do not lower the floor, because the limits were not measured
+ * with more.
+ */
+export const inParallel = (floor: (floors: Floors) => number) => (floors: Floors) =>
+  floor(floors) / Math.min(availableParallelism(), 2);
+
+/** Converts a floor from milliseconds per operation to operations per second. */
+export const perSecond = (floor: (floors: Floors) => number) => (floors: Floors) => 1000 / floor(floors);
 
 /** Converts a floor from milliseconds to seconds. */
 export const inSeconds = (floor: (floors: Floors) => number) => (floors: Floors) => floor(floors) / 1000;

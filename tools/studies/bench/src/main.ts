@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import { outputFile, runTool, toolCommand } from '@secagg/sandbox/command-line';
 import { writeJson } from '@secagg/sandbox/report';
 import { machine, machineLine } from '@secagg/testbed/measure';
-import { measureVerifyMs } from '@secagg/testbed/pace';
 import { Bench, type Note } from './bench';
 import { type Benchmark } from './benchmark';
 import { figures } from './figures';
@@ -56,7 +55,7 @@ async function measure(bench: Bench, figure: Benchmark, only: string | undefined
   if (only === figure.name || !figure.alone) {
     const referenceCost = 'reference' in figure ? await measureReference(bench, figure.reference) : undefined;
     const value = await figure.measure(bench);
-    return createResult(figure, value, () => getFloors(bench.verifyMs ?? measureVerifyMs()), referenceCost);
+    return createResult(figure, value, () => getFloors(bench.verifyMs as number), referenceCost);
   }
   const args = ['--only', figure.name, ...(bench.scripts.profiles ? ['--profile', bench.scripts.profiles] : [])];
   const { results, notes } = measureInSubprocess<{ results: Result[]; notes: Note[] }>(self, args);

@@ -1,6 +1,6 @@
 import { figures } from './figures';
 import { type Floors } from './floors';
-import { createResult, judge } from './targets';
+import { createResult, getUnit, judge } from './targets';
 
 const createFloors = (slowdown: number): Floors => ({
   sign: 0.03125 * slowdown,
@@ -10,6 +10,8 @@ const createFloors = (slowdown: number): Floors => ({
   hash: 0.5 * slowdown,
   copy: 0.03125 * slowdown,
   allocate: 0.5 * slowdown,
+  parse: 4 * slowdown,
+  measureInsert: () => 0.0625 * slowdown,
 });
 
 function measure(name: string, value: number, slowdown = 1) {
@@ -64,7 +66,32 @@ it('does not relax the memory target on a slow machine', () => {
   expect(judge(result)).toBe('MISSED');
 });
 
-it('prefers larger values for a rate', () => {
-  const verdicts = [999, 1000, 2000].map((rate) => judge(measure('ingest_http_per_s', rate), true));
-  expect(verdicts).toEqual(['MISSED', 'target', 'stretch']);
+it('relaxes every limit on time on a slow machine', () => {
+  const times = figures.map(({ name }) => name).filter((name) => ['ms', 's'].includes(getUnit(name)));
+  expect(times).toContain('rank_p99_ms');
+  expect(times.filter((name) => measure(name, 0, 2).target <= measure(name, 0, 1).target)).toEqual([]);
+});
+
+it('does not scale the fixed delay of a vector round', () => {
+  const [fast, slow] = [measure('vector_pad_d100000_round_s', 7), measure('vector_pad_d100000_round_s', 8, 2)];
+  expect(slow.ratio).toBeCloseTo(fast.ratio as number);
+  expect(slow.target - 6).toBeCloseTo(2 * (fast.target - 6));
+});
+
+describe('the ingest rate', () => {
+  const name = 'ingest_http_per_s';
+  const { target, stretch } = measure(name, 0);
+
+  it('prefers larger values', () => {
+    const verdicts = [target - 1, target, stretch].map((rate) => judge(measure(name, rate), true));
+    expect(verdicts).toEqual(['MISSED', 'target', 'stretch']);
+  });
+
+  it('has a lower limit on a slow machine', () => expect(measure(name, 0, 2).target).toBeCloseTo(target / 2));
+
+  it('has a lower limit on a slow disk', () => {
+    const benchmark = figures.find((figure) => figure.name === name) as (typeof figures)[number];
+    const floors = { ...createFloors(1), measureInsert: () => 1 };
+    expect(createResult(benchmark, 0, () => floors).target).toBeLessThan(target / 2);
+  });
 });

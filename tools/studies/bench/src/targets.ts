@@ -1,14 +1,13 @@
 /** Turns a measurement into a result with the targets that apply on this machine, and judges the result. */
 import { type Floors } from './floors';
 
-/** A lower bound from the cost of the unavoidable operations, in the benchmark's unit. */
+/** The result that the unavoidable operations alone would have, in the benchmark's unit. */
 export type Floor = (floors: Floors) => number;
 
-/** Targets in the benchmark's unit. The floor, if there is one, is only displayed. */
+/** Targets in the benchmark's unit, for results that do not depend on the speed of the machine. */
 interface AbsoluteTargets {
   readonly target: number;
   readonly stretch: number;
-  readonly floor?: Floor;
 }
 
 /** Targets as multiples of the floor, so that they do not depend on the speed of the machine. */
@@ -16,6 +15,8 @@ interface RelativeTargets {
   readonly targetRatio: number;
   readonly stretchRatio: number;
   readonly floor: Floor;
+  /** A fixed wait that the result includes, in the benchmark's unit. The ratios apply to the rest of the result. */
+  readonly delay?: number;
 }
 
 /** Targets as multiples of another benchmark's result, which takes the place of the floor. */
@@ -36,9 +37,9 @@ export interface Result {
   /** `target` and `stretch` always have the same unit as `value`. */
   readonly target: number;
   readonly stretch: number;
-  /** The lower bound on this machine, measured in the same run. */
+  /** The floor on this machine, measured in the same run. */
   readonly floor?: number;
-  /** `value`, `target` and `stretch` divided by `floor`. Present if the benchmark is judged by this ratio. */
+  /** `value`, `target` and `stretch`, without any fixed delay, divided by `floor`. */
   readonly ratio?: number;
   readonly target_ratio?: number;
   readonly stretch_ratio?: number;
@@ -62,18 +63,17 @@ export function createResult(
   referenceCost: number = NaN,
 ): Result {
   const measured = { name: benchmark.name, value, unit: getUnit(benchmark.name) };
-  if ('target' in benchmark) {
-    const { target, stretch, floor } = benchmark;
-    return { ...measured, target, stretch, ...(floor && { floor: floor(getFloors()) }), checked: true };
-  }
+  if ('target' in benchmark)
+    return { ...measured, target: benchmark.target, stretch: benchmark.stretch, checked: true };
   const { targetRatio, stretchRatio } = benchmark;
   const floor = 'reference' in benchmark ? referenceCost * getFloors().verify : benchmark.floor(getFloors());
+  const delay = 'reference' in benchmark ? 0 : (benchmark.delay ?? 0);
   return {
     ...measured,
-    target: targetRatio * floor,
-    stretch: stretchRatio * floor,
+    target: delay + targetRatio * floor,
+    stretch: delay + stretchRatio * floor,
     floor,
-    ratio: value / floor,
+    ratio: (value - delay) / floor,
     target_ratio: targetRatio,
     stretch_ratio: stretchRatio,
     checked: true,

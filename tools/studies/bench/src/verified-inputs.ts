@@ -1,20 +1,21 @@
 /** The benchmarks of verified inputs: 300 routers with a 3-of-7 committee, compared with a Prio3 client. */
 import { type Bench } from './bench';
-import { inSeconds, memberFloor } from './floors';
+import { inSeconds, memberFloor, routerFloor } from './floors';
 import { measurePrio3 } from './prio3';
 import { simulated, timesFloor } from './benchmark';
 
-/** `streamWords` is the length of a piece's keystream to confirm a proof, plus its length to compute the answer. */
+/** A piece's keystream has `proofWords` words to create or confirm a proof, and `answerWords` to compute the answer. */
 const SIZES = [
-  { dimension: 240, routerMs: 10, uploadBytes: 30_000, streamWords: 3193 + 1737 },
-  { dimension: 1025, routerMs: 25, uploadBytes: 80_000, streamWords: 9641 + 7390 },
+  { dimension: 240, uploadBytes: 30_000, proofWords: 3193, answerWords: 1737 },
+  { dimension: 1025, uploadBytes: 80_000, proofWords: 9641, answerWords: 7390 },
 ];
 
-export const verifiedInputBenchmarks = SIZES.flatMap(({ dimension, routerMs, uploadBytes: upload, streamWords }) => {
+export const verifiedInputBenchmarks = SIZES.flatMap(({ dimension, uploadBytes: upload, proofWords, answerWords }) => {
   const args = ['--routers', '300', '--dimension', String(dimension), '--check', 'requests'];
-  const memberTargets = timesFloor(4, 2, inSeconds(memberFloor(300, streamWords)));
+  const routerTargets = timesFloor(16, 8, routerFloor(proofWords));
+  const memberTargets = timesFloor(4, 2, inSeconds(memberFloor(300, proofWords + answerWords)));
   return [
-    simulated(`verified_router_d${dimension}_ms`, args, 'build_cpu_ms', { target: routerMs, stretch: routerMs / 2 }),
+    simulated(`verified_router_d${dimension}_ms`, args, 'build_cpu_ms', routerTargets),
     simulated(`verified_upload_d${dimension}_bytes`, args, 'upload_bytes', { target: upload, stretch: upload }),
     simulated(`verified_member_cpu_n300_d${dimension}_s`, args, 'committee_cpu_ms', memberTargets),
     {

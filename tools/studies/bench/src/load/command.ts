@@ -201,8 +201,8 @@ async function overloadPhase(
 
 async function floorPhase(cluster: HttpCluster, bytes: number, peak: number, seconds: number): Promise<Figures> {
   const http = await httpFloor(cluster.launcher, bytes, PEAK_CONNECTIONS, seconds);
-  const disk = await diskFloor(cluster.at('floor.db'), bytes, PEAK_CONNECTIONS, seconds);
-  const alone = await diskFloor(cluster.at('floor.db'), bytes, 1, seconds);
+  const disk = diskFloor(cluster.at('floor.db'), bytes, PEAK_CONNECTIONS, seconds);
+  const alone = diskFloor(cluster.at('floor.db'), bytes, 1, seconds);
   console.log(
     `floor, ${bytes} bytes each: ${http.toFixed(0)} requests per second to an empty handler, ` +
       `${disk.toFixed(0)} durable inserts per second in groups of ${PEAK_CONNECTIONS} (${alone.toFixed(0)} ungrouped)`,

@@ -20,7 +20,7 @@ export async function httpFloor(launcher: Launcher, bytes: number, connections: 
 }
 
 /** Measures durable inserts per second for the given row size, with `group` rows per transaction. */
-export async function diskFloor(path: string, bytes: number, group: number, seconds: number): Promise<number> {
+export function diskFloor(path: string, bytes: number, group: number, seconds: number): number {
   const db = new Database(path);
   try {
     db.exec('PRAGMA journal_mode = WAL');
@@ -28,12 +28,14 @@ export async function diskFloor(path: string, bytes: number, group: number, seco
     db.exec('CREATE TABLE floor (id INTEGER PRIMARY KEY, body BLOB NOT NULL)');
     const insert = db.prepare('INSERT INTO floor (body) VALUES (?)');
     const body = Buffer.alloc(bytes, 7);
-    const commit = (): void => {
+    const startedMs = performance.now();
+    let rows = 0;
+    for (; performance.now() - startedMs < 1000 * seconds; rows += group) {
       db.exec('BEGIN IMMEDIATE');
       for (let i = 0; i < group; i++) insert.run([body]);
       db.exec('COMMIT');
-    };
-    return group * (await measureRate(commit, seconds));
+    }
+    return rows / ((performance.now() - startedMs) / 1000);
   } finally {
     db.close();
     for (const suffix of ['', '-wal', '-shm']) rmSync(path + suffix, { force: true });
