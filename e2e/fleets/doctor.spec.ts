@@ -109,7 +109,7 @@ it.each<[string, () => Record<string, string>, string, RegExp]>([
     'coordinator_not_secagg',
     /is not a coordinator/,
   ],
-  // A party that cannot prove its membership cannot read the roster, so the doctor cannot tell these two cases apart.
+  // Only members can read the roster, so the doctor reports the same fault for a wrong key and an unknown name.
   [
     'the key of another router',
     () => ({ SECAGG_IDENTITY_KEY_FILE: unsealedKey }),

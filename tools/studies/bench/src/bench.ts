@@ -50,7 +50,7 @@ export class Bench {
     return figures;
   }
 
-  /** Runs a measurement, and sets `verifyMs` to the mean of the samples that were taken meanwhile. */
+  /** Samples the processor's speed during a measurement, and sets `verifyMs` to the mean of the samples. */
   async sampleSpeed<T>(measure: () => T | Promise<T>): Promise<T> {
     const times = [measureVerifyMs()];
     const timer = setInterval(() => times.push(measureVerifyMs()), SAMPLE_EVERY_MS);

@@ -38,7 +38,7 @@ export function simulated(
   return { name, ...targets, measure: (bench) => bench.simulate(args)[metric] / divisor };
 }
 
-/** Defines a benchmark that runs in a fresh process, which samples the processor's speed meanwhile. */
+/** Defines a benchmark that runs in a fresh process. Its floor uses the processor's speed during the run. */
 export const isolated = (
   name: string,
   targets: Targets & Pick<Benchmark, 'rising'>,

@@ -59,7 +59,7 @@ const longMemberTargets = timesFloor(1.8, 1.2, inSeconds(memberFloor(300, 4096))
 const accumulationTargets = timesFloor(30, 15, ({ copy }) => 0.4375 * copy);
 /** The members share the cores after the round closes. */
 const closeTargets = timesFloor(6, 2.5, inSeconds(inParallel(memberFloor(MEMBERS * 300, 1025))));
-/** A rate is a fraction of its floor. On average, half of the sender's 96 contributions share a transaction. */
+/** A rate is a fraction of its floor. The floor assumes that half of the sender's 96 connections share a commit. */
 const ingestTargets = { ...timesFloor(0.25, 0.5, perSecond(ingestFloor(10_000, 48))), rising: true } as const;
 /** No library does the work of these two benchmarks, so parsing a fixed amount of JSON takes the place of the floor. */
 const loopBlockTargets = timesFloor(4, 1.5, jsonFloor(1_000_000));
