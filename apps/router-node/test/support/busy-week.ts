@@ -1,6 +1,6 @@
 /** Simulates a week of steady traffic and a round every six hours, through the real observation service. */
 import { randomBytes } from 'node:crypto';
-import { readdirSync, statSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
@@ -9,6 +9,7 @@ import { LocalFleet, type RoundState } from '@secagg/protocol';
 import { defaultFields } from '@secagg/schema';
 import { configSchema } from '../../src/config';
 import { openFeatures } from '../../src/features/worker';
+import { OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
 import { observationSettings } from '../../src/worker/observations/messages';
 import { ObservationService } from '../../src/worker/observations/observation-service';
 
@@ -23,8 +24,23 @@ interface RoundRecord {
   readonly expectedRate: number;
   readonly observations: number;
   readonly samplingRate: number;
+  /** The number of stored rows when the round began. */
+  readonly waiting: number;
+  /** The size of the files, which is the most space that the store has needed so far. */
   readonly diskMb: number;
+  /** The part of the database that is still in use after the round. */
+  readonly retainedMb: number;
+  /** The largest resident set during the round's period. */
   readonly memoryMb: number;
+}
+
+/** Reads the size of the pages in use from a checkpointed database's header (https://sqlite.org/fileformat.html). */
+function readUsedBytes(path: string): number {
+  const [file, header] = [openSync(path, 'r'), Buffer.alloc(100)];
+  readSync(file, header);
+  closeSync(file);
+  const [pageSize, pages, freePages] = [header.readUInt16BE(16), header.readUInt32BE(28), header.readUInt32BE(36)];
+  return (pages - freePages) * pageSize;
 }
 
 /**
@@ -94,9 +110,12 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
 
   const records: RoundRecord[] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    for (let step = 0; step < STEPS_PER_ROUND; step++)
+    let memoryBytes = 0;
+    for (let step = 0; step < STEPS_PER_ROUND; step++) {
       await sendStep(round + step / STEPS_PER_ROUND < CHANGE_ROUND + 0.5 ? 20 : 2);
-    const { sampling } = await service.status();
+      memoryBytes = Math.max(memoryBytes, process.memoryUsage.rss());
+    }
+    const { sampling, waiting } = await service.status();
     const { key } = fleet.announce(plan, announcedAtMs);
     const { verified } = fleet.coordinator.state.rounds.get(key) as RoundState;
     fleet.coordinator.state.rounds.delete(key);
@@ -109,8 +128,10 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
       expectedRate: round < CHANGE_ROUND ? 0.95 : round === CHANGE_ROUND ? 0.725 : 0.5,
       observations,
       samplingRate: sampling.rate,
+      waiting,
       diskMb: readdirSync(dataDir).reduce((sum, name) => sum + statSync(join(dataDir, name)).size, 0) / 2 ** 20,
-      memoryMb: process.memoryUsage.rss() / 2 ** 20,
+      retainedMb: readUsedBytes(join(dataDir, OBSERVATIONS_FILE)) / 2 ** 20,
+      memoryMb: memoryBytes / 2 ** 20,
     });
   }
   await service.close();
@@ -118,7 +139,7 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
 }
 
 /** Returns the largest value of the last two days, divided by the largest value of the second and third days. */
-export function measureGrowth(records: readonly RoundRecord[], metric: 'diskMb' | 'memoryMb'): number {
+export function measureGrowth(records: readonly RoundRecord[], metric: 'diskMb' | 'retainedMb' | 'memoryMb'): number {
   const peak = (from: number, to: number) => Math.max(...records.slice(from, to).map((record) => record[metric]));
   return peak(20, 28) / peak(4, 12);
 }
