@@ -10,6 +10,7 @@ import {
   type PartyId,
   type Role,
 } from '@secagg/schema';
+import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import {
   askToEnrol,
@@ -119,7 +120,7 @@ describe('an invitation', () => {
 
   it('is rejected as malformed for arbitrary text', () => {
     const text = fc.oneof(
-      fc.string({ unit: 'binary' }),
+      fc.string({ unit: codePoint }),
       fc.base64String().map((rest) => `secagg1-${rest}`),
     );
     fc.assert(

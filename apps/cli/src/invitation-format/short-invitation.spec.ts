@@ -2,6 +2,7 @@ import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
 import { invitationText, invite } from '@secagg/protocol';
 import { clusterHash, partyId } from '@secagg/schema';
+import { codePoint } from '@secagg/test-support/code-point';
 import fc from 'fast-check';
 import { formatShortInvitation, parseAnyInvitation } from './short-invitation';
 
@@ -15,7 +16,7 @@ const createToken = (cluster: string, organisation = 'demo') => {
 const short = formatShortInvitation(createToken('ab'.repeat(32)));
 
 it('expands to the same signed token as the long form', () => {
-  const name = fc.string({ minLength: 1, maxLength: 20, unit: 'binary' });
+  const name = fc.string({ minLength: 1, maxLength: 20, unit: codePoint });
   const terms = [fc.stringMatching(/^[0-9a-f]{16,64}$/), name, fc.option(name)] as const;
   const property = fc.property(...terms, (cluster, organisation, clusterName) => {
     const token = { ...createToken(cluster, organisation), ...(clusterName && { cluster_name: clusterName }) };

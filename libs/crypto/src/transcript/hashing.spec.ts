@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import { domainHash, domainMessage, type HashPart } from './hashing';
 
@@ -18,7 +19,7 @@ function encodeByDefinition(label: string, parts: readonly HashPart[]): Buffer {
 
 const part = fc.oneof(
   fc.uint8Array({ maxLength: 80 }),
-  fc.string({ unit: 'binary' }),
+  fc.string({ unit: codePoint }),
   fc.maxSafeNat(),
   // Generate long parts as well, to exercise the streaming path.
   fc.integer({ min: 2000, max: 2100 }).map((length) => new Uint8Array(length).fill(length)),

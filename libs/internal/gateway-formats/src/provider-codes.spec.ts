@@ -1,4 +1,5 @@
 /** Checks that spans and LiteLLM rows apply the providers' finish reasons and error types alike. */
+import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import { buildSpan, type Scalar } from '../test/spans';
 import { createAliases, NO_ALIASES } from './aliases';
@@ -150,7 +151,7 @@ describe('the counts of unknown finish reasons', () => {
   });
 
   it('have short, printable names for any input', () => {
-    const reason = fc.oneof(fc.jsonValue(), fc.string({ unit: 'binary', maxLength: 100, size: 'max' }));
+    const reason = fc.oneof(fc.jsonValue(), fc.string({ unit: codePoint, maxLength: 100, size: 'max' }));
     const property = fc.property(fc.array(reason), (reasons) => {
       for (const name of listUnknownReasons(reasons) ?? []) expect(name).toMatch(/^[ -~]{1,40}$/);
     });

@@ -1,4 +1,5 @@
 import { decode, encode, rfc8949EncodeOptions } from 'cborg';
+import { codePoint } from '@secagg/test-support/code-point';
 import fc from 'fast-check';
 import { SecaggError } from '../problems';
 import { decodeCanonical, encodeCanonical, Encoded, itemsIn, viewCanonical } from './canonical-cbor';
@@ -18,7 +19,7 @@ const value = fc.letrec((tie) => ({
   any: fc.oneof(
     { depthSize: 'small' },
     fc.maxSafeInteger().map((n) => (Object.is(n, -0) ? 0 : n)),
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: codePoint }),
     fc.string({ maxLength: 60 }),
     fc.boolean(),
     fc.constant(null),

@@ -1,3 +1,4 @@
+import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import { SecaggError } from '../problems';
 import {
@@ -75,7 +76,7 @@ describe('keys', () => {
 
   it('orders keys like the default sort', () => {
     fc.assert(
-      fc.property(fc.array(fc.string({ unit: 'binary' })), (keys) => {
+      fc.property(fc.array(fc.string({ unit: codePoint })), (keys) => {
         expect([...keys].sort(compareKeys)).toEqual([...keys].sort());
       }),
     );

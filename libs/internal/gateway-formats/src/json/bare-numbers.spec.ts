@@ -1,3 +1,4 @@
+import { codePoint } from '@secagg/test-support/code-point';
 import * as fc from 'fast-check';
 import { BareNumbers } from './bare-numbers';
 
@@ -31,7 +32,7 @@ it.each([
 
 it('leaves valid JSON unchanged for any chunk sizes', () => {
   fc.assert(
-    fc.property(fc.json({ stringUnit: 'binary' }), fc.array(fc.integer({ min: 1, max: 9 })), (text, sizes) => {
+    fc.property(fc.json({ stringUnit: codePoint }), fc.array(fc.integer({ min: 1, max: 9 })), (text, sizes) => {
       expect(through(text, sizes)).toBe(text);
     }),
   );

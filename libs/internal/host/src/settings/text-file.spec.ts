@@ -1,3 +1,4 @@
+import { codePoint } from '@secagg/test-support/code-point';
 import fc from 'fast-check';
 import { parseJsonFile } from './text-file';
 import { InvalidValueError } from './text-value';
@@ -36,7 +37,7 @@ describe('duplicate keys', () => {
 
   it('finds a duplicate after any value', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), fc.json({ maxDepth: 4 }), (key, value) => {
+      fc.property(fc.string({ unit: codePoint }), fc.json({ maxDepth: 4 }), (key, value) => {
         const literal = JSON.stringify(key);
         expect(() => parse(`[{${literal}: ${value}, ${literal}: 0}]`)).toThrow(' twice, at line 1, column 3 and ');
       }),
@@ -58,7 +59,7 @@ describe('nesting', () => {
 describe('arbitrary input', () => {
   it('agrees with JSON.parse on serialized values', () => {
     fc.assert(
-      fc.property(fc.json({ maxDepth: 6, stringUnit: 'binary' }), (text) => {
+      fc.property(fc.json({ maxDepth: 6, stringUnit: codePoint }), (text) => {
         expect(parse(text)).toEqual(JSON.parse(text));
       }),
       runs,
