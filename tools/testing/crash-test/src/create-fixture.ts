@@ -47,7 +47,8 @@ export async function createFixture(
   const proxy = await TestProxy.start(async (proxied) => {
     fixture.witness.onRequest(proxied);
     const origin = fixture.subjects.get('coordinator')?.url;
-    if (origin === undefined) return undefined;
+    const isStarved = [...fixture.starved].some((round) => proxied.path.endsWith(`/rounds/${round}/votes`));
+    if (origin === undefined || isStarved) return undefined;
     const answer = await forwardRequest(proxied, origin);
     fixture.witness.onResponse(proxied, answer);
     return answer;

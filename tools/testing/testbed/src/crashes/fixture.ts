@@ -86,6 +86,8 @@ export function createEmptyFixture<S extends Subject>(
     witness: new Witness(fail),
     backlog: new Backlog(),
     rounds: new Map<number, FinishedRound>(),
+    /** The rounds that must remain undecided. Late votes would decide them while the final checks run. */
+    starved: new Set<number>(),
     /** The participation state that each node last reported for each round. */
     participations: new Map<string, Map<number, string>>(),
     node: (id: string): RouterNodeClient | undefined => {

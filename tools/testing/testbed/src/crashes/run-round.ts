@@ -140,6 +140,7 @@ const untilFinal = ({ coordinator, fleet, subjects }: Fixture, round: number): P
 /** Takes down enough members to prevent a decision, until the coordinator gives up on the round. */
 async function starve(fixture: Fixture, round: number): Promise<void> {
   const away = fixture.fleet.members.slice(0, 2);
+  fixture.starved.add(round);
   await Promise.all(away.map((id) => subject(fixture, id).kill()));
   try {
     await untilFinal(fixture, round);
