@@ -261,8 +261,9 @@ function computeEvidence(
     // Use successes minus half the count, because its noise is independent of the noise on the count.
     const excess = noisy.sum - noisy.count / 2;
     const excessVariance = Math.max(0, noisy.sumVariance - noisy.covariance + noisy.countVariance / 4);
-    if (likely > 0 && (excessVariance > 0 || noisy.count > 0)) {
-      const variance = excessVariance + likely * requestVariance + (chance - 0.5) ** 2 * requests.variance[key];
+    const variance = excessVariance + likely * requestVariance + (chance - 0.5) ** 2 * requests.variance[key];
+    // The variance underflows to zero if the weight of an old round has almost decayed.
+    if (likely > 0 && variance > 0 && (excessVariance > 0 || noisy.count > 0)) {
       precision[key] += (likely * likely) / variance;
       sum += (likely * excess) / variance;
     }

@@ -134,6 +134,12 @@ it('returns finite distributions for arbitrary noisy sums', () =>
     { numRuns: 200 },
   ));
 
+it('ignores a count that is too small to have a variance', () => {
+  const predict = (count: number) =>
+    predictFromOtherPairs([makePair('a', 's', { noisy: noisySums(count, 0, 0, 0) }), makePair('b', 's')], PRIOR);
+  expect(predict(Number.MIN_VALUE)).toEqual(predict(0));
+});
+
 it('handles hundreds of models', () => {
   const keys = names('m', 300).flatMap((model, i) => names('t', 5).map((task) => makeExactPair(model, task, i, 0.8)));
   const found = predictFromOtherPairs(keys, PRIOR);
