@@ -5,7 +5,11 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { main } from 'assemblyscript/asc';
+import { setFlagsFromString } from 'node:v8';
+
+// The compiler is itself a large WebAssembly module, and V8 would spend more time optimising it than running it.
+for (const flag of ['--no-wasm-tier-up', '--no-wasm-dynamic-tiering']) setFlagsFromString(flag);
+const { main } = await import('assemblyscript/asc');
 
 const library = join(import.meta.dirname, '../../libs/crypto');
 const sources = ['rlwe', 'pad', 'proof'].map((name) => join(library, `assembly/${name}.ts`));
