@@ -10,12 +10,13 @@ WORKDIR /src
 COPY package.json package-lock.json ./
 # `npm ci` runs the `prepare` script of package.json.
 COPY tools/prepare.mjs ./tools/
-RUN npm ci --no-audit --no-fund
+COPY tools/build/omit-test-packages.mjs ./tools/build/
+RUN node tools/build/omit-test-packages.mjs && npm ci --no-audit --no-fund
 COPY . .
 # Every image contains the whole `secagg` package. The main.js symlink selects the entry point.
 # Remove libsodium's prebuilt binaries for non-Linux platforms, which saves 20 MB.
 RUN node tools/run.mjs workspace:programs \
-  && npm ci --omit=dev --no-audit --no-fund \
+  && npm prune --omit=dev --no-audit --no-fund \
   && rm -rf node_modules/sodium-native/prebuilds/[!l]* \
   && find dist -name '*.map' -delete \
   && for program in apps/coordinator apps/router-node apps/parent tools/cli; do \

@@ -1,8 +1,10 @@
 /** Builds every image in deploy/docker/Dockerfile, and runs the fleet in deploy/compose until it publishes a round. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createClusterHash } from '@secagg/schema';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
-import { findExecutable } from '../src/files';
+import { findExecutable, workspace } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';
 import { createBaseImage } from './support/base-image';
 import { Buildah } from './support/buildah';
@@ -44,6 +46,16 @@ jest.setTimeout(1_500_000);
     expect(await buildah.run('run', '--isolation', 'chroot', container, '--', ...Entrypoint, ...args)).toContain(
       output,
     );
+  });
+
+  it('contains no development dependencies', async () => {
+    const { root } = await buildah.createContainer('secagg/secagg');
+    const { packages } = JSON.parse(readFileSync(join(workspace, 'package-lock.json'), 'utf8')) as {
+      packages: Record<string, { dev?: boolean }>;
+    };
+    const installed = Object.keys(packages).filter((path) => existsSync(join(root, 'app', path)));
+    expect(installed).toContain('node_modules/express');
+    expect(installed.filter((path) => packages[path].dev)).toEqual([]);
   });
 
   it('lets a user that the platform chooses write to the data directory', async () => {
