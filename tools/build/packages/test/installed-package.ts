@@ -32,6 +32,29 @@ export async function packWorkspace(destination: string): Promise<string> {
   return join(destination, tarball.filename);
 }
 
+/**
+ * Copies the workspace's last commit, and returns the copy's git URL.
+ * @param omitTestPackages npm installs every development dependency before it builds a package from git. Omitting
+ * those that only tests and checks use saves most of that time.
+ */
+export async function cloneWorkspace(directory: string, { omitTestPackages = false } = {}): Promise<string> {
+  const clone = join(directory, 'repository');
+  // npm clones the repository three times, so omit the history.
+  await run(directory, 'git', 'clone', '--quiet', '--depth=1', `file://${workspace}`, clone);
+  if (omitTestPackages) {
+    await run(clone, process.execPath, join(workspace, 'tools/build/omit-test-packages.mjs'));
+    const settings = [
+      'user.name=Test',
+      'user.email=test@example.com',
+      'commit.gpgSign=false',
+      'maintenance.auto=false',
+    ];
+    const options = settings.flatMap((setting) => ['-c', setting]);
+    await run(clone, 'git', ...options, 'commit', '--quiet', '--message=Omit the test packages', 'package.json');
+  }
+  return `git+file://${clone}`;
+}
+
 /** Creates a project that depends on a tarball or git URL, and returns the project's path. */
 export async function createProject(project: string, source: string): Promise<string> {
   mkdirSync(project);

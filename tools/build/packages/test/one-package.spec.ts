@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { litellmProgram } from '@secagg/sandbox/litellm';
 import { workspace } from './examples';
-import { createProject, packWorkspace, run, SMALL_DEMO } from './installed-package';
+import { cloneWorkspace, createProject, packWorkspace, run, SMALL_DEMO } from './installed-package';
 import { followComparisonGuide, followRoutingGuide } from './litellm-guide';
 
 jest.setTimeout(1_500_000);
@@ -20,9 +20,9 @@ const listPrograms = (project: string): string[] =>
 const projects = { tarball: '', git: '' };
 beforeAll(async () => {
   projects.tarball = await createProject(join(directory, 'packed'), await packWorkspace(directory));
-  // npm clones the repository three times, so omit the history.
-  await run(directory, 'git', 'clone', '--quiet', '--bare', '--depth=1', `file://${workspace}`, 'secagg.git');
-  projects.git = await createProject(join(directory, 'cloned'), `git+file://${directory}/secagg.git`);
+  // git-install.scheduled.spec.ts installs the unchanged commit.
+  const url = await cloneWorkspace(directory, { omitTestPackages: true });
+  projects.git = await createProject(join(directory, 'cloned'), url);
 });
 
 it('installs all programs from git or a tarball and runs a round', async () => {
