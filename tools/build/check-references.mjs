@@ -22,8 +22,18 @@ function isValidLink([, target], path) {
   const [file, anchor] = target.split('#');
   const document = file === '' ? path : join(dirname(path), file);
   if (isFile(document)) return anchor === undefined || listHeadings(document).map(toAnchor).includes(anchor);
-  // Pages on the documentation site cannot link to directories.
-  return path.includes('/') && !path.startsWith('docs/') && isDirectory(document);
+  return isDirectory(document);
+}
+
+/** The Markdown files that build-docs.mjs turns into pages. */
+const SITE_PAGE = /^(README|CHANGELOG|CONTRIBUTING|SECURITY|docs\/.*|(examples|libs\/[^/]+)\/README)\.md$/;
+/** The other files that the site serves. */
+const SITE_ASSET = /^(docs\/.*\.(png|svg)|examples\/.*(?<!\.md))$/;
+
+/** Accepts a link whose target is on the documentation site. A missing target is reported as a broken link instead. */
+function isOnSite([, file], path) {
+  const target = join(dirname(path), file);
+  return isFile(target) ? SITE_PAGE.test(target) || SITE_ASSET.test(target) : !isDirectory(target);
 }
 
 function isValidCitation([, document, cited = '']) {
@@ -69,6 +79,7 @@ const CURRENT_PAGE = /(?<!CHANGELOG)\.md$/;
 /** Each rule has the files that it applies to, the text that it finds, a check of that text, and an error message. */
 const RULES = [
   [/\.md$/, /\]\((?![a-z]+:)([^)\s]+)\)/g, isValidLink, 'broken link'],
+  [SITE_PAGE, /\]\((?![a-z]+:)([^)#\s]+)[^)\s]*\)/g, isOnSite, 'the target is not on the documentation site'],
   [/\.md$/, PATH, ([, path]) => isFile(path) || isDirectory(path), 'no such path'],
   [CURRENT_PAGE, PROJECT_PATH, isProjectPath, 'no such path in the project'],
   [CURRENT_PAGE, SOURCE_FILE, ([, path]) => isPathSuffix(path), 'no such source file'],

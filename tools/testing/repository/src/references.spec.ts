@@ -11,6 +11,7 @@ it('reports each kind of broken reference, and no valid one', () => {
   const docs = 'docs';
   const files = {
     [`${docs}/a.md`]: '# 1. One\n[valid](#1-one) [anchor](a.md#two) [file](b.md) `docs/` `libs/none`',
+    [`${docs}/c.md`]: '[page](a.md) [other](../app/README.md) [directory](../app/src)',
     'app/README.md':
       '`src/b.ts` `src/gone` `b.ts` `gone.ts` `Service.start()` `Service.stop` `Gone.start` `Array.from`',
     'app/src/b.ts': 'class Service { start() {} }',
@@ -29,6 +30,8 @@ it('reports each kind of broken reference, and no valid one', () => {
   expect([...stderr.matchAll(/^\S+: (.*?):/gm)].map(([, message]) => message)).toEqual([
     'broken link',
     'broken link',
+    'the target is not on the documentation site',
+    'the target is not on the documentation site',
     'no such path',
     'no such path in the project',
     'no such source file',
