@@ -1,27 +1,9 @@
-/**
- * Starts every script in package.json at its smallest size. The programs are built once and then started directly,
- * because each start of Nx takes seconds. build-scripts.spec.ts tests the bootstrap that normally connects the two.
- */
-import { exec } from 'node:child_process';
-import { stripVTControlCharacters } from 'node:util';
+/** Starts the scripts in package.json at their smallest size. */
 import { SCRIPT_RUNS } from '../src/script-runs';
-import { readText, root } from '../src/tree';
+import { readText } from '../src/tree';
+import { BOOTSTRAP, run, runScript, scripts } from './run-script';
 
 jest.setTimeout(1_500_000);
-
-const { scripts } = JSON.parse(readText('package.json')) as { scripts: Record<string, string> };
-/** Matches the start of a script that runs an Nx target and then a program. */
-const BOOTSTRAP = /^node tools\/run\.mjs ([\w-]+):([\w-]+) /;
-
-/** Returns everything that the command printed. Throws if the command fails. */
-const run = (command: string): Promise<string> =>
-  new Promise((resolve, reject) => {
-    exec(command, { cwd: root, maxBuffer: 1e8 }, (error, stdout, stderr) => {
-      const output = stripVTControlCharacters(stdout + stderr);
-      if (error) reject(new Error(`${command} failed:\n${output.slice(-8000)}`));
-      else resolve(output);
-    });
-  });
 
 beforeAll(() => run('npm run build'));
 
@@ -35,6 +17,6 @@ it('names an existing Nx target in every script', async () => {
   expect(missing).toEqual([]);
 });
 
-it.each(Object.entries(SCRIPT_RUNS))('runs the %s script', async (name, { args = '', prints }) => {
-  expect(await run(`${scripts[name].replace(BOOTSTRAP, 'node ')} ${args}`)).toMatch(prints);
+it.each(Object.entries(SCRIPT_RUNS))('runs the %s script', async (name, { args, prints }) => {
+  expect(await runScript(name, args)).toMatch(prints);
 });
