@@ -158,8 +158,7 @@ const RESPONSES = {
       litellm_settings: { callbacks: ['log'], cache: true, cache_params: { type: 'local' } },
       callback_settings: { log: { callback_type: 'generic_api', endpoint, headers: {} } },
     };
-    const environment = { DEFAULT_FLUSH_INTERVAL_SECONDS: '1' };
-    return startLitellm({ folder: join(node.directory, '../litellm'), config, modules: [], environment, port });
+    return startLitellm({ folder: join(node.directory, '../litellm'), config, modules: [], port });
   }
 
   beforeAll(async () => {

@@ -70,14 +70,7 @@ import { parse } from 'yaml';
         audit: { callback_type: 'generic_api', endpoint: await listen(audit), headers: {} },
       },
     };
-    const environment = { DEFAULT_FLUSH_INTERVAL_SECONDS: '1' };
-    litellm = await startLitellm({
-      folder: join(node.directory, '../litellm'),
-      config,
-      modules: [],
-      environment,
-      port,
-    });
+    litellm = await startLitellm({ folder: join(node.directory, '../litellm'), config, modules: [], port });
     await node.waitForSummary('Switch', () => Promise.all(Array.from({ length: 4 }, sendUserCall)));
   }, 600_000);
   afterAll(async () => {

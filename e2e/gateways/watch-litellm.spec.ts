@@ -86,8 +86,7 @@ jest.setTimeout(1_200_000);
       litellm_settings: { callbacks: ['secagg'] },
       callback_settings: { secagg: { callback_type: 'generic_api', endpoint: await listen(relay), headers: {} } },
     };
-    const environment = { DEFAULT_FLUSH_INTERVAL_SECONDS: '1' };
-    litellm = await startLitellm({ folder: join(root, 'litellm'), config, modules: [], environment });
+    litellm = await startLitellm({ folder: join(root, 'litellm'), config, modules: [] });
   }
 
   async function startFleet(): Promise<void> {

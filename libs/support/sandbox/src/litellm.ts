@@ -1,8 +1,9 @@
 /** Starts a real LiteLLM proxy for tests and demos. */
-import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { devNull, homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
+import { connectToForkServer, installPreload } from './litellm-preload';
 import { ServiceProcess } from './processes';
 import { eventually } from '@secagg/test-support/wait';
 
@@ -24,20 +25,34 @@ export const deployment = (name: string, providerUrl: string, info: object = {},
   model_info: { mode: 'chat', ...info },
 });
 
-/**
- * Python runs this module before the proxy. It skips garbage collection during LiteLLM's imports and at exit, which
- * saves a third of the CPU time of a short run. Collection works as usual while the proxy serves requests.
- */
-const SITE_CUSTOMIZE = `import atexit, gc
-gc.disable()
-try:
-    import litellm.proxy.proxy_server
-finally:
-    gc.freeze()
-    gc.unfreeze()  # Moves all objects to the oldest generation.
-    gc.enable()
-atexit.register(gc.freeze)
-`;
+/** Stops the SDKs of AWS and Google from searching for credentials in a metadata service or in the user's files. */
+export const NO_CLOUD_DISCOVERY = {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull,
+  NO_GCE_CHECK: 'true',
+};
+
+const COMMON_ENVIRONMENT = {
+  // Prevent all requests to other machines.
+  ...NO_CLOUD_DISCOVERY,
+  LITELLM_OFFLINE_MODE: 'true',
+  LITELLM_LOCAL_MODEL_COST_MAP: 'True',
+  LITELLM_LOCAL_ANTHROPIC_BETA_HEADERS: 'True',
+  LITELLM_LOCAL_POLICY_TEMPLATES: 'true',
+  LITELLM_LOCAL_BLOG_POSTS: 'True',
+  LITELLM_LOCAL_AUTOROUTER_PRESETS: 'True',
+  LITELLM_TELEMETRY: 'False',
+  // The proxy listens only on the loopback interface, in front of a mock provider.
+  LITELLM_DANGEROUSLY_PERMIT_WEAK_OR_UNSET_MASTER_KEY: 'true',
+  // LiteLLM's built-in log sends a batch every 5 s by default.
+  DEFAULT_FLUSH_INTERVAL_SECONDS: '1',
+  // LiteLLM formats several tracebacks for each failed call, which is faster without column positions.
+  PYTHONNODEBUGRANGES: '1',
+};
+
+/** The variables that are known to be read only after LiteLLM's import, so that a forked proxy can set them. */
+const LATE_VARIABLE = /^(ROUTER_NODE_\w+|LITELLM_RATE_LIMIT_WINDOW_SIZE)$/;
 
 export interface LitellmOptions {
   /** The directory for the configuration. It is created if necessary. */
@@ -46,6 +61,7 @@ export interface LitellmOptions {
   readonly config: object;
   /** Python files to copy next to the configuration. */
   readonly modules: readonly string[];
+  /** A variable that does not match `LATE_VARIABLE` makes the start much slower, because LiteLLM is imported again. */
   readonly environment?: Readonly<Record<string, string>>;
   readonly workers?: number;
   /** By default, the proxy listens on any free port. */
@@ -56,6 +72,7 @@ export interface Litellm {
   readonly url: string;
   /** The proxy's output so far. */
   readonly lines: readonly string[];
+  /** Controls the proxy. On Linux, its `pid` may be that of a stand-in (litellm-preload.ts). */
   readonly process: ServiceProcess;
 }
 
@@ -64,10 +81,11 @@ export interface Litellm {
  * @throws if LiteLLM is not installed or exits during startup
  */
 export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
-  const { folder, config, modules, environment, workers = 1 } = options;
+  const { folder, config, modules, environment = {}, workers = 1 } = options;
   if (litellmProgram === undefined) throw new Error('LiteLLM is not installed: run .ci/install-programs');
-  mkdirSync(join(folder, 'modules'), { recursive: true });
-  writeFileSync(join(folder, 'modules/sitecustomize.py'), SITE_CUSTOMIZE);
+  const preload = installPreload(folder);
+  const canFork = process.platform === 'linux' && Object.keys(environment).every((name) => LATE_VARIABLE.test(name));
+  const forkServer = canFork ? await connectToForkServer(litellmProgram, COMMON_ENVIRONMENT) : {};
   for (const module of modules) copyFileSync(module, join(folder, basename(module)));
   const configFile = join(folder, 'config.yaml');
   writeFileSync(configFile, JSON.stringify(config));
@@ -81,21 +99,7 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
     onLine: (line) => lines.push(line),
     script: configFile,
     wrap: () => [litellmProgram, ...args],
-    environment: {
-      HOME: folder,
-      PYTHONPATH: join(folder, 'modules'),
-      // Prevent all requests to other machines.
-      LITELLM_OFFLINE_MODE: 'true',
-      LITELLM_LOCAL_MODEL_COST_MAP: 'True',
-      LITELLM_LOCAL_ANTHROPIC_BETA_HEADERS: 'True',
-      LITELLM_LOCAL_POLICY_TEMPLATES: 'true',
-      LITELLM_LOCAL_BLOG_POSTS: 'True',
-      LITELLM_LOCAL_AUTOROUTER_PRESETS: 'True',
-      LITELLM_TELEMETRY: 'False',
-      // The proxy listens only on the loopback interface, in front of a mock provider.
-      LITELLM_DANGEROUSLY_PERMIT_WEAK_OR_UNSET_MASTER_KEY: 'true',
-      ...environment,
-    },
+    environment: { ...COMMON_ENVIRONMENT, ...preload, ...forkServer, ...environment },
   });
   const url = `http://127.0.0.1:${port}`;
   const isReady = async () => {

@@ -1,5 +1,4 @@
 /** Describes model calls independently of the library that makes them, and serves them from a mock provider. */
-import { devNull } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Behaviour, startProvider } from '@secagg/sandbox/provider';
 import { type CloudResponse, startCloudProvider } from './cloud-provider';
@@ -50,14 +49,6 @@ export interface Script extends Connection {
 }
 
 export const formatPrompt = (index: number): string => `scripted-call-${index}.`;
-
-/** Stops the SDKs of AWS and Google from searching for credentials in a metadata service or in the user's files. */
-export const NO_CLOUD_DISCOVERY = {
-  AWS_EC2_METADATA_DISABLED: 'true',
-  AWS_CONFIG_FILE: devNull,
-  AWS_SHARED_CREDENTIALS_FILE: devNull,
-  NO_GCE_CHECK: 'true',
-};
 
 export interface ScriptedProviders extends Pick<Script, 'providerUrl' | 'cloudUrl'> {
   /** How many requests of each call have arrived. */

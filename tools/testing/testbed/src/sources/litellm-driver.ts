@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { HOOK_CALLBACK, type Litellm, startLitellm } from '@secagg/sandbox/litellm';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { NO_CLOUD_DISCOVERY, type Script } from './calls';
+import { type Script } from './calls';
 
 const HOOK = join(__dirname, '../../../../../deploy/litellm/secagg_router.py');
 const INGEST_PATH = '/v1/ingest/litellm';
@@ -26,12 +26,7 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
     proxy = await startLitellm({
       folder,
       modules: [script.hookFile ?? HOOK],
-      environment: {
-        ...NO_CLOUD_DISCOVERY,
-        ROUTER_NODE_URL: relayUrl,
-        ROUTER_NODE_TIMEOUT_MS: '60000',
-        DEFAULT_FLUSH_INTERVAL_SECONDS: '1',
-      },
+      environment: { ROUTER_NODE_URL: relayUrl, ROUTER_NODE_TIMEOUT_MS: '60000' },
       config: {
         model_list: listDeployments(script),
         router_settings: { num_retries: 0, disable_cooldowns: true },
