@@ -14,12 +14,17 @@ import { makePlan } from './plan';
 import { startRound } from './run-round';
 
 const FLEET = ['--routers', '3', '--committee', '3', '--threshold', '2', '--min-participants', '3'];
-/** The number of calls per task and model at each of the two training gateways. */
-const TRAINING_CALLS = 100;
 /** The number of calls for `best` per task at the third gateway, which has no history of its own. */
 const EVALUATION_CALLS = 50;
 const CONCURRENCY = 16;
 const TARGET_SHARE = 0.9;
+
+interface Training {
+  /** The number of calls per task and model at each of the two training gateways. */
+  readonly calls: number;
+  /** The privacy cost of the round. Fewer calls need a larger value to stand out from the noise. */
+  readonly epsilon: number;
+}
 
 const SPECIALISTS = { writing: 'poet', code_generation: 'coder' } as const;
 type Task = keyof typeof SPECIALISTS;
@@ -63,8 +68,12 @@ function createProvider(): (call: ProviderCall) => string | number {
  * Returns the exit status: 0 if at least 90% of the calls for `best` went to the right model for their task.
  * @param callback the path of deploy/litellm/secagg_router.py
  */
-export async function runGateways(callback: string, { scripts, print }: ToolContext): Promise<number> {
-  const options = parseOptions(FLEET);
+export async function runGateways(
+  callback: string,
+  { scripts, print }: ToolContext,
+  training: Training = { calls: 100, epsilon: 1 },
+): Promise<number> {
+  const options = parseOptions([...FLEET, '--epsilon', String(training.epsilon)]);
   const rows = MODELS.flatMap((model) =>
     [...TASKS, 'general'].map((task) => ({ model, task, success: true, latency_s: 1, cost_usd: 0, tokens: 1 })),
   );
@@ -86,7 +95,7 @@ export async function runGateways(callback: string, { scripts, print }: ToolCont
     print('started a LiteLLM proxy for each node');
 
     const [newcomer, ...teachers] = [...gateways].reverse();
-    const trainingCalls = TASKS.flatMap((task) => MODELS.flatMap((model) => createCalls(task, TRAINING_CALLS, model)));
+    const trainingCalls = TASKS.flatMap((task) => MODELS.flatMap((model) => createCalls(task, training.calls, model)));
     await Promise.all(teachers.map((gateway) => callAll(gateway, trainingCalls)));
     for (const id of fleet.routers.slice(0, teachers.length)) {
       const hasAll = async () => (await fleet.router(id).status()).observations.waiting === trainingCalls.length;
