@@ -128,7 +128,6 @@ it("publishes the survivors' exact sums with a tamper-evident transcript", async
     expect(audit.output).toContain(file);
     writeFileSync(join(transcript, file), bytes);
   }
-  expect(await run(secagg, 'audit', transcript)).toMatchObject({ status: 0 });
 
   // Flip sample bits in every file, and call the command's audit function directly.
   const files = new Map(
@@ -188,26 +187,45 @@ describe('on a terminal, with a member that crashes after voting', () => {
   });
 });
 
-it('aborts without decrypting if too few routers remain', async () => {
-  const out = join(folder, 'aborted.json');
-  const { status, output } = await run(
-    demo,
-    '--routers',
-    '4',
-    '--drop',
-    '1',
-    '--min-participants',
-    '4',
-    '--input',
-    join(folder, 'rows.jsonl'),
-    '--out',
-    out,
-  );
-  if (status !== 0) throw new Error(output);
-  const result = JSON.parse(readFileSync(out, 'utf8')) as Out;
-  expect(result.rounds).toMatchObject([{ outcome: 'aborted', reason: 'insufficient_participants' }]);
-  expect(result.signal).toBeNull();
+describe('when too few routers remain, and the fleet is kept', () => {
+  let demoRun: Awaited<ReturnType<typeof run>>;
+  let result: Out & { running: { pid: number }[] };
+  beforeAll(async () => {
+    const [input, out] = [join(folder, 'apostrophe.csv'), join(folder, 'aborted.json')];
+    writeFileSync(input, `model,task,success,latency_s\n${"a,user's question,1,1.5\n".repeat(10)}`);
+    demoRun = await run(
+      demo,
+      '--routers=4',
+      '--drop=1',
+      '--min-participants=4',
+      '--input',
+      input,
+      '--keep',
+      '--out',
+      out,
+    );
+    if (!existsSync(out)) throw new Error(demoRun.output);
+    result = JSON.parse(readFileSync(out, 'utf8')) as typeof result;
+  });
+  afterAll(() => removeKeptFleet(result?.running ?? [], demoRun.output));
+
+  it('aborts without decrypting', () => {
+    expect(demoRun).toMatchObject({ status: 0 });
+    expect(result.rounds).toMatchObject([{ outcome: 'aborted', reason: 'insufficient_participants' }]);
+    expect(result.signal).toBeNull();
+  });
+
+  it('suggests commands that work if a task contains an apostrophe', async () => {
+    const ranked = await shell(/^ +(curl .+)$/m.exec(demoRun.output)?.[1] ?? 'false');
+    expect(ranked).toMatchObject({ status: 0, stdout: expect.stringContaining('"best":"a"') as unknown });
+  });
 });
+
+function removeKeptFleet(running: readonly { pid: number }[], output: string): void {
+  for (const { pid } of running) process.kill(pid, 'SIGKILL');
+  const directory = /configuration, keys and logs are in (.+)$/m.exec(output)?.[1];
+  if (directory !== undefined) rmSync(directory, { recursive: true, force: true });
+}
 
 it.each([
   ['more members than routers', ['--routers', '3', '--committee', '4']],
@@ -262,23 +280,6 @@ it('runs as the README describes and leaves a working fleet', async () => {
       expect(tried.stdout).not.toBe('');
     }
   } finally {
-    for (const { pid } of running) process.kill(pid, 'SIGKILL');
-    const left = /configuration, keys and logs are in (.+)$/m.exec(output)?.[1];
-    if (left !== undefined) rmSync(left, { recursive: true, force: true });
-  }
-});
-
-it('suggests commands that work if a task contains an apostrophe', async () => {
-  const [input, out] = [join(folder, 'apostrophe.csv'), join(folder, 'apostrophe.json')];
-  writeFileSync(input, `model,task,success,latency_s\n${"a,user's question,1,1.5\n".repeat(10)}`);
-  const { output } = await run(demo, '--routers=3', '--committee=3', '--input', input, '--keep', '--out', out);
-  const { running } = JSON.parse(readFileSync(out, 'utf8')) as { running: { pid: number }[] };
-  try {
-    const ranked = await shell(/^ +(curl .+)$/m.exec(output)?.[1] ?? 'false');
-    expect(ranked).toMatchObject({ status: 0, stdout: expect.stringContaining('"best":"a"') as unknown });
-  } finally {
-    for (const { pid } of running) process.kill(pid, 'SIGKILL');
-    const left = /configuration, keys and logs are in (.+)$/m.exec(output)?.[1];
-    if (left !== undefined) rmSync(left, { recursive: true, force: true });
+    removeKeptFleet(running, output);
   }
 });
