@@ -38,6 +38,8 @@ export class BehaviourRig {
   private node!: LocalNode;
   private fleet!: TestFleet;
   private readonly cases = new Map<string | undefined, CaseState>();
+  /** The node's status since the latest report. It is reused, because it lists hundreds of models. */
+  private status: ReturnType<LocalNode['client']['status']> | undefined;
   private readonly relay = createServer((request, response) => {
     void text(request)
       .then((body) => this.forward(request.url ?? '', body))
@@ -91,8 +93,12 @@ export class BehaviourRig {
     const name = `${position}-${family}`;
     const counted = reports.filter(({ model, isCounted }) => model === name && isCounted).length;
     if (counted !== 1) return counted === 0 ? 'ignored' : `${counted} calls`;
-    const readHealth = async () =>
-      (await this.node.client.status()).routing?.models.find(({ model }) => model === `${name}.${id}`);
+    const readHealth = async () => {
+      const { routing } = await (this.status ??= this.node.client.status());
+      const health = routing?.models.find(({ model }) => model === `${name}.${id}`);
+      if (!health) this.status = undefined;
+      return health;
+    };
     await eventually(`the health of ${name}`, async () => (await readHealth()) !== undefined);
     return (await readHealth())?.recent_failures === 0 ? 'success' : 'failure';
   }
@@ -108,6 +114,7 @@ export class BehaviourRig {
         // LiteLLM keeps waiting after the caller has left, so the hook's timeout can still report a real failure.
         if (state?.signal.aborted && state.reports.length > 0) continue;
         const [, answer] = await this.post(path, [row], state);
+        this.status = undefined;
         const { accepted, rejected = [] } = JSON.parse(answer) as { accepted: number; rejected?: unknown[] };
         if (rejected.length === 0) state?.reports.push({ model: row.model_group, isCounted: accepted > 0 });
       }
