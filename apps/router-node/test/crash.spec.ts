@@ -47,50 +47,65 @@ afterEach(async () => {
   fleet.remove();
 });
 
-/** To cover failpoints inside transactions and all other points, run `npm run crash-test -- --matrix`. */
+/** To cover all other crash points, run `npm run crash-test -- --matrix`. */
 const around = (event: string): string[] => [`before-durable:${event}`, `after-durable:${event}`];
 
+/** Returns the crash points that a router reaches before or after each of its steps, in their order. */
+const listRouterPoints = (moment: 'before' | 'after'): string[] => [
+  `${moment}-durable:fleet-updated`,
+  `${moment}-durable:observations-accepted`,
+  `${moment}-durable:observations-taken`,
+  `${moment}-durable:contribution-prepared`,
+  `${moment}-send:contribution`,
+  `${moment}-durable:receipt-received`,
+  `${moment}-durable:round-settled`,
+  `${moment}-durable:observations-released`,
+];
+
 it('counts observations in exactly one round, whenever the router is killed', async () => {
-  const points = [
-    ...around('observations-accepted'),
-    ...around('observations-taken'),
-    ...around('fleet-updated'),
-    ...around('contribution-prepared'),
-    'before-send:contribution',
-    'after-send:contribution',
-    ...around('receipt-received'),
-    ...around('round-settled'),
-    ...around('observations-released'),
+  // Each router recovers from one crash point, and continues until it reaches its next one.
+  const victims = [
+    listRouterPoints('before'),
+    ['accepted', 'taken', 'released'].map((write) => `in-durable:observations-${write}`),
+    listRouterPoints('after'),
   ];
-  const models = points.map((_, i) => `m${String(i).padStart(2, '0')}`);
+  const models = victims.map((_, i) => `m${i}`);
   const pairs = { models, tasks: [], measures: ['success'] };
-  await begin({ routers: points.length + 1, committee: { size: 1, threshold: 1 }, pairs });
+  await begin({ routers: victims.length + 1, committee: { size: 1, threshold: 1 }, pairs });
   const witness = await startSurvivor('router-0');
-  const nodes: AnyNode[] = await Promise.all(
-    points.map((point, i) => start(`router-${i + 1}`, { SECAGG_UNSAFE_CRASH_AT: point })),
-  );
-  const crashes = points.map(() => 0);
+  const crashes = victims.map(() => 0);
+  const getNextPoint = (i: number): string | undefined => victims[i].at(crashes[i]);
+  const startVictim = (i: number): Promise<AnyNode> => {
+    const [id, point] = [`router-${i + 1}`, getNextPoint(i)];
+    return point ? start(id, { SECAGG_UNSAFE_CRASH_AT: point }) : startSurvivor(id);
+  };
+  const nodes = await Promise.all(victims.map((_, i) => startVictim(i)));
   /** Waits until the condition is true at every node, and restarts any node that crashes. */
-  const untilAll = (what: string, condition: (client: RouterNodeClient, i: number) => Promise<boolean>) =>
+  const untilAll = (what: string, condition: (client: RouterNodeClient, i: number) => Promise<boolean> | boolean) =>
     Promise.all(
-      points.map((point, i) => {
+      victims.map((_, i) => {
         const check = async (): Promise<boolean> => {
           if (nodes[i].exit) {
             expect(nodes[i].exit.signal).toBe('SIGKILL');
             crashes[i] += 1;
-            nodes[i] = await startSurvivor(`router-${i + 1}`);
+            nodes[i] = await startVictim(i);
           }
-          return nodes[i].port !== undefined && condition(nodes[i].client, i).catch(() => false);
+          return nodes[i].port !== undefined && Promise.resolve(condition(nodes[i].client, i)).catch(() => false);
         };
-        return eventually(`${what} with ${point}`, check, 300_000);
+        return eventually(what, check, 300_000).catch((cause: unknown) => {
+          throw new Error(`router-${i + 1} is stuck; its next crash point is ${getNextPoint(i)}`, { cause });
+        });
       }),
     );
   const once = { attempts: 1 };
 
+  // A process that is about to crash at the fleet documents must not accept the batch.
+  await untilAll('the fleet documents', (_, i) => !getNextPoint(i)?.endsWith(':fleet-updated'));
   coordinator.startEpoch();
   await untilAll('the acknowledgement', async (client, i) => {
-    const rows = Array.from({ length: 5 }, () => ({ model: models[i], task: 'general', success: true, latency_s: 1 }));
-    return (await client.postObservations(rows, { idempotencyKey: 'only', ...once })).accepted === 5;
+    const row = { model: models[i], task: 'general', success: true, latency_s: 1 };
+    const rows = [...Array.from({ length: 5 }, () => row), { ...row, model: 'unlisted' }];
+    return (await client.postObservations(rows, { idempotencyKey: 'only', ...once })).accepted === 6;
   });
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   const first = coordinator.startRound(plan);
@@ -98,32 +113,35 @@ it('counts observations in exactly one round, whenever the router is killed', as
   await coordinator.releaseSlots(first, [witness]);
   await untilAll('the settlement', async (client, i) => {
     const { waiting, taken } = (await client.status(once)).observations;
-    return crashes[i] > 0 && waiting + taken === 0;
+    return getNextPoint(i) === undefined && waiting + taken === 0;
   });
-  expect(crashes).toEqual(points.map(() => 1));
+  for (const { client } of nodes) {
+    const { expired = {} } = (await client.status()).periods ?? {};
+    expect(Object.entries(expired).filter(([, requests]) => requests !== 0)).toEqual([['unlisted', 1]]);
+  }
 
   // The priors also count the observations once, and still have them after publication.
-  const own = points.map(() => 0);
+  const own = victims.map(() => 0);
   await untilAll('the priors', async (client, i) => {
     own[i] = (await client.priors({ model: models[i] }))?.pack.priors[0]?.own_requests ?? 0;
     return own[i] > 0;
   });
-  expect(own.map(Math.round)).toEqual(points.map(() => 5));
+  expect(own.map(Math.round)).toEqual(victims.map(() => 5));
 
   const second = await coordinator.publishRound([witness, ...nodes], plan);
   const countRequests = (key: string): number[] => {
     const audited = auditTranscript(fleet.authority.publicKey, coordinator.local.transcript(key)) as OpenedRound;
     const { fields } = audited.round.config.layout;
-    expect([fields[0].name, audited.sums[0].size]).toEqual(['samples', points.length + 1]);
+    expect([fields[0].name, audited.sums[0].size]).toEqual(['samples', victims.length + 1]);
     return models.map((_, i) => audited.sums[0].values[i * fields.length] / fields[0].scale);
   };
-  expect([first, second].map(countRequests)).toEqual([points.map(() => 5), points.map(() => 0)]);
+  expect([first, second].map(countRequests)).toEqual([victims.map(() => 5), victims.map(() => 0)]);
 });
 
 it('completes a round without conflicting messages, whenever a member is killed', async () => {
   // With threshold 2 of 3, every member is needed at every step.
   await begin({ routers: 3, committee: { size: 3, threshold: 2 } });
-  const others = [await start('router-0'), await start('router-1')];
+  const others = [await startSurvivor('router-0'), await startSurvivor('router-1')];
 
   coordinator.startEpoch();
 
@@ -159,7 +177,7 @@ it('completes a round without conflicting messages, whenever a member is killed'
   await eventually('its own contribution', () => coordinator.round(key).accepted.size === 3);
   await death(member, first);
   for (const point of later) await crash(point);
-  const back = await start('router-2');
+  const back = await startSurvivor('router-2');
   await eventually('publication', () => coordinator.round(key).phase === 'published');
   await eventually(
     'its own settlement',

@@ -7,45 +7,55 @@ import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
+import { type AnyNode, LocalNode } from './support/running-node';
 
-const around = (event: string): string[] => [
-  `before-durable:${event}`,
-  `in-durable:${event}`,
-  `after-durable:${event}`,
-];
-const points = [
-  ...around('contribution-prepared'),
-  'before-send:contribution',
-  'after-send:contribution',
-  'in-durable:receipt-received',
-  ...around('round-settled'),
-];
-const ids = points.map((_, i) => `router-${i + 1}`);
+const STEPS = ['prepare', 'send', 'settle'] as const;
+type Step = (typeof STEPS)[number];
 
-const fleet = new TestFleet({ routers: points.length + 1, committee: { size: 1, threshold: 1 } });
+/** The points at which each router crashes during a published round. It recovers from one and continues to the next. */
+const victims: Readonly<Record<string, Partial<Record<Step, string>>>> = {
+  'router-1': {
+    prepare: 'before-durable:contribution-prepared',
+    send: 'before-send:contribution',
+    settle: 'before-durable:round-settled',
+  },
+  'router-2': {
+    prepare: 'in-durable:contribution-prepared',
+    send: 'after-send:contribution',
+    settle: 'in-durable:round-settled',
+  },
+  'router-3': { prepare: 'after-durable:contribution-prepared', settle: 'after-durable:round-settled' },
+  'router-4': { send: 'in-durable:receipt-received' },
+};
+const ids = Object.keys(victims);
+const listVictims = (step: Step): string[] => ids.filter((id) => victims[id][step]);
+
+// The last router never starts, so a round stays open until the test closes it.
+const fleet = new TestFleet({ routers: ids.length + 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet, {
   reportGraceMs: 60_000,
   answerGraceMs: 60_000,
   proposalTimeoutMs: 60_000,
   undecidedTimeoutMs: 60_000,
 });
-const nodes = new Map<string, NodeProcess>();
+const nodes = new Map<string, AnyNode>();
 const noisy = {
   privacy: { unit: 'request' as const, rho: 0.05, deltaInverse: 1_000_000 },
   // Long enough for all restarts on a busy machine.
   durationMs: 600_000,
 };
 
-const start = async (id: string, crashAt = ''): Promise<void> => {
-  const limits = {
-    SECAGG_UNSAFE_NO_NOISE: 'false',
-    SECAGG_BUDGET_RHO: '1',
-    SECAGG_MAX_ROUND_RHO: '0.06',
-    SECAGG_UNSAFE_CRASH_AT: crashAt,
-  };
-  nodes.set(id, await NodeProcess.start(fleet.environment(id, coordinator.port, limits)));
-};
-const getNode = (id: string): NodeProcess => nodes.get(id) as NodeProcess;
+/** Starts a node. It is a process only if it has a crash point. */
+async function start(id: string, crashAt?: string): Promise<void> {
+  const limits = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '1', SECAGG_MAX_ROUND_RHO: '0.06' };
+  const environment = fleet.environment(id, coordinator.port, limits);
+  const starting = crashAt
+    ? NodeProcess.start({ ...environment, SECAGG_UNSAFE_CRASH_AT: crashAt })
+    : LocalNode.start(environment);
+  nodes.set(id, await starting);
+}
+const getNode = (id: string): AnyNode => nodes.get(id) as AnyNode;
+const findPoint = (id: string, steps: readonly Step[]) => steps.map((step) => victims[id][step]).find(Boolean);
 
 beforeAll(() => coordinator.listen());
 afterAll(async () => {
@@ -67,34 +77,36 @@ const getLedger = async (id: string) => {
   return privacy;
 };
 
-/** Restarts a node after its crash and checks its ledger immediately. */
-async function survive(id: string, key: string): Promise<void> {
+/** Restarts a node after its crash in a step, and checks its ledger immediately. */
+async function survive(id: string, key: string, step: Step): Promise<void> {
   const { config } = coordinator.round(key).verified;
   await eventually(`the crash of ${id}`, () => getNode(id).exit !== undefined, 60_000);
   expect(getNode(id).exit?.signal).toBe('SIGKILL');
   const sent = coordinator.received.some(({ router }) => router === id);
-  await start(id);
+  await start(id, findPoint(id, STEPS.slice(STEPS.indexOf(step) + 1)));
   const charges = (await getHistory(id, config.round)).filter(({ kind }) => kind === 'charged');
   if (sent) expect(charges).toEqual([{ kind: 'charged', rho: worstCaseRho(config) }]);
   else expect(charges.length).toBeLessThanOrEqual(1);
 }
 
+const surviveStep = (key: string, step: Step) => Promise.all(listVictims(step).map((id) => survive(id, key, step)));
+
 it('charges, corrects and refunds exactly once despite crashes', async () => {
   await start('router-0');
-  await Promise.all(ids.map((id, i) => start(id, points[i])));
+  await Promise.all(ids.map((id) => start(id, findPoint(id, STEPS))));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
 
-  // The round closes once all nodes have contributed, including those that crashed before any write and rejoined.
   const opened = coordinator.startRound(noisy);
-  const beforeSlot = around('contribution-prepared').length;
-  await Promise.all(ids.slice(0, beforeSlot).map((id) => survive(id, opened)));
+  await surviveStep(opened, 'prepare');
   await coordinator.releaseSlots(opened, [...nodes.values()]);
-  await Promise.all(ids.slice(beforeSlot).map((id) => survive(id, opened)));
+  await surviveStep(opened, 'send');
+  await coordinator.closeRound(opened, nodes.size);
+  await surviveStep(opened, 'settle');
   await eventually('publication', () => coordinator.round(opened).phase === 'published');
   const { verified: round, accepted } = coordinator.round(opened);
   const cost = roundCost(round.config, [accepted.size]).rho;
-  expect(accepted.size).toBe(points.length + 1);
+  expect(accepted.size).toBe(ids.length + 1);
   for (const id of ids) {
     await eventually(`${id} has settled`, async () => (await getHistory(id, 1)).length === 2);
     expect(await getHistory(id, 1)).toEqual([
@@ -104,9 +116,9 @@ it('charges, corrects and refunds exactly once despite crashes', async () => {
     expect(await getLedger(id)).toMatchObject({ spent_rho: cost, open_rho: 0 });
   }
 
-  const releasing = ids.slice(0, 3);
-  await Promise.all(ids.map((id) => getNode(id).stop('SIGKILL')));
-  await Promise.all(releasing.map((id, i) => start(id, around('round-settled')[i])));
+  const releasing = listVictims('settle');
+  await Promise.all(ids.map((id) => getNode(id).stop()));
+  await Promise.all(releasing.map((id) => start(id, victims[id].settle)));
   const aborted = coordinator.startRound(noisy);
   await eventually('all nodes to be charged', async () =>
     (await Promise.all(releasing.map((id) => getHistory(id, 2)))).every((history) => history.length === 1),
@@ -116,7 +128,7 @@ it('charges, corrects and refunds exactly once despite crashes', async () => {
   await coordinator.releaseSlots(aborted, releasing.map(getNode), 0);
   await eventually('the abort', () => coordinator.round(aborted).phase === 'aborted');
 
-  await Promise.all(releasing.map((id) => survive(id, aborted)));
+  await surviveStep(aborted, 'settle');
   for (const id of releasing) {
     await eventually(`${id} has settled`, async () => (await getHistory(id, 2)).length === 2);
     expect(await getHistory(id, 2)).toEqual([
