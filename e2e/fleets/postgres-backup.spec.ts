@@ -15,8 +15,10 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
+import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
+import { secagg as runInProcess } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
 import { CoordinatorProcess } from '../../apps/coordinator/test/support/process';
@@ -68,7 +70,7 @@ interface Ended {
     await query((server as TestPostgres).createDatabase(), 'CREATE ROLE backed_up LOGIN; CREATE ROLE restored LOGIN');
     source = await createOwnedDatabase('backed_up');
     target = await createOwnedDatabase('restored');
-    config = fleet.config({ databaseUrl: source }, { groups: 2, durationMs: 120_000 });
+    config = fleet.config({ databaseUrl: source }, { groups: 2 });
     replicas = [await CoordinatorProcess.start(fleet, config), await CoordinatorProcess.start(fleet, config)];
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => replicas[0].origin));
@@ -88,8 +90,19 @@ interface Ended {
         done({ code: error ? Number(error.code) : 0, out, err }),
       );
     });
+  /** Runs a command that fails, in this process, and returns its message. */
   const expectFailure = async (args: readonly string[], environment: Record<string, string> = {}): Promise<string> => {
-    const { code, out, err } = await secagg(args, environment);
+    const home = process.cwd();
+    const replaced = jest.replaceProperty(process, 'env', { PATH: process.env.PATH, ...environment });
+    process.chdir(fleet.folder);
+    const {
+      status: code,
+      out,
+      err,
+    } = await runInProcess(...args).finally(() => {
+      process.chdir(home);
+      replaced.restore();
+    });
     // Exit status 1 is a failed operation, 2 is a usage error, and 78 is an invalid setting.
     expect({ known: [1, 2, 78].includes(code), out }).toEqual({ known: true, out: '' });
     expect(err).toMatch(/^(secagg|error): /);
@@ -377,10 +390,13 @@ interface Ended {
   it('reports URL and pg_dump problems without revealing the password', async () => {
     const backup = ['backup', '--postgres', 'new.backup'];
     expect(await expectFailure(backup)).toContain('DATABASE_URL is not set');
-    expect(await expectFailure(backup, { DATABASE_URL: source.replace(/:\d+\//, ':1/') })).toContain(
+    expect(await expectFailure(backup, { DATABASE_URL: source.replace(/:\d+\//, `:${await freePort()}/`) })).toContain(
       'in DATABASE_URL: connect ECONNREFUSED',
     );
-    expect(await expectFailure(backup, { DATABASE_URL: `${source}_gone` })).toContain('does not exist');
+    // A process also shows what bypasses the command's own output.
+    const gone = await secagg(backup, { DATABASE_URL: `${source}_gone` });
+    expect(gone).toEqual({ code: 1, out: '', err: expect.stringMatching(/^secagg: .*does not exist\n$/) as unknown });
+    expect(gone.err).not.toContain(PASSWORD);
     expect(await expectFailure(backup, { DATABASE_URL: source.replace('postgres://', 'mysql://') })).toContain(
       'not a postgres:// URL',
     );

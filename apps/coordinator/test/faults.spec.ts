@@ -4,7 +4,7 @@
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, chownSync, copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
@@ -97,7 +97,7 @@ it('exits with 74 on a full disk, then resumes the round', async () => {
       operatorRequest(fleet, fleet.operator, {
         action: 'start-round',
         cluster: fleet.cluster,
-        overrides: { duration_ms: 60_000, max_participants: 4 },
+        overrides: { max_participants: 4 },
       }),
     );
     const routers = fleet.routers.slice(0, 4).map((identity) => new HttpRouter(fleet.view, identity));
@@ -151,7 +151,7 @@ it('responds with 503 while the database is locked, then recovers', async () => 
       operatorRequest(fleet, fleet.operator, {
         action: 'start-round',
         cluster: fleet.cluster,
-        overrides: { duration_ms: 60_000, max_participants: 3 },
+        overrides: { max_participants: 3 },
       }),
     );
     const routers = fleet.routers.slice(0, 3).map((identity) => new HttpRouter(fleet.view, identity));
@@ -205,20 +205,18 @@ it('exits with 74 or 77 if the data directory is unwritable', async () => {
   expect(await getStartError(fleet, unprivileged, { dataDir: join(locked, 'data') })).toMatch(/^exit 77: .*locked/s);
 });
 
-it.each([
-  ['not a database', (file: Buffer) => file.fill(0x55)],
-  ['truncated', (file: Buffer) => file.subarray(0, 4096 * 2)],
-])('exits with 65 and leaves the file untouched if it is %s', async (_, damage) => {
+it('exits with 65 and leaves an overwritten or truncated file untouched', async () => {
   const fleet = create();
   await stop(await start(fleet));
   // Empty the write-ahead log, which would otherwise repair the file.
   runOn(fleet, 'd.pragma("wal_checkpoint(TRUNCATE)")');
-  const copy = fleet.write('copy', readFileSync(database(fleet)), 0o600);
-  const damaged = Buffer.from(damage(readFileSync(database(fleet))));
-  writeFileSync(database(fleet), damaged);
-  expect(await getStartError(fleet)).toMatch(/^exit 65: .*restore a backup/s);
-  expect(readFileSync(database(fleet)).equals(damaged)).toBe(true);
-  copyFileSync(copy, database(fleet));
+  const intact = readFileSync(database(fleet));
+  for (const damaged of [Buffer.alloc(intact.length, 0x55), intact.subarray(0, 4096 * 2)]) {
+    writeFileSync(database(fleet), damaged);
+    expect(await getStartError(fleet)).toMatch(/^exit 65: .*restore a backup/s);
+    expect(readFileSync(database(fleet)).equals(damaged)).toBe(true);
+  }
+  writeFileSync(database(fleet), intact);
   expect(await ready(await start(fleet))).toBe(200);
 });
 

@@ -3,24 +3,16 @@
  * cause is fixed.
  */
 import { execFileSync } from 'node:child_process';
-import {
-  chmodSync,
-  chownSync,
-  copyFileSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { type RewardObservation } from '@secagg/schema';
-import { listen, getPort } from '@secagg/test-support/ports';
+import { freePort, listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { TestFleet } from './support/fleet';
 import { NodeProcess, type ProcessOptions } from './support/node-process';
+import { type AnyNode, LocalNode } from './support/running-node';
 
 const NOBODY = 65534;
 const asRoot = process.getuid?.() === 0;
@@ -28,9 +20,14 @@ const asRoot = process.getuid?.() === 0;
 const unprivileged: ProcessOptions = asRoot ? { uid: NOBODY, gid: NOBODY } : {};
 
 let fleet: TestFleet;
-const running: NodeProcess[] = [];
+/** Nothing listens on this port. */
+let coordinatorPort: number;
+const running: AnyNode[] = [];
 const mounted: string[] = [];
 
+beforeAll(async () => {
+  coordinatorPort = await freePort();
+});
 beforeEach(() => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
@@ -40,20 +37,26 @@ afterEach(async () => {
   fleet.remove();
 });
 
-/** Starts a node whose coordinator is unreachable, because nothing listens on port 9. */
+/** Starts a node whose coordinator is unreachable. */
 const start = async (overrides: Record<string, string> = {}, options: ProcessOptions = {}): Promise<NodeProcess> => {
-  const node = await NodeProcess.start(fleet.environment('router-0', 9, overrides), options);
+  const node = await NodeProcess.start(fleet.environment('router-0', coordinatorPort, overrides), options);
   running.push(node);
   return node;
 };
+/** Starts a node in this process. The driver may not close its files, so no later process can rely on them. */
+async function startLocal(overrides: Record<string, string> = {}): Promise<LocalNode> {
+  const node = await LocalNode.start(fleet.environment('router-0', coordinatorPort, overrides));
+  running.push(node);
+  return node;
+}
 async function ended(node: NodeProcess): Promise<{ code: number | null | undefined; said: string }> {
   await node.untilEnded();
   return { code: node.exit?.code, said: node.stderr.join('') };
 }
 const dataDir = (): string => join(fleet.folder, 'router-0-data');
 const row: RewardObservation = { model: 'm', task: 't', success: true, latency_s: 1 };
-const waiting = async (node: NodeProcess): Promise<number> => (await node.client.status()).observations.waiting;
-const ready = async (node: NodeProcess) => {
+const waiting = async (node: AnyNode): Promise<number> => (await node.client.status()).observations.waiting;
+const ready = async (node: AnyNode) => {
   const reply = await request(`http://127.0.0.1:${node.port}/readyz/store`);
   return { status: reply.statusCode, body: await reply.body.text() };
 };
@@ -141,7 +144,7 @@ async function expectFileLimit(): Promise<void> {
   const node = await start({}, { fileBlocks: 4000 });
   const acknowledged = await fill(node);
   await node.stop('SIGKILL');
-  expect(await waiting(await start())).toBe(acknowledged);
+  expect(await waiting(await startLocal())).toBe(acknowledged);
 }
 
 it('loses no acknowledged observation at a file size limit', () => expectFileLimit());
@@ -155,7 +158,7 @@ it('exits with 74 on an unwritable disk, and recovers afterwards', async () => {
     code: 74,
     said: expect.stringMatching(/cannot write to the disk|disk is full/) as unknown,
   });
-  expect(await waiting(await start())).toBe(1);
+  expect(await waiting(await startLocal())).toBe(1);
 });
 
 it('fails on an unwritable data directory, and recovers afterwards', async () => {
@@ -186,22 +189,25 @@ const damages: [string, (file: Buffer) => Buffer][] = [
   ['not a database', (file) => file.fill(0x55)],
   ['truncated', (file) => file.subarray(0, file.length - 4096 * 3 - 100)],
 ];
-it.each(
-  ['router.db', 'observations.db'].flatMap((name) => damages.map(([what, damage]) => [name, what, damage] as const)),
-)('exits with 65 and preserves the file if %s is %s', async (name, _, damage) => {
+it.each(['router.db', 'observations.db'])('exits with 65 and preserves a damaged %s', async (name) => {
   const first = await start();
   await first.client.postObservations(Array.from({ length: 300 }, () => row));
   await first.stop();
   const path = join(dataDir(), name);
-  const copy = join(fleet.folder, 'copy');
-  copyFileSync(path, copy);
-  const damaged = Buffer.from(damage(readFileSync(path)));
-  writeFileSync(path, damaged);
-  const refused = await ended(await start());
-  expect(refused).toMatchObject({ code: 65, said: expect.stringContaining('restore a backup') as unknown });
-  expect(readFileSync(path).equals(damaged)).toBe(true);
-  copyFileSync(copy, path);
-  expect(await waiting(await start())).toBe(300);
+  const intact = readFileSync(path);
+  for (const [what, damage] of damages) {
+    const damaged = damage(Buffer.from(intact));
+    writeFileSync(path, damaged);
+    const { code, said } = await ended(await start());
+    expect({ what, code, said, isPreserved: readFileSync(path).equals(damaged) }).toEqual({
+      what,
+      code: 65,
+      said: expect.stringContaining('restore a backup') as unknown,
+      isPreserved: true,
+    });
+  }
+  writeFileSync(path, intact);
+  expect(await waiting(await startLocal())).toBe(300);
 });
 
 it('exits with 65 if the journal is unreadable', async () => {
@@ -231,7 +237,7 @@ it('exits with 69 if the port is in use', async () => {
     said: expect.stringContaining(`127.0.0.1:${port}`) as unknown,
   });
   await new Promise((resolve) => squatter.close(resolve));
-  expect((await ready(await start({ SECAGG_PORT: port }))).status).toBe(200);
+  expect((await ready(await startLocal({ SECAGG_PORT: port }))).status).toBe(200);
 });
 
 it('exits with 75 if another process has the data directory', async () => {
@@ -244,7 +250,7 @@ it('exits with 75 if another process has the data directory', async () => {
 });
 
 it('accepts observations without a coordinator and reports what is missing', async () => {
-  const node = await start();
+  const node = await startLocal();
   expect(await node.client.postObservations([row])).toMatchObject({ accepted: 1 });
   expect((await ready(node)).status).toBe(200);
   const reply = await request(`http://127.0.0.1:${node.port}/readyz`);
