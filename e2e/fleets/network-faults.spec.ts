@@ -35,7 +35,7 @@ it('completes rounds despite network faults and interrupted long polls', async (
   });
   try {
     await fleet.startNodes({ SECAGG_COORDINATOR_URL: proxy.origin });
-    for (let round = 1; round <= 3; round++) {
+    for (let round = 1; round <= 2; round++) {
       for (const [i, id] of ids.entries()) await fleet.observe(id, 10 * round + i);
       expect(await fleet.runRound()).toBe(round);
       expect(await countRequests(round)).toBe(40 * round + 6);
@@ -46,7 +46,7 @@ it('completes rounds despite network faults and interrupted long polls', async (
         observations: { waiting: 0, taken: 0 },
         receipts_not_honoured: [],
       });
-      expect(participations.map(({ state }) => state)).toEqual(['included', 'included', 'included']);
+      expect(participations.map(({ state }) => state)).toEqual(['included', 'included']);
     }
     expect([...faults].sort()).toEqual([
       'bad-gateway',

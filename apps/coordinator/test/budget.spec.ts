@@ -56,7 +56,6 @@ describe('with a budget allocated over two rounds', () => {
   const plan = {
     privacy: { allocation: { kind: 'horizon', rounds: 2 } },
     minParticipantsPerGroup: 3,
-    durationMs: 20_000,
   };
   let running: InProcessCoordinator;
 
@@ -139,7 +138,7 @@ describe('budget scope', () => {
     });
     const lines: string[] = [];
     const logger = pino({ level: 'warn' }, { write: (line: string) => void lines.push(line) });
-    const plan = { privacy: { rho }, durationMs: 20_000, trigger };
+    const plan = { privacy: { rho }, trigger };
     const running = await InProcessCoordinator.start(fleet, fleet.config({}, plan), { logger });
     running.startCommittee(1);
     await contributeAll(running, fleet, await running.client.waitForFirstRound());
@@ -203,7 +202,7 @@ describe('budget scope', () => {
 describe('when the coordinator is killed', () => {
   const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
   const units = 2 ** 34;
-  const config = fleet.config({}, { privacy: { rho: unitsToRho(units) }, durationMs: 20_000 });
+  const config = fleet.config({}, { privacy: { rho: unitsToRho(units) } });
   const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
   /** Only a coordinator that is about to crash is a separate process. */
   let coordinator: CoordinatorProcess | InProcessCoordinator;
@@ -222,16 +221,18 @@ describe('when the coordinator is killed', () => {
     await coordinator.stop();
   });
 
-  const dieAt = async (failpoint: string): Promise<CoordinatorProcess> => {
+  const dieAt = async (failpoint: string): Promise<void> => {
     // Wait for the last transcript, or the new process would write it at startup and hit the crash point there.
     if (rounds > 0) await coordinator.client.transcript(fleet.cluster, rounds);
     await coordinator.stop();
     coordinator = await CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: failpoint });
-    return coordinator;
   };
-  const restarted = async (dying: CoordinatorProcess): Promise<BudgetFigures> => {
-    expect(await dying.ended()).toEqual({ code: null, signal: 'SIGKILL' });
-    coordinator = await InProcessCoordinator.start(fleet, config);
+  /** Waits for the crash, and starts a coordinator that crashes at the next point, if there is one. */
+  const restart = async (nextPoint?: string): Promise<BudgetFigures> => {
+    expect(await (coordinator as CoordinatorProcess).ended()).toEqual({ code: null, signal: 'SIGKILL' });
+    coordinator = await (nextPoint
+      ? CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: nextPoint })
+      : InProcessCoordinator.start(fleet, config));
     return fetchBudget(coordinator, fleet);
   };
   /**
@@ -252,61 +253,47 @@ describe('when the coordinator is killed', () => {
     if (!open) throw new Error('the round is not open');
     return open;
   };
-  const complete = async (open: OpenRound) => {
+  const startRound = (): Promise<OpenRound> => coordinator.client.startRound(fleet.cluster, startRequest(fleet));
+  /** Contributes to a round whose coordinator then crashes, and checks that its charge is corrected once. */
+  const expectCorrected = async (open: OpenRound) => {
     rounds += 1;
     settled += 1;
     await contributeAll(coordinator, fleet, open);
+    expect(await restart()).toMatchObject({ rounds: settled });
     expect(await coordinator.client.roundStatus(fleet.cluster, rounds, { waitMs: 20_000 })).toMatchObject({
       phase: 'published',
     });
+    await expectSettled();
   };
 
   it.each([
-    ['before-durable:round-announced', 0],
-    ['in-durable:round-announced', 0],
-    ['after-durable:round-announced', 1],
-    ['before-reply:post-round', 1],
-  ])('charges a round exactly when its announcement is durable: %s', async (failpoint, charged) => {
-    const dying = await dieAt(failpoint);
-    await coordinator.client.startRound(fleet.cluster, startRequest(fleet)).catch(() => undefined);
-    const { rho, rounds: counted } = await restarted(dying);
+    ['before-durable:round-announced', 'before-durable:vote-received#3', 0],
+    ['in-durable:round-announced', 'in-durable:vote-received#3', 0],
+    ['after-durable:round-announced', 'after-durable:vote-received#3', 1],
+    ['before-reply:post-round', 'before-durable:round-published', 1],
+  ])('charges only a durable announcement at %s, and corrects it once at %s', async (first, second, charged) => {
+    await dieAt(first);
+    await startRound().catch(() => undefined);
+    const { rho, rounds: counted } = await restart(second);
     expect({ counted, open: rho.open > 0 }).toEqual({ counted: settled + charged, open: charged === 1 });
-    await complete(
-      charged === 1 ? await openRound() : await coordinator.client.startRound(fleet.cluster, startRequest(fleet)),
-    );
-    await expectSettled();
+    await expectCorrected(await (charged === 1 ? openRound() : startRound()));
   });
 
-  it.each([
-    'before-durable:vote-received#3',
-    'in-durable:vote-received#3',
-    'after-durable:vote-received#3',
-    'before-durable:round-published',
-    'after-durable:finish-round',
-  ])('corrects the charge once: %s', async (failpoint) => {
-    const dying = await dieAt(failpoint);
-    const open = await coordinator.client.startRound(fleet.cluster, startRequest(fleet));
-    await contributeAll(coordinator, fleet, open);
-    const { rounds: counted } = await restarted(dying);
-    expect(counted).toBe(settled + 1);
-    rounds += 1;
-    settled += 1;
-    expect(await coordinator.client.roundStatus(fleet.cluster, rounds, { waitMs: 20_000 })).toMatchObject({
-      phase: 'published',
-    });
-    await expectSettled();
+  it('corrects the charge once after a crash that follows the transcript', async () => {
+    await dieAt('after-durable:finish-round');
+    await expectCorrected(await startRound());
   });
 
   it.each(['in-durable:abort-proposed', 'in-durable:vote-received#3', 'after-durable:vote-received#3'])(
     'refunds an aborted round once: %s',
     async (failpoint) => {
-      const dying = await dieAt(failpoint);
+      await dieAt(failpoint);
       // A slow coordinator can reach the crash point before it has responded.
       await coordinator.client
         .startRound(fleet.cluster, startRequest(fleet, { duration_ms: 300 }))
         .catch(() => undefined);
       rounds += 1;
-      await restarted(dying);
+      await restart();
       expect(await coordinator.client.roundStatus(fleet.cluster, rounds, { waitMs: 20_000 })).toMatchObject({
         phase: 'aborted',
       });

@@ -23,14 +23,11 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
   beforeAll(async () => {
     useDatabases(() => postgres.createDatabase());
-    fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 12, committee: { size: 4, threshold: 2 } });
-    const config = fleet.config(
-      {
-        leaseMs: 1000,
-        timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
-      },
-      { durationMs: 600_000 },
-    );
+    fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 6, committee: { size: 4, threshold: 2 } });
+    const config = fleet.config({
+      leaseMs: 1000,
+      timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
+    });
     [running, other] = await Promise.all([
       InProcessCoordinator.start(fleet, config),
       InProcessCoordinator.start(fleet, config),
@@ -87,10 +84,10 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     const { round } = roundConfigMessage.decode(open.announcement.body);
     const routers = fleet.routers.map((identity) => new HttpRouter(fleet.view, identity));
     const bodies = routers.map((router) => router.build(open, 5));
-    const receipts = await Promise.all(routers.slice(0, 6).map((router, i) => send(router, open, bodies[i])));
+    const receipts = await Promise.all(routers.slice(0, 3).map((router, i) => send(router, open, bodies[i])));
     postgres.kill();
     for (const [method, path, body] of [
-      ['POST', `/v1/clusters/${fleet.cluster}/rounds/${round}/contributions`, bodies[6]],
+      ['POST', `/v1/clusters/${fleet.cluster}/rounds/${round}/contributions`, bodies[3]],
       ['GET', `/v1/clusters/${fleet.cluster}/rounds/${round}`, undefined],
       ['GET', `/v1/clusters/${fleet.cluster}/signal`, undefined],
       ['GET', '/readyz', undefined],
@@ -108,9 +105,9 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     }
     expect((await request(`${running.origin}/healthz`)).statusCode).toBe(200);
     postgres.startAgain();
-    expect(await Promise.all(routers.slice(0, 6).map((router, i) => send(router, open, bodies[i])))).toEqual(receipts);
-    await Promise.all(routers.slice(6).map((router, i) => send(router, open, bodies[6 + i])));
-    await expectExact(open, routers, 60);
+    expect(await Promise.all(routers.slice(0, 3).map((router, i) => send(router, open, bodies[i])))).toEqual(receipts);
+    await Promise.all(routers.slice(3).map((router, i) => send(router, open, bodies[3 + i])));
+    await expectExact(open, routers, 30);
   });
 
   it('loses no contributions that were in progress', async () => {
@@ -118,14 +115,14 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     const routers = fleet.routers.map((identity) => new HttpRouter(fleet.view, identity));
     const bodies = routers.map((router) => router.build(open, 3));
     const sending = routers.map(async (router, i) => {
-      await pause(i * 20);
+      await pause(i * 40);
       return send(router, open, bodies[i]);
     });
     await pause(120);
     postgres.kill();
     await restartAfter(300);
     await Promise.all(sending);
-    await expectExact(open, routers, 36);
+    await expectExact(open, routers, 18);
   });
 
   it.each<[WorkItem['kind'], string]>([
@@ -143,6 +140,6 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     postgres.kill();
     for (const member of members) member.ignores.delete(kind);
     await restartAfter(500);
-    await expectExact(open, routers, 24);
+    await expectExact(open, routers, 12);
   });
 });

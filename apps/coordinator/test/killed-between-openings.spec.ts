@@ -16,13 +16,14 @@ const fleet = new CoordinatorFleet({
   fleetPolicy: { protocol_versions: [1, 5] },
 });
 const { cluster } = fleet;
+const config = fleet.config({}, { keys: ['m1:t1'] });
 const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
 let running: CoordinatorProcess;
 let serving: Promise<void>[] = [];
 
 async function start(point?: string): Promise<void> {
   const environment: Record<string, string> = point ? { SECAGG_UNSAFE_CRASH_AT: point } : {};
-  running = await CoordinatorProcess.start(fleet, fleet.config({}, { keys: ['m1:t1'] }), environment);
+  running = await CoordinatorProcess.start(fleet, config, environment);
 }
 
 afterAll(async () => {
@@ -41,14 +42,8 @@ it('publishes the round after a crash at every point', async () => {
   for (const router of fleet.routers.map((identity) => new HttpRouter(fleet.view, identity)))
     await router.send(running.client, open, router.build(open, 10));
   expect((await running.ended()).signal).toBe('SIGKILL');
-  for (const point of LATER_POINTS) {
-    // The process may reach its crash point before it listens, which leaves it without an exit code.
-    const ending = await start(point).then(
-      async () => (await running.ended()).signal,
-      (error: Error) => error.message,
-    );
-    expect(ending).toMatch(/^SIGKILL|^exit null/);
-  }
+  for (const point of LATER_POINTS)
+    await CoordinatorProcess.crashAt(point, fleet, config, (started) => (running = started));
   await start();
   await until(async () => (await running.client.roundStatus(cluster, 1))?.phase === 'published', 60_000);
   const audited = auditTranscript(fleet.authority.publicKey, await running.client.transcript(cluster, 1));

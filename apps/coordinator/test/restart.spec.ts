@@ -7,11 +7,10 @@ import { CoordinatorProcess } from './support/process';
 
 describe('when the coordinator is killed', () => {
   const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 4, committee: { size: 4, threshold: 2 } });
-  // The timeouts leave enough time for a restart on a busy machine.
-  const config = fleet.config(
-    { timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 } },
-    { durationMs: 120_000 },
-  );
+  // The timeouts leave enough time for several restarts on a busy machine.
+  const config = fleet.config({
+    timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 120_000, undecidedTimeoutMs: 240_000 },
+  });
   const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
   /** Only a coordinator that is about to crash or receive a signal is a separate process. */
   let coordinator: CoordinatorProcess | InProcessCoordinator;
@@ -73,19 +72,18 @@ describe('when the coordinator is killed', () => {
     expect(await coordinator.client.transcript(fleet.cluster, 1)).toMatchObject({ contributions: [{}, {}, {}] });
   });
 
-  // After a crash at any of these points, the routers retry, the members poll again, and the round completes.
+  // After each crash, the routers retry and the members poll again, so the round continues to its next crash point.
   it.each([
-    ['before-durable:contribution-accepted#2', 'during collection'],
-    ['in-durable:contribution-accepted#2', "inside a contribution's transaction"],
-    ['before-reply:post-contribution', 'before the receipt'],
-    ['after-durable:round-closed', 'at the close'],
-    ['before-durable:round-proposed', 'at the proposal'],
-    ['after-durable:vote-received#2', 'during voting'],
-    ['in-durable:answer-received', 'at the first answer'],
-    ['before-durable:round-published', 'before publication'],
-    ['before-durable:finish-round', 'before the transcript'],
-    ['after-durable:finish-round', 'after the transcript'],
-  ])('publishes the exact sum after %s (%s)', async (failpoint) => {
+    [
+      'before-durable:contribution-accepted#2',
+      ['after-durable:round-closed', 'after-durable:vote-received#2', 'before-durable:round-published'],
+    ],
+    [
+      'in-durable:contribution-accepted#2',
+      ['before-durable:round-proposed', 'in-durable:answer-received', 'before-durable:finish-round'],
+    ],
+    ['before-reply:post-contribution', ['after-durable:finish-round']],
+  ])('publishes the exact sum after %s and %j', async (failpoint, laterPoints) => {
     const before = ((await coordinator.client.latestRound(fleet.cluster)) as { round: number }).round;
     // Wait for the last transcript, or the new process would write it at startup and hit the crash point there.
     await coordinator.client.transcript(fleet.cluster, before);
@@ -105,6 +103,8 @@ describe('when the coordinator is killed', () => {
     };
     const sending = Promise.all(routers.map((router) => retry(router, router.build(open, 7))));
     expect(await dying.ended()).toEqual({ code: null, signal: 'SIGKILL' });
+    for (const point of laterPoints)
+      await CoordinatorProcess.crashAt(point, fleet, config, (started) => (coordinator = started));
     await restart();
     await sending;
     const status = await coordinator.client.roundStatus(fleet.cluster, before + 1, { waitMs: 30_000 });

@@ -78,6 +78,27 @@ export class CoordinatorProcess {
     return new CoordinatorProcess(service, port, new FleetClient(fleet, `http://127.0.0.1:${port}`), log);
   }
 
+  /**
+   * Starts a process that resumes a round, and waits until it has killed itself at the crash point.
+   * @param onListening is not called if the process crashes before it listens
+   */
+  static async crashAt(
+    point: string,
+    fleet: CoordinatorFleet,
+    config: object,
+    onListening: (process: CoordinatorProcess) => void,
+  ): Promise<void> {
+    const ending = await CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: point }).then(
+      async (started) => {
+        onListening(started);
+        return (await started.ended()).signal;
+      },
+      (error: Error) => error.message,
+    );
+    // A process that was killed has no exit code.
+    expect(ending).toMatch(/^SIGKILL|^exit null/);
+  }
+
   /** Signals the most recently started process, which may not be listening yet. */
   static signalNewest(signal: NodeJS.Signals): void {
     CoordinatorProcess.newest?.signal(signal);
