@@ -48,7 +48,7 @@ afterEach(async () => {
 
 describe('without maxParticipants', () => {
   it('announces a longer round for all of 1,200 routers', async () => {
-    await grow(1200);
+    await grow(1200, { durationMs: 20_000 });
     const round = await announce();
     expect(round.max_participants).toBe(1200);
     expect(round.deadline_ms - round.round_time_ms).toBeGreaterThan(22_000);

@@ -171,7 +171,7 @@ it('names a missing candidate until it has started', async () => {
 });
 
 it('reports an overdue result until the operator starts another round', async () => {
-  await start({}, { trigger: { kind: 'interval', everyMs: 360 * MINUTE_MS } });
+  await start({}, { durationMs: 50_000, trigger: { kind: 'interval', everyMs: 360 * MINUTE_MS } });
   await startCommittee();
   await running.client.waitForFirstRound();
   await pass(1, 4);
@@ -183,7 +183,7 @@ it('reports an overdue result until the operator starts another round', async ()
   await waitForPhase(2, 'aborted');
   await expectBlockers('result_overdue');
   expect((await readOverview()).due[0].command).toBe(`secagg round start --cluster ${fleet.cluster}`);
-  await contribute(await startRound());
+  await contribute(await startRound({ duration_ms: 10 * MINUTE_MS }));
   await waitForPhase(3, 'published');
   await expectBlockers();
 });
@@ -194,7 +194,8 @@ it('reports a stuck round until the committee works again', async () => {
   member.ignores.add('answer');
   await contribute(await startRound());
   await waitForPhase(1, 'answering');
-  await pass(10, 4);
+  // The round's deadline is ten minutes after its start.
+  await pass(20, 4);
   await expectBlockers();
   await pass(6, 4);
   await expectBlockers('result_overdue');

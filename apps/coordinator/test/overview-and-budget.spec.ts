@@ -6,7 +6,7 @@ import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const committee = { size: 1, threshold: 1 };
-const planned = { minParticipantsPerGroup: 3, maxParticipants: 4, durationMs: 20_000 };
+const planned = { minParticipantsPerGroup: 3, maxParticipants: 4 };
 let running: InProcessCoordinator;
 afterEach(() => running.stop());
 

@@ -18,7 +18,7 @@ const plan = {
   minParticipantsPerGroup: 2,
   maxParticipants: 3,
   sendDelayMs: 0,
-  durationMs: 20_000,
+  durationMs: 600_000,
 };
 let running: InProcessCoordinator;
 

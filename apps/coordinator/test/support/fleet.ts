@@ -138,7 +138,8 @@ export class CoordinatorFleet extends TrialFleetDirectory {
           maxParticipants: Math.max(this.options.routers, this.options.minParticipants ?? 2),
           privacy: { rho: this.terms.rho },
           sendDelayMs: 0,
-          durationMs: 20_000,
+          // No test waits for this deadline. A round closes when it is full, or when the test moves the clock.
+          durationMs: 600_000,
           ...plan,
         },
       ],
