@@ -18,6 +18,8 @@ type Scene = (fixture: Fixture, stage: Stage) => Promise<void>;
 const HOUR_MS = 3_600_000;
 /** Exceeds every round timeout. */
 const PHASE_LIMIT_MS = 400_000;
+/** Time within which every node learns that a round is undecided, even if it first waits for a lost receipt. */
+const UNDECIDED_SEEN_MS = 60_000;
 
 /**
  * Votes are lost until the coordinator proposes an abort. By then the members have restarted and cannot fetch their
@@ -151,7 +153,7 @@ const backup: Scene = (fixture, { lose, image }) =>
  * epochs and their secrets have expired. Nodes must abandon rounds whose outcome can no longer be proven, without a
  * refund and without reusing their observations.
  */
-const daysOff: Scene = async (fixture, { lose }) => {
+const daysOff: Scene = async (fixture, { lose, platform }) => {
   const { fleet, subjects } = fixture;
   const all = [...subjects.values()];
   // Settle earlier rounds first, so that the test knows which observations this round uses.
@@ -171,7 +173,9 @@ const daysOff: Scene = async (fixture, { lose }) => {
     await Promise.all(all.map((service) => service.start()));
     await renewFleet(fixture);
   });
-  await pause(HOUR_MS);
+  // A node abandons a round an hour after it first finds it undecided. Skip that hour, because its polls are expensive.
+  await pause(UNDECIDED_SEEN_MS);
+  platform.scheduler.skip(HOUR_MS);
   await waitUntilSettled(fixture, fleet.routers);
   acknowledged();
 };

@@ -131,35 +131,47 @@ function createRequireFunction(scheduler: Scheduler, simulated: Modules, root: s
   return loadModule;
 }
 
+type Sign = (algorithm: null, message: Uint8Array, key: Crypto.KeyObject) => Buffer;
 type Verify = (algorithm: null, message: Uint8Array, key: Crypto.KeyObject, signature: Uint8Array) => boolean;
 
 const CACHE_SIZE = 10_000;
 
 /**
- * Memoises successful signature checks. Every party verifies the same signatures, which would otherwise dominate the
- * cost of a round.
+ * Remembers which signatures are valid, because they were created or verified in this process. Every party verifies the
+ * same signatures, which would otherwise dominate the cost of a round. Any other signature is really verified.
  */
-function memoiseVerify(verify: Verify): Verify {
-  let known = new WeakMap<Crypto.KeyObject, Set<string>>();
-  let count = 0;
-  return (algorithm, message, key, signature) => {
-    const name = createHash('sha256').update(signature).update(message).digest('base64');
-    if (known.get(key)?.has(name)) return true;
-    const isValid = verify(algorithm, message, key, signature);
-    if (isValid) {
-      if (++count % CACHE_SIZE === 0) known = new WeakMap();
-      known.set(key, (known.get(key) ?? new Set()).add(name));
-    }
-    return isValid;
+function memoiseSignatures(crypto: typeof Crypto): { sign: Sign; verify: Verify } {
+  const publicKeys = new WeakMap<Crypto.KeyObject, string>();
+  const valid = new Set<string>();
+  const identify = (key: Crypto.KeyObject, message: Uint8Array, signature: Uint8Array): string => {
+    const publicKey = publicKeys.get(key) ?? String(key.export({ format: 'jwk' }).x);
+    publicKeys.set(key, publicKey);
+    const digest = createHash('sha256').update(signature).update(message).digest('base64');
+    return `${publicKey} ${signature.length} ${digest}`;
+  };
+  const remember = (name: string): void => {
+    if (valid.size >= CACHE_SIZE) valid.clear();
+    valid.add(name);
+  };
+  return {
+    sign(algorithm, message, key) {
+      const signature = crypto.sign(algorithm, message, key);
+      remember(identify(key, message, signature));
+      return signature;
+    },
+    verify(algorithm, message, key, signature) {
+      const name = identify(key, message, signature);
+      if (valid.has(name)) return true;
+      const isValid = crypto.verify(algorithm, message, key, signature);
+      if (isValid) remember(name);
+      return isValid;
+    },
   };
 }
 
 type Import = (input: { readonly key: Uint8Array | object }) => Crypto.KeyObject;
 
-/**
- * Memoises key imports, because every party imports the same keys again after each restart. Equal bytes yield the same
- * key object, which {@link memoiseVerify} relies on.
- */
+/** Memoises key imports, because every party imports the same keys again after each restart. */
 function memoiseImport(create: Import): Import {
   const known = new Map<string, Crypto.KeyObject>();
   return (input) => {
@@ -185,8 +197,10 @@ function createCrypto(scheduler: Scheduler, crypto: typeof Crypto): unknown {
     randomBytes(16)
       .toString('hex')
       .replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12})$/, '$1-$2-4$3-8$4-$5');
+  const { sign, verify } = memoiseSignatures(crypto);
   return Object.create(crypto, {
-    verify: { value: memoiseVerify(crypto.verify) },
+    sign: { value: sign },
+    verify: { value: verify },
     createPrivateKey: { value: memoiseImport(crypto.createPrivateKey as Import) },
     createPublicKey: { value: memoiseImport(crypto.createPublicKey as Import) },
     randomBytes: { value: randomBytes },

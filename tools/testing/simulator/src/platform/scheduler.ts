@@ -53,6 +53,11 @@ export class Scheduler {
     return entry;
   }
 
+  /** Advances the clock as if every machine had been suspended. Entries that became due run late, in order. */
+  skip(ms: number): void {
+    this.nowMs += ms;
+  }
+
   /** Executes entries until `isOver` returns true. Throws on a deadlock or a busy loop. */
   async run(isOver: () => boolean): Promise<void> {
     for (let stepsAtInstant = 0; !isOver();) {
