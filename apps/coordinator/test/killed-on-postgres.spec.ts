@@ -1,3 +1,3 @@
 import { onPostgres } from './support/on-postgres';
 
-onPostgres(['restart', 'budget']);
+onPostgres(['restart', 'budget-crash.scheduled']);

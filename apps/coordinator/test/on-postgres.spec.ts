@@ -5,6 +5,7 @@ onPostgres([
   'outcomes',
   'rejections',
   'plans',
+  'budget',
   'fleet-and-epochs',
   'retention',
   'regressions',
