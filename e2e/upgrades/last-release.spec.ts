@@ -41,7 +41,10 @@ function printOnce(script: string, ...args: string[]): string {
 let currentNames: Record<string, string[]>;
 beforeAll(() => {
   const list = `import('./tools/build/exported-names.mjs').then(({ exportedNames }) => console.log(JSON.stringify(exportedNames('.'))))`;
-  currentNames = JSON.parse(print('-e', list)) as Record<string, string[]>;
+  currentNames = JSON.parse(print('--max-semi-space-size=64', '--single-threaded-gc', '-e', list)) as Record<
+    string,
+    string[]
+  >;
 });
 
 describe.each(releases)('a program written against $release', ({ release }) => {
@@ -84,23 +87,26 @@ describe.each(selectVersions(releases))('a script written against $release', ({ 
   });
 });
 
-const ids = ['router-0', 'router-1', 'router-2'];
-const plan = { minParticipantsPerGroup: 2, maxParticipants: 3, privacy: { rho: 'unsafe-none' } };
 const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed, so its data from earlier releases is NOT tested');
 afterAll(() => server?.stop());
 
-/** Both databases have the same migrations, so the releases in between need PostgreSQL only in the scheduled tier. */
+/**
+ * Every node stores the same kinds of data, so one node suffices for most fleets. The oldest and the latest release also
+ * run with three nodes, and on PostgreSQL, which has the same migrations. The scheduled tier does so for the others.
+ */
+const selected = selectVersions(releases);
 const fleets = [
-  ...releases.map((release) => ({ ...release, database: 'SQLite' })),
-  ...selectVersions(releases).map((release) => ({ ...release, database: 'PostgreSQL' })),
+  ...releases.map((release) => ({ ...release, database: 'SQLite', size: selected.includes(release) ? 3 : 1 })),
+  ...selected.map((release) => ({ ...release, database: 'PostgreSQL', size: 1 })),
 ];
 /** The database of these releases needs no migration, so their replicas continue to serve during an upgrade. */
 const WITH_CURRENT_SCHEMA: readonly string[] = ['f8a6cc4a'];
 
-describe.each(fleets)('a fleet of $release with $database', ({ release, before, database }) => {
+describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {
+  const ids = Array.from({ length: size }, (_, i) => `router-${i}`);
   const fleet = new TrialFleet(ids);
   let authorization = '';
   afterAll(() => fleet.close());
@@ -174,13 +180,10 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
         ...(database === 'PostgreSQL' && { databaseUrl: server?.createDatabase(), dataDir: undefined }),
       };
       fleet.program = before;
-      await fleet.create(
-        [
-          ...['--committee', '3', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
-          '--unsafe-no-noise',
-        ],
-        plan,
-      );
+      const majority = Math.ceil(size / 2);
+      const policy = `--committee ${size} --threshold ${majority} --min-participants ${majority} --assumed-colluders 0`;
+      const plan = { minParticipantsPerGroup: majority, maxParticipants: size, privacy: { rho: 'unsafe-none' } };
+      await fleet.create([...policy.split(' '), '--unsafe-no-noise'], plan);
       fleet.configure({}, config);
       const login = ['login', 'add', 'reader', '--role', 'operator', '--file', 'logins'];
       authorization = `Bearer ${(await fleet.secagg(...login)).token as string}`;

@@ -10,10 +10,11 @@ import { libraries } from './published-libraries.mjs';
  */
 export function exportedNames(root) {
   const { config } = ts.readConfigFile(join(root, 'tsconfig.base.json'), ts.sys.readFile);
-  const { options } = ts.parseJsonConfigFileContent(config, ts.sys, root, { noEmit: true });
+  const { options } = ts.parseJsonConfigFileContent(config, ts.sys, root, { noEmit: true, types: ['node'] });
+  const host = { ...ts.createCompilerHost(options), jsDocParsingMode: ts.JSDocParsingMode.ParseNone };
   const getEntryPoint = (name) => join(root, 'libs', name, 'src/index.ts');
   const present = libraries.filter((name) => existsSync(getEntryPoint(name)));
-  const program = ts.createProgram(present.map(getEntryPoint), options);
+  const program = ts.createProgram(present.map(getEntryPoint), options, host);
   const checker = program.getTypeChecker();
   // The members of a mapped type have no declarations.
   const isOurs = (symbol) =>
