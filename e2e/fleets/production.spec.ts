@@ -16,6 +16,8 @@ const NINE = [...SIX, ...ADDED];
 const REPLACED = 'perth';
 const DEAD = NINE.slice(0, 2);
 const SURVIVORS = NINE.slice(2);
+/** The catalogue after the second step. */
+const MODELS = ['kept', 'new'];
 /** Half of one node's requests is far more than the noise in a count. */
 const REQUESTS = 1000;
 
@@ -31,15 +33,17 @@ const step = (run: () => Promise<void>) => async (): Promise<void> => {
   hasFailed = false;
 };
 
-async function report(nodes: readonly string[], model: string): Promise<void> {
-  const rows = Array.from({ length: REQUESTS }, () => ({ model, task: 'general', success: true, latency_s: 1 }));
+async function report(nodes: readonly string[], models: readonly string[]): Promise<void> {
+  const rows = models.flatMap((model) =>
+    Array.from({ length: REQUESTS }, () => ({ model, task: 'general', success: true, latency_s: 1 })),
+  );
   for (const name of nodes) {
-    const response = await fetch(`${await fleet.getProcess(name).url}/v1/observations`, {
+    const response = await fetch(`${fleet.getService(name).url}/v1/observations`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(rows),
     });
-    expect(await response.json()).toMatchObject({ accepted: REQUESTS });
+    expect(await response.json()).toMatchObject({ accepted: rows.length });
   }
 }
 
@@ -100,7 +104,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
 (canRunNginx() ? describe : describe.skip)('a fleet of several owners behind nginx', () => {
   beforeAll(() => {
     fleet = new ProductionFleet();
-    return fleet.start(`--owners several --models old --nodes ${SIX.join()}`);
+    return fleet.start(`--owners several --models kept,old --nodes ${SIX.join()}`);
   });
   afterAll(() => fleet.stop());
 
@@ -111,29 +115,20 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       await fleet.join(SIX);
       await fleet.settle(SIX.length);
       await passAnHour(SIX);
-      await report(SIX, 'old');
-      await expectResult(SIX, ['old']);
+      await report(SIX, ['kept', 'old']);
+      await expectResult(SIX, ['kept', 'old']);
       await expectStatus(SIX);
     }),
   );
 
   it(
-    'adds a model without losing the period',
+    'adds and removes models without losing the period',
     step(async () => {
-      await report(SIX, 'old');
+      await report(SIX, ['kept', 'old']);
       await fleet.succeed('cluster add-model new');
-      await report(SIX, 'new');
-      await expectResult(SIX, ['new', 'old']);
-      await expectStatus(SIX);
-    }),
-  );
-
-  it(
-    'removes a model without losing the period',
-    step(async () => {
-      for (const model of ['new', 'old']) await report(SIX, model);
+      await report(SIX, ['new']);
       await fleet.succeed('cluster remove-model old');
-      await expectResult(SIX, ['new']);
+      await expectResult(SIX, MODELS);
       await expectStatus(SIX);
     }),
   );
@@ -141,7 +136,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
   it(
     'adds three routers without losing the period',
     step(async () => {
-      await report(SIX, 'new');
+      await report(SIX, MODELS);
       await passAnHour(SIX);
       await fleet.succeed(`routers invite ${ADDED.join(' ')} --preapprove`);
       // Eight routers need a minimum of six, so only the ninth must wait.
@@ -149,31 +144,20 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       await fleet.join(ADDED.slice(0, -1));
       await fleet.settle(eight.length);
       await fleet.join(ADDED.slice(-1));
-      await fleet.waitFor('a deferral', () =>
-        fleet.getProcess('maintainer').lastWords().includes('deferred the admission of seoul'),
-      );
+      await fleet.waitFor('a deferral', () => fleet.maintainer.lastWords().includes('deferred the admission of seoul'));
       await fleet.settle(eight.length);
       await expectStatus(eight, ['approval']);
-      await expectResult(eight, ['new'], SIX);
+      await expectResult(eight, MODELS, SIX);
       await fleet.settle(NINE.length);
       await expectStatus(NINE);
     }),
   );
 
   it(
-    'counts the new routers in the next period',
-    step(async () => {
-      await report(NINE, 'new');
-      await expectResult(NINE, ['new']);
-      await expectStatus(NINE);
-    }),
-  );
-
-  it(
-    'replaces a node that has lost its disk',
+    'counts the new routers, and replaces a node without its disk',
     step(async () => {
       const others = NINE.filter((name) => name !== REPLACED);
-      await report(NINE, 'new');
+      await report(NINE, MODELS);
       await fleet.destroy(REPLACED);
       await fleet.waitFor('its poll to end', ({ clusters }) => clusters[0].waiting === others.length);
       await passAnHour(others);
@@ -181,7 +165,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       await fleet.succeed(`routers revoke ${REPLACED}`);
       await fleet.succeed(`routers invite ${REPLACED} --preapprove`);
       await fleet.join([REPLACED]);
-      await expectResult(NINE, ['new'], others);
+      await expectResult(NINE, MODELS, others);
       await expectStatus(NINE);
     }),
   );
@@ -189,7 +173,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
   it(
     'recovers from two dead candidates with the remedy that status prints',
     step(async () => {
-      await report(NINE, 'new');
+      await report(NINE, MODELS);
       for (const name of DEAD) await fleet.destroy(name);
       await fleet.waitFor('their polls to end', ({ clusters }) => clusters[0].waiting === SURVIVORS.length);
       fleet.clock.advance(HOUR_MS);
@@ -203,7 +187,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       const remedy = /members_silent.*\n.*\(secagg (.+)\)/.exec((await fleet.run('status')).out)?.[1];
       await fleet.succeed(String(remedy).replace('<names>', SURVIVORS.slice(0, 4).join()));
       // A round needs all seven survivors, so the replaced node must have some budget left.
-      await expectResult(SURVIVORS, ['new']);
+      await expectResult(SURVIVORS, MODELS);
       await expectStatus(SURVIVORS, [], DEAD);
     }),
   );

@@ -1,4 +1,4 @@
-/** Runs the recommended fleet from the installed package for 400 days, in which no operator intervenes. */
+/** Runs the recommended fleet for 400 days, in which no operator intervenes. */
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,14 +32,14 @@ afterAll(async () => {
 
 async function waitFor(what: string, condition: () => Promise<boolean>): Promise<void> {
   if (await pollUntil(condition, 180_000)) return;
-  const logs = [fleet.coordinator, ...fleet.nodes.values()].map((service) => service.lastWords(8));
+  const logs = [fleet.coordinator.lastWords(8), ...[...fleet.nodes.values()].map((node) => node.log().slice(-2000))];
   throw new Error(
     `timed out on day ${day} waiting for ${what}\n${(await fleet.run('status')).output}${logs.join('\n\n')}`,
   );
 }
 
 const callNodes = (path: string, createRequest?: () => RequestInit): Promise<Response[]> =>
-  Promise.all([...fleet.nodes.values()].map(async (node) => fetch(`${await node.url}${path}`, createRequest?.())));
+  Promise.all([...fleet.nodes.values()].map((node) => fetch(`${node.url}${path}`, createRequest?.())));
 
 async function sendSignals(): Promise<void> {
   const [{ cluster }] = (await fleet.overview()).clusters;
@@ -102,7 +102,7 @@ async function expectResultAfter(days: number): Promise<void> {
 it('publishes the signals of four workers per node', () => expectResultAfter(1));
 
 it('publishes after a committee member has failed permanently', async () => {
-  await fleet.nodes.get('eu-0')?.kill();
+  await fleet.nodes.get('eu-0')?.stop();
   fleet.nodes.delete('eu-0');
   await expectResultAfter(STEP_DAYS);
   expect(await fleet.run('status')).toEqual({ status: 2, output: expect.stringMatching(/seat_empty.*eu-0/) });

@@ -1,12 +1,13 @@
 /**
- * The layout of docs/guide/run-a-fleet.md: a maintainer, a coordinator behind nginx, and nodes. Each is a process in a
- * directory that stands for its machine, and has only the files that the guide copies there.
+ * The layout of docs/guide/run-a-fleet.md: a maintainer, a coordinator behind nginx, and nodes. Each has a directory
+ * that stands for its machine, with only the files that the guide copies there. The maintainer is a process. The
+ * services and the short commands run inside the test, which is much cheaper.
  */
-import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import tls from 'node:tls';
 import { CoordinatorClient, type Overview } from '@secagg/client';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { epochMessage } from '@secagg/schema';
@@ -15,6 +16,8 @@ import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round'
 import { getCertificatePath, startNginx } from '@secagg/testbed/nginx';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Agent, request } from 'undici';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { type Running, Services } from './services';
 
 const CLI = join(__dirname, '../../dist/tools/cli/main.js');
 const WAIT_LIMIT_MS = 180_000;
@@ -24,12 +27,21 @@ const COORDINATOR_TIMEOUTS = { epochSetupTimeoutMs: 120_000, timings: { proposal
 /** Short polls let the coordinator see every node soon after the clock has advanced. */
 const NODE_TIMINGS = { ...HELD_SLOT, SECAGG_POLL_WAIT_MS: '4000', SECAGG_RETRY_MAX_MS: '2000' };
 
+/** Has the effect of NODE_EXTRA_CA_CERTS, which Node.js reads only at start-up. Returns a function that undoes it. */
+function trustInThisProcess(ca: string): () => void {
+  const { createSecureContext } = tls;
+  const spy = jest.spyOn(tls, 'createSecureContext');
+  spy.mockImplementation((options) => createSecureContext({ ...options, ca: options?.ca ?? ca }));
+  return () => spy.mockRestore();
+}
+
 export class ProductionFleet {
   private readonly root = mkdtempSync(join(tmpdir(), 'secagg-production-'));
-  readonly clock = new ShiftedClock(this.root);
-  private readonly environment = { ...this.clock.environment, NODE_EXTRA_CA_CERTS: getCertificatePath(this.root) };
-  private readonly processes = new Map<string, ServiceProcess>();
-  private readonly cleanups: (() => Promise<void>)[] = [];
+  readonly clock = ShiftedClock.install();
+  maintainer!: ServiceProcess;
+  private readonly services = new Services();
+  private readonly running = new Map<string, Running>();
+  private readonly cleanups: (() => unknown)[] = [];
   private url = '';
   /** Follows the fleet's progress with a read-only login, which is cheaper than running `status` repeatedly. */
   private observer!: CoordinatorClient;
@@ -47,31 +59,35 @@ export class ProductionFleet {
     this.observer = new CoordinatorClient({ url: this.url, token, ca });
     this.stranger = new Agent({ connect: { ca } });
     this.cleanups.push(
+      trustInThisProcess(ca),
       () => this.observer.close(),
       () => this.stranger.close(),
     );
-    this.spawn('maintainer', 'fleet maintain');
+    this.maintainer = new ServiceProcess({
+      name: 'maintainer',
+      script: CLI,
+      cwd: join(this.root, 'maintainer'),
+      environment: { ...this.clock.environment, NODE_EXTRA_CA_CERTS: getCertificatePath(this.root) },
+      wrap: (command) => [...command, 'fleet', 'maintain'],
+    });
   }
 
-  getProcess(machine: string): ServiceProcess {
-    const found = this.processes.get(machine);
+  getService(machine: string): Running {
+    const found = this.running.get(machine);
     if (!found) throw new Error(`nothing runs on ${machine}`);
     return found;
   }
 
-  run(line: string, machine = 'maintainer'): Promise<{ status: unknown; out: string; err: string }> {
-    const options = { cwd: join(this.root, machine), env: this.environment };
-    return new Promise((resolve) => {
-      execFile(process.execPath, [CLI, ...line.split(' ')], options, (error, out, err) =>
-        resolve({ status: error ? error.code : 0, out, err }),
-      );
-    });
+  async run(line: string, machine = 'maintainer'): ReturnType<typeof secagg> {
+    const home = process.cwd();
+    process.chdir(join(this.root, machine));
+    return secagg(...line.split(' ')).finally(() => process.chdir(home));
   }
 
   /** Returns the output of a command that must succeed. */
   async succeed(line: string, machine?: string): Promise<string> {
     const { status, out, err } = await this.run(line, machine);
-    if (status !== 0) throw new Error(`secagg ${line} exited with status ${String(status)}:\n${out}${err}`);
+    if (status !== 0) throw new Error(`secagg ${line} exited with status ${status}:\n${out}${err}`);
     return out;
   }
 
@@ -80,15 +96,16 @@ export class ProductionFleet {
     for (const name of names) {
       const file = `${name}.txt`;
       cpSync(join(this.root, 'maintainer/fleet/invitations', file), join(this.root, name, file));
-      this.spawn(name, `join ${this.url} @${file} --start --port ${await freePort()}`, NODE_TIMINGS);
+      const joined = await this.succeed(`join ${this.url} @${file} --port ${await freePort()}`, name);
+      const config = resolve(this.root, name, (JSON.parse(joined) as { config: string }).config);
+      this.running.set(name, await this.services.embed('router-node', config, NODE_TIMINGS));
     }
-    await Promise.all(names.map((name) => this.getProcess(name).url));
   }
 
-  /** Kills a node, and erases its disk. */
+  /** Stops a node, and erases its disk. */
   async destroy(name: string): Promise<void> {
-    await this.getProcess(name).kill();
-    this.processes.delete(name);
+    await this.getService(name).stop();
+    this.running.delete(name);
     rmSync(join(this.root, name), { recursive: true });
   }
 
@@ -104,7 +121,8 @@ export class ProductionFleet {
       const overview = await this.observer.overview();
       if (await condition(overview)) return overview;
     }
-    const logs = [...this.processes].map(([machine, service]) => `${machine}:\n${service.lastWords(6)}`);
+    const logs = [...this.running].map(([machine, service]) => `${machine}:\n${service.log().slice(-1500)}`);
+    logs.push(`maintainer:\n${this.maintainer.lastWords(6)}`);
     throw new Error([`timed out waiting for ${what}`, (await this.run('status')).out, ...logs].join('\n\n'));
   }
 
@@ -133,16 +151,18 @@ export class ProductionFleet {
       return false;
     });
     const round = await HeldRound.waitForAnnouncement(this.clock, this.observer, before.cluster, last);
-    await round.finish(await Promise.all(participants.map((name) => this.getProcess(name).url)));
+    await round.finish(participants.map((name) => this.getService(name).url));
   }
 
   async stop(): Promise<void> {
-    await Promise.all([...this.processes.values()].map((service) => service.kill()));
+    await this.maintainer?.kill();
+    await this.services.close();
     for (const cleanup of this.cleanups) await cleanup();
+    this.clock.uninstall();
     rmSync(this.root, { recursive: true, force: true });
   }
 
-  private startCoordinator(): Promise<string> {
+  private async startCoordinator(): Promise<string> {
     cpSync(join(this.root, 'maintainer/fleet/parties/coordinator'), join(this.root, 'server'), { recursive: true });
     const file = join(this.root, 'server/coordinator.json');
     const config = JSON.parse(readFileSync(file, 'utf8')) as { clusters: object[] };
@@ -151,18 +171,8 @@ export class ProductionFleet {
       file,
       JSON.stringify({ ...config, ...COORDINATOR_TIMEOUTS, clusters, port: 0, loginsFile: 'logins' }),
     );
-    return this.spawn('server', 'coordinator', { SECAGG_CONFIG: file, SECAGG_LIMITS_TRUSTED_PROXIES: '1' }).url;
-  }
-
-  private spawn(machine: string, line: string, environment: Record<string, string> = {}): ServiceProcess {
-    const service = new ServiceProcess({
-      name: machine,
-      script: CLI,
-      cwd: join(this.root, machine),
-      environment: { ...this.environment, SECAGG_LOG_LEVEL: 'info', ...environment },
-      wrap: (command) => [...command, ...line.split(' ')],
-    });
-    this.processes.set(machine, service);
-    return service;
+    const coordinator = await this.services.embed('coordinator', file, { SECAGG_LIMITS_TRUSTED_PROXIES: '1' });
+    this.running.set('server', coordinator);
+    return coordinator.url;
   }
 }

@@ -1,28 +1,31 @@
-/** A fleet that the installed package starts with `fleet up` and `join --start`, on a clock that the test can shift. */
-import { execFile, execFileSync } from 'node:child_process';
+/**
+ * A fleet that the installed package starts with `fleet up`, on a clock that the test can shift. The nodes and the short
+ * commands run inside the test, which is much cheaper.
+ */
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { type Overview, type RouterNodeStatus } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { HELD_ROUND_MS, HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
-import { json } from '../../apps/cli/test/support/secagg';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { type Running, Services } from './services';
 
 const INSTALL = join(__dirname, '../../tools/build/packages/src/install.mjs');
 /** Short steps cannot overshoot the deadline by enough to expire the timeouts of the next phase. */
 const SKIP_MS = 15_000;
 
 export class UnattendedFleet {
-  readonly nodes = new Map<string, ServiceProcess>();
+  readonly nodes = new Map<string, Running>();
   coordinator!: ServiceProcess;
   private token = '';
   private readonly clock = ShiftedClock.install();
-  private readonly script: string;
+  private readonly services = new Services();
 
   constructor(private readonly project: string) {
     execFileSync(process.execPath, [INSTALL, project, 'secagg']);
-    this.script = join(project, 'node_modules/secagg/dist/tools/cli/main.js');
   }
 
   get nowMs(): number {
@@ -37,36 +40,34 @@ export class UnattendedFleet {
 
   async start(names: readonly string[], upOptions: string, joinOptions: string): Promise<void> {
     const url = `http://127.0.0.1:${await freePort()}`;
-    const login = await this.run('login add reader --file logins --json');
-    this.token = (JSON.parse(login.output) as { token: string }).token;
-    this.coordinator = this.spawn(
-      `fleet up acme --owners several --nodes ${names.join()} --coordinator ${url} ${upOptions}`,
-      { SECAGG_LOGINS_FILE: join(this.project, 'logins') },
-    );
+    this.token = String((await this.runForJson('login add reader --file logins')).token);
+    const up = `fleet up acme --owners several --nodes ${names.join()} --coordinator ${url} ${upOptions}`;
+    this.coordinator = new ServiceProcess({
+      name: 'fleet up',
+      script: join(this.project, 'node_modules/secagg/dist/tools/cli/main.js'),
+      cwd: this.project,
+      environment: { ...this.clock.environment, SECAGG_LOGINS_FILE: join(this.project, 'logins') },
+      wrap: (command) => [...command, ...up.split(' ')],
+    });
     await this.coordinator.url;
     await this.lengthenRounds();
     for (const name of names) {
-      const line = `join ${url} @fleet/invitations/${name}.txt --start --port ${await freePort()} ${joinOptions}`;
-      this.nodes.set(name, this.spawn(line, { SECAGG_LOG_LEVEL: 'info', ...HELD_SLOT }));
+      const line = `join ${url} @fleet/invitations/${name}.txt --port ${await freePort()} ${joinOptions}`;
+      const config = resolve(this.project, String((await this.runForJson(line)).config));
+      this.nodes.set(name, await this.services.embed('router-node', config, HELD_SLOT));
     }
-    await Promise.all([...this.nodes.values()].map((node) => node.url));
   }
 
-  run(line: string): Promise<{ status: unknown; output: string }> {
-    const options = { cwd: this.project, env: this.clock.environment };
-    return new Promise((resolve) => {
-      execFile(process.execPath, [this.script, ...line.split(' ')], options, (error, stdout, stderr) =>
-        resolve({ status: error ? error.code : 0, output: stdout + stderr }),
-      );
-    });
+  async run(line: string): Promise<{ status: number; output: string }> {
+    const home = process.cwd();
+    process.chdir(this.project);
+    const { status, out, err } = await secagg(...line.split(' ')).finally(() => process.chdir(home));
+    return { status, output: out + err };
   }
 
-  /**
-   * Makes the pass that the running maintainer would make within five seconds. The command runs in this process, because
-   * starting the CLI takes much longer than the pass.
-   */
+  /** Makes the pass that the running maintainer would make within five seconds. */
   async maintain(): Promise<void> {
-    await json('fleet', 'maintain', '--once', '--json', '--dir', join(this.project, 'fleet'));
+    await this.runForJson('fleet maintain --once');
   }
 
   async overview(): Promise<Overview> {
@@ -81,8 +82,8 @@ export class UnattendedFleet {
   async closeRound(round: number): Promise<void> {
     const senders: string[] = [];
     for (const node of this.nodes.values()) {
-      const status = (await (await fetch(`${await node.url}/v1/status`)).json()) as RouterNodeStatus;
-      if (status.participations.some((participation) => participation.round === round)) senders.push(await node.url);
+      const status = (await (await fetch(`${node.url}/v1/status`)).json()) as RouterNodeStatus;
+      if (status.participations.some((participation) => participation.round === round)) senders.push(node.url);
       else if (status.last_refusal?.round !== round) return;
     }
     await sendContributions(this.clock, senders, round);
@@ -90,7 +91,8 @@ export class UnattendedFleet {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.coordinator, ...this.nodes.values()].map((service) => service?.kill()));
+    await this.services.close();
+    await this.coordinator?.kill();
     this.clock.uninstall();
   }
 
@@ -99,17 +101,12 @@ export class UnattendedFleet {
     const { clusters } = JSON.parse(readFileSync(file, 'utf8')) as { clusters: object[] };
     const held = { clusters: [{ ...clusters[0], durationMs: HELD_ROUND_MS }] };
     writeFileSync(join(this.project, 'held.json'), JSON.stringify(held));
-    const { status, output } = await this.run('cluster apply held.json');
-    if (status !== 0) throw new Error(output);
+    await this.runForJson('cluster apply held.json');
   }
 
-  private spawn(line: string, environment: Record<string, string> = {}): ServiceProcess {
-    return new ServiceProcess({
-      name: line,
-      script: this.script,
-      cwd: this.project,
-      environment: { ...this.clock.environment, ...environment },
-      wrap: (command) => [...command, ...line.split(' ')],
-    });
+  private async runForJson(line: string): Promise<Record<string, unknown>> {
+    const { status, output } = await this.run(`${line} --json`);
+    if (status !== 0) throw new Error(`secagg ${line}: ${output}`);
+    return JSON.parse(output) as Record<string, unknown>;
   }
 }
