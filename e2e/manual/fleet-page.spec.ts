@@ -1,4 +1,7 @@
-/** Runs the fleet commands of the README and guide from the package. The tests share one fleet and run in order. */
+/**
+ * Runs the fleet commands of the README and guide against a fleet that the package has started. The tests share that
+ * fleet and run in order.
+ */
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,6 +16,7 @@ import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
+import { secagg } from '../../apps/cli/test/support/secagg';
 
 const root = resolve(__dirname, '../..');
 const MODELS = ['small', 'large', 'reasoning'];
@@ -49,14 +53,15 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
+const useFreePorts = (text: string): string => text.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
+
 /** Adapts a command to use free ports, to hold its round, and to skip the startup time of npx. */
 function adaptCommand(command: string): string {
   const explicit = command
     .replace('fleet up trial', '$& --coordinator http://127.0.0.1:8400')
     .replace('traffic.mjs --local', `$& ${NODE_PORTS.join(' ')}`)
     .replace('round start --wait', `$& ${HELD_ROUND_OPTIONS}`);
-  const free = explicit.replace(/\b8[45]\d\d\b/g, (port) => String(ports.get(port)));
-  return free.replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
+  return useFreePorts(explicit).replace(/\bnpx secagg /, `node ${folder}/node_modules/secagg/dist/tools/cli/main.js `);
 }
 
 /** Types a command into an interactive shell, which then exits with the command's status. */
@@ -66,7 +71,23 @@ function paste(command: string, shell: readonly string[] = SHELL): Terminal {
   return terminal;
 }
 
+/**
+ * Matches the commands that need no process: those without shell syntax, except `backup`, which shows that the package
+ * can load its database driver.
+ */
+const PLAIN_COMMAND = /^npx secagg (?!backup )([\w ,./:@-]+)$/;
+
+async function runInProcess(line: string): Promise<string> {
+  const home = process.cwd();
+  process.chdir(folder);
+  const { status, out, err } = await secagg(...useFreePorts(line).split(/ +/)).finally(() => process.chdir(home));
+  if (status !== 0) throw new Error(`secagg ${line}: ${out}${err}`);
+  return out;
+}
+
 async function run(command: string): Promise<string> {
+  const plain = PLAIN_COMMAND.exec(command)?.[1];
+  if (plain !== undefined) return runInProcess(plain);
   const line = adaptCommand(command);
   if (line.endsWith(' &')) {
     const script = `exec ${line.slice(0, -2).replace(/^(\w+=\S+) /, 'env $1 ')}`;
