@@ -1,12 +1,10 @@
 /** Runs one real round, and compares every display of its result with the CSV, which has the most digits. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
-import { type Browser, type Page } from 'playwright-core';
+import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { type PublishedSignal } from '@secagg/client';
 import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { CLI } from '@secagg/testbed/comparing-node';
-import { findChromium, launchBrowser, openPage } from './support/browser';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { findChromium, launchBrowser, openPage, openWindow } from './support/browser';
 import { DashboardFleet } from './support/fleet';
 
 const chromium = findChromium();
@@ -58,21 +56,22 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 (chromium ? describe : describe.skip)('the displays of one round', () => {
   let fleet: DashboardFleet;
   let browser: Browser;
+  let context: BrowserContext;
   let csv: string[][];
   const urls = { coordinator: '', node: '' };
 
   async function printResult(format: string): Promise<string[]> {
     const options = ['--cluster', fleet.cluster, '--authority', fleet.at('authority.pub'), format];
-    const { stdout } = await promisify(execFile)(process.execPath, [
-      CLI,
+    const { status, out, err } = await secagg(
       'round',
       'result',
       urls.coordinator,
       '--token-file',
       fleet.at('token'),
       ...options,
-    ]);
-    return stdout.trim().split('\n');
+    );
+    if (status !== 0) throw new Error(err);
+    return out.trim().split('\n');
   }
 
   const get = (url: string): Promise<Response> => fetch(url, { headers: { authorization: `Bearer ${fleet.token}` } });
@@ -91,7 +90,8 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
   }
 
   async function logIn(url: string, prepare?: (page: Page) => Promise<void>): Promise<Page> {
-    const { page } = await openPage(await browser.newContext(), `${url}/dashboard/`);
+    await context.clearCookies();
+    const { page } = await openPage(context, `${url}/dashboard/`);
     await prepare?.(page);
     await page.getByLabel('Your token').fill(fleet.token);
     await page.keyboard.press('Enter');
@@ -111,6 +111,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await eventually('the node has verified the round', async () => (await get(`${urls.node}/v1/signal`)).ok);
     csv = (await printResult('--csv')).map((line) => line.split(','));
     browser = await launchBrowser(chromium as string);
+    context = await openWindow(browser);
   });
   afterAll(async () => {
     await browser?.close();
@@ -179,7 +180,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     }
     // A node hides the map, because this fleet has only one task.
     expect(await heatMap.count()).toBe(Number(service === 'coordinator'));
-    await page.context().close();
+    await page.close();
   });
 
   it("fits all columns of a model's tasks on a laptop", async () => {
@@ -191,7 +192,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
       await page.setViewportSize({ width, height: 800 });
       if (await tasks.evaluate((table) => table.scrollWidth > table.clientWidth)) clipped.push(width);
     }
-    await page.context().close();
+    await page.close();
     expect(clipped).toEqual([]);
   });
 
@@ -207,6 +208,6 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await names.getByText(MODELS[1]).waitFor();
     expect(await names.allTextContents()).toEqual(MODELS);
     expect(await page.getByRole('region', { name: 'Models across the fleet' }).count()).toBe(1);
-    await page.context().close();
+    await page.close();
   });
 });

@@ -6,7 +6,15 @@ import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
 import { stubResponses, troubledCoordinator } from './support/responses';
-import { findPageProblems, findChromium, launchBrowser, type OpenedPage, openPage } from './support/browser';
+import {
+  findPageProblems,
+  findChromium,
+  launchBrowser,
+  type OpenedPage,
+  openPage,
+  openWindow,
+} from './support/browser';
+import { expectText, toggleDetails } from './support/page-actions';
 import { DashboardFleet, ROUND_MS } from './support/fleet';
 import { simulateRegression, simulateUnevenFleet } from '../../apps/dashboard/test/support/reports';
 
@@ -22,6 +30,7 @@ const HOUR_MS = 3_600_000;
 withBrowser('the dashboard', () => {
   let browser: Browser;
   let context: BrowserContext;
+  let elsewhere: BrowserContext;
   let fleet: DashboardFleet;
   let coordinator: OpenedPage;
   let router: OpenedPage;
@@ -35,6 +44,7 @@ withBrowser('the dashboard', () => {
       launchBrowser(chromium as string).then(async (started) => {
         browser = started;
         context = await browser.newContext();
+        elsewhere = await openWindow(browser);
       }),
     ]);
     coordinator = await openPage(context, `${url}/dashboard`);
@@ -44,6 +54,12 @@ withBrowser('the dashboard', () => {
     await fleet?.stop();
   });
 
+  /** Opens a page in a second browser profile that has no session, with canned responses for some paths. */
+  const openElsewhere = async (url: string, responses = {}): Promise<OpenedPage> => {
+    await Promise.all([elsewhere.clearCookies(), elsewhere.unrouteAll()]);
+    await stubResponses(elsewhere, responses);
+    return openPage(elsewhere, url);
+  };
   const logIn = async (page: Page): Promise<void> => {
     await page.getByLabel('Your token').fill(fleet.token);
     await page.keyboard.press('Enter');
@@ -54,14 +70,6 @@ withBrowser('the dashboard', () => {
     await logIn(page);
     await page.getByRole('button', { name: 'Log out' }).waitFor();
     expect(complaints.splice(0).filter((message) => !message.includes('status of 401'))).toEqual([]);
-  };
-  const expectText = async (page: Page, ...texts: string[]): Promise<void> => {
-    for (const text of texts) await page.getByText(text).first().waitFor();
-  };
-
-  /** Opens the collapsed sections of a page, or closes them again. */
-  const toggleDetails = async (page: Page): Promise<void> => {
-    for (const index of [0, 1]) await page.locator('.more > summary').nth(index).click();
   };
 
   it('logs in with a valid token', async () => {
@@ -127,57 +135,78 @@ withBrowser('the dashboard', () => {
 
   it('accepts a signed login link only once', async () => {
     const link = fleet.loginLink();
-    const first = await openPage(await browser.newContext(), link);
+    const first = await openElsewhere(link);
     await expectText(first.page, 'alice');
     // The signed request must not remain in the browser history.
     expect(first.page.url()).toBe(link.slice(0, link.indexOf('#')));
     expect(first.complaints).toEqual([]);
-    const second = await openPage(await browser.newContext(), link);
+    await first.page.close();
+    const second = await openElsewhere(link);
     await expectText(second.page, 'This link has expired or was already used.');
-    for (const { page } of [first, second]) await page.context().close();
+    await second.page.close();
   });
 
-  it('shows the required actions for each cluster', async () => {
-    const elsewhere = await browser.newContext();
-    await stubResponses(elsewhere, troubledCoordinator);
-    const { page, complaints } = await openPage(elsewhere, coordinator.page.url());
-    await expectText(
-      page,
-      'The fleet is running but needs attention',
-      '1 router was flagged in too many rounds: oslo-2.',
-    );
-    await toggleDetails(page);
-    await page.getByLabel('Cluster').selectOption('north');
-    await expectText(
-      page,
-      'Suspect',
-      'Sent an invalid input',
-      'Excluded until it has a new key',
-      'Waiting for approval',
-      'secagg routers approve rome-4=3c3c',
-      'secagg round start',
-    );
-    expect(await findPageProblems(page, 'coordinator-due')).toEqual([]);
-    await page.getByLabel('Cluster').selectOption('south');
-    await expectText(page, 'rome-1', 'The privacy budget is spent', 'The next round can start on');
-    expect(await findPageProblems(page, 'coordinator-second-cluster')).toEqual([]);
-    expect(complaints).toEqual([]);
-    await elsewhere.close();
+  describe('with two troubled clusters', () => {
+    let page: Page;
+    let complaints: string[];
+    beforeAll(async () => {
+      ({ page, complaints } = await openElsewhere(coordinator.page.url(), troubledCoordinator));
+    });
+    afterAll(() => page.close());
+
+    it('combines tasks and rounds for a fleet with little traffic', async () => {
+      const panel = page.getByRole('region', { name: 'Models across the fleet' });
+      await panel.getByText(/all models together is .*% .*3 rounds/).waitFor();
+      await panel
+        .getByRole('row', { name: /^model-.*%/ })
+        .first()
+        .waitFor();
+      expect(await panel.textContent()).toContain('too few requests for the noise: model-');
+    });
+
+    it('shows the problems without expanding a section', () =>
+      expectText(page, 'The fleet is running but needs attention', '1 router was flagged in too many rounds: oslo-2.'));
+
+    it('hides estimates that are dominated by noise', async () => {
+      await toggleDetails(page);
+      const row = page.getByRole('region', { name: 'Latest round' }).getByRole('row', { name: 'open-8b' });
+      await row.waitFor();
+      expect(await row.getByRole('cell').allTextContents()).toEqual([
+        'not known yet',
+        'not known yet',
+        'under 4',
+        'under 49',
+      ]);
+    });
+
+    it('shows the required actions for each cluster', async () => {
+      await page.getByLabel('Cluster').selectOption('north');
+      await expectText(
+        page,
+        'Suspect',
+        'Sent an invalid input',
+        'Excluded until it has a new key',
+        'Waiting for approval',
+        'secagg routers approve rome-4=3c3c',
+        'secagg round start',
+      );
+      expect(await findPageProblems(page, 'coordinator-due')).toEqual([]);
+      await page.getByLabel('Cluster').selectOption('south');
+      await expectText(page, 'rome-1', 'The privacy budget is spent', 'The next round can start on');
+      expect(await findPageProblems(page, 'coordinator-second-cluster')).toEqual([]);
+      expect(complaints).toEqual([]);
+    });
   });
 
   describe('with twelve models and thirty rounds', () => {
     let page: Page;
     const listModels = (): Promise<string[]> => page.locator('.models [aria-expanded]').allTextContents();
     beforeAll(async () => {
-      const elsewhere = await browser.newContext();
-      await stubResponses(elsewhere, {
-        ...troubledCoordinator,
-        ...simulateUnevenFleet(troubledCoordinator['/signal']),
-      });
-      ({ page } = await openPage(elsewhere, coordinator.page.url()));
+      const responses = { ...troubledCoordinator, ...simulateUnevenFleet(troubledCoordinator['/signal']) };
+      ({ page } = await openElsewhere(coordinator.page.url(), responses));
       await page.locator('.models').getByText('28 rounds combined').waitFor();
     });
-    afterAll(() => page.context().close());
+    afterAll(() => page.close());
 
     it("shows a selected model's history, distribution and tasks", async () => {
       expect(await listModels()).toHaveLength(12);
@@ -214,22 +243,6 @@ withBrowser('the dashboard', () => {
       const titles = await page.locator('.models thead th:visible').allTextContents();
       expect(titles).toEqual(['Model', 'Quality', 'Task', 'Quality']);
     });
-  });
-
-  it('hides estimates that are dominated by noise', async () => {
-    const elsewhere = await browser.newContext();
-    await stubResponses(elsewhere, troubledCoordinator);
-    const { page } = await openPage(elsewhere, coordinator.page.url());
-    await toggleDetails(page);
-    const row = page.getByRole('region', { name: 'Latest round' }).getByRole('row', { name: 'open-8b' });
-    await row.waitFor();
-    expect(await row.getByRole('cell').allTextContents()).toEqual([
-      'not known yet',
-      'not known yet',
-      'under 4',
-      'under 49',
-    ]);
-    await elsewhere.close();
   });
 
   it('shows the results and privacy cost of a healthy system', async () => {
@@ -288,13 +301,9 @@ withBrowser('the dashboard', () => {
   });
 
   it('leads both pages with a model that became worse', async () => {
-    const elsewhere = await browser.newContext();
-    await stubResponses(elsewhere, {
-      ...simulateUnevenFleet(troubledCoordinator['/signal']),
-      '/regressions': simulateRegression(),
-    });
+    const responses = { ...simulateUnevenFleet(troubledCoordinator['/signal']), '/regressions': simulateRegression() };
     for (const [name, opened] of Object.entries({ coordinator, router })) {
-      const { page } = await openPage(elsewhere, opened.page.url());
+      const { page } = await openElsewhere(opened.page.url(), responses);
       await logIn(page);
       const panel = page.locator('main .panel').first();
       await panel.getByText('atlas-pro has become worse').waitFor();
@@ -307,21 +316,6 @@ withBrowser('the dashboard', () => {
       expect(await findPageProblems(page, `${name}-regression`)).toEqual([]);
       await page.close();
     }
-    await elsewhere.close();
-  });
-
-  it('combines tasks and rounds for a fleet with little traffic', async () => {
-    const elsewhere = await browser.newContext();
-    await stubResponses(elsewhere, troubledCoordinator);
-    const { page } = await openPage(elsewhere, coordinator.page.url());
-    const panel = page.getByRole('region', { name: 'Models across the fleet' });
-    await panel.getByText(/all models together is .*% .*3 rounds/).waitFor();
-    await panel
-      .getByRole('row', { name: /^model-.*%/ })
-      .first()
-      .waitFor();
-    expect(await panel.textContent()).toContain('too few requests for the noise: model-');
-    await elsewhere.close();
   });
 
   it('shows no estimate for a task without requests', async () => {
@@ -337,10 +331,10 @@ withBrowser('the dashboard', () => {
 
   it('warns that no scores are arriving', async () => {
     await fleet.route(routerUrls[1], 5);
-    const { page } = await openPage(await browser.newContext(), `${routerUrls[1]}/dashboard/`);
+    const { page } = await openElsewhere(`${routerUrls[1]}/dashboard/`);
     await logIn(page);
     await expectText(page, 'No quality scores have arrived', 'ROUTER_NODE_JUDGE');
-    await page.context().close();
+    await page.close();
   });
 
   it('compares routing with the default model', async () => {
@@ -361,7 +355,7 @@ withBrowser('the dashboard', () => {
 
   it('reports failures and the suggested fixes', async () => {
     const { page } = coordinator;
-    await Promise.all([fleet.kill('router-2'), fleet.kill('router-3')]);
+    await Promise.all([fleet.stopService('router-2'), fleet.stopService('router-3')]);
     fleet.clock.advance(DAY_MS);
     await logInAgain(coordinator);
     await toggleDetails(page);
@@ -374,7 +368,7 @@ withBrowser('the dashboard', () => {
     expect(await findPageProblems(page, 'coordinator-failing')).toEqual([]);
     expect(coordinator.complaints).toEqual([]);
 
-    await fleet.kill('coordinator');
+    await fleet.stopService('coordinator');
     await expectText(page, 'Not responding: showing the last known state');
     await logInAgain(router);
     await expectText(router.page, 'This router cannot participate in rounds');

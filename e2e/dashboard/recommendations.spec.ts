@@ -3,23 +3,30 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { type Browser, type BrowserContext } from 'playwright-core';
 import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
 import { createQuestion, MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { eventually } from '@secagg/test-support/wait';
-import { findChromium, findPageProblems, launchBrowser, openPage } from './support/browser';
+import { findChromium, findPageProblems, launchBrowser, openPage, openWindow } from './support/browser';
 
 const chromium = findChromium();
+let browser: Browser | undefined;
+let context: BrowserContext;
+
+beforeAll(async () => {
+  if (!chromium) return;
+  browser = await launchBrowser(chromium);
+  context = await openWindow(browser);
+});
+afterAll(() => browser?.close());
 
 (chromium ? it : it.skip)("leads the node's page with the recommendation", async () => {
   const gateway = await startMockGateway();
-  const [node, browser] = await Promise.all([
-    ComparingNode.start(gateway.url, '--candidates', 'worse,better,unknown'),
-    launchBrowser(chromium!),
-  ]);
+  const node = await ComparingNode.start(gateway.url, '--candidates', 'worse,better,unknown');
   try {
     // Until the node has its first priors, the page would log their status 503 as a console error.
     await eventually('the first priors', async () => (await node.request('/v1/priors')).ok);
-    const { page, complaints } = await openPage(await browser.newContext(), `${node.url}/dashboard/`);
+    const { page, complaints } = await openPage(context, `${node.url}/dashboard/`);
     await page.getByLabel('Your token').fill(node.token);
     await page.keyboard.press('Enter');
     const panel = page.locator('main > section').first();
@@ -30,14 +37,15 @@ const chromium = findChromium();
     expect(await panel.textContent()).toMatch(/Tests have cost \$.*consistent bias/);
     expect(await panel.locator('table').textContent()).toMatch(/better.*75% less.*s vs .*unknownNot tested/);
     expect([...(await findPageProblems(page, 'recommendation')), ...complaints]).toEqual([]);
+    await page.close();
   } finally {
-    await Promise.all([browser.close(), node.process.kill()]);
+    await node.process.kill();
     gateway.close();
   }
 });
 
 (chromium ? it : it.skip)('filters the report of secagg compare by outcome', async () => {
-  const [gateway, browser] = await Promise.all([startMockGateway(), launchBrowser(chromium!)]);
+  const gateway = await startMockGateway();
   try {
     gateway.override = ({ body }) =>
       body.model === 'worse' && body.messages[0].content === createQuestion(0) ? { status: 500 } : undefined;
@@ -46,7 +54,7 @@ const chromium = findChromium();
     const options = `--gateway ${gateway.url} --default usual --candidates worse,better,unknown --judge judge --max-usd 1`;
     const env = { ...process.env, SECAGG_GATEWAY_KEY: MOCK_KEY };
     await promisify(execFile)(process.execPath, [CLI, 'compare', file, ...options.split(' ')], { env });
-    const { page } = await openPage(await browser.newContext(), `file://${file}.comparison/report.html`);
+    const { page } = await openPage(context, `file://${file}.comparison/report.html`);
     expect(await page.locator('table').textContent()).toMatch(/Errors: status 500.*unknownNot tested/);
     expect(await page.locator('summary:visible').count()).toBe(20);
     expect(await findPageProblems(page, 'report')).toEqual([]);
@@ -57,7 +65,6 @@ const chromium = findChromium();
       'Loss',
     ]);
   } finally {
-    await browser.close();
     gateway.close();
   }
 });

@@ -3,7 +3,7 @@
  * remedy. The tests are consecutive steps.
  */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type Browser } from 'playwright-core';
+import { type Browser, type BrowserContext } from 'playwright-core';
 import { type Overview, type RouterNodeStatus } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
@@ -11,7 +11,7 @@ import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round'
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
-import { findChromium, launchBrowser } from '../dashboard/support/browser';
+import { findChromium, launchBrowser, openWindow } from '../dashboard/support/browser';
 import { Services } from '../support/services';
 import { MaintainedFleet } from '../support/maintained-fleet';
 
@@ -29,6 +29,7 @@ const services = new Map<string, Services>();
 const urls: Record<string, string> = {};
 let clock: ShiftedClock;
 let browser: Browser | undefined;
+let context: BrowserContext | undefined;
 let lastRound = 0;
 let token: string;
 
@@ -103,8 +104,8 @@ async function expectPage(
   screenshot: string,
   table = 'Models across the fleet',
 ): Promise<void> {
-  if (!browser) return;
-  const page = await browser.newPage();
+  if (!context) return;
+  const page = await context.newPage();
   await page.goto(url);
   await page.getByRole('status').getByText(verdict).waitFor({ timeout: WAIT_MS });
   await page.getByRole('group', { name: table }).waitFor({ timeout: WAIT_MS });
@@ -133,6 +134,7 @@ async function expectStopped(isStopped: boolean): Promise<void> {
 beforeAll(async () => {
   const chromium = findChromium();
   browser = chromium === undefined ? undefined : await launchBrowser(chromium);
+  context = browser && (await openWindow(browser));
   clock = ShiftedClock.install();
   await fleet.init(`--owners several --nodes ${NODES.join()},pune --min-participants 3 --assumed-colluders 0`);
   const file = fleet.directory.at('parties/coordinator/coordinator.json');

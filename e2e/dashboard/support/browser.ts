@@ -22,9 +22,14 @@ export function findChromium(): string | undefined {
   return directories.flatMap((directory) => NAMES.map((name) => join(directory, name))).find(isExecutable);
 }
 
-export const launchBrowser = (executablePath: string): Promise<Browser> =>
+/** Without a GPU, Chromium would emulate one, which costs more than drawing the pages directly. */
+const WITHOUT_GPU = ['--disable-gpu', '--disable-software-rasterizer'];
+
+export function launchBrowser(executablePath: string): Promise<Browser> {
   // Chromium's sandbox does not work as root, and containers run the tests as root.
-  chromium.launch({ executablePath, timeout: 120_000, args: process.getuid?.() === 0 ? ['--no-sandbox'] : [] });
+  const sandbox = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
+  return chromium.launch({ executablePath, timeout: 120_000, args: [...WITHOUT_GPU, ...sandbox] });
+}
 
 /** Collects the page's console errors, console warnings and uncaught exceptions. */
 function collectConsoleErrors(page: Page): string[] {
@@ -80,6 +85,14 @@ export interface OpenedPage {
   readonly page: Page;
   /** Console errors and warnings since the page was opened. */
   readonly complaints: string[];
+}
+
+/** Creates a context whose pages open as tabs of one window, because a new window costs far more than a page. */
+export async function openWindow(browser: Browser): Promise<BrowserContext> {
+  const context = await browser.newContext();
+  // Chromium would close the window with its last tab.
+  await context.newPage();
+  return context;
 }
 
 export const openPage = async (context: BrowserContext, url: string): Promise<OpenedPage> => {

@@ -1,7 +1,7 @@
-/** Runs a coordinator and its nodes as processes with a test-controlled clock, and generates daily traffic. */
+/** Runs an embedded coordinator and its nodes with a test-controlled clock, and generates daily traffic. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
@@ -9,11 +9,11 @@ import { type RewardObservation, signedMessage } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { addRecommendedMinimum, createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { eventually } from '@secagg/test-support/wait';
-import { Launcher } from '@secagg/sandbox/launcher';
+import { freePort } from '@secagg/test-support/ports';
 import { HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
+import { type App, type Running, Services } from '../../support/services';
 
-const apps = resolve(__dirname, '../../../dist/apps');
 /** A generous timeout for heavily loaded machines. */
 export const CALL_OPTIONS = { timeoutMs: 60_000 };
 
@@ -31,9 +31,10 @@ export const ROUND_MS = 30 * 60_000;
 export class DashboardFleet extends TrialFleetDirectory {
   /** The login token for the coordinator and all nodes. */
   readonly token: string;
-  private readonly launcher = new Launcher();
-  /** The clock of every process. */
-  readonly clock = new ShiftedClock(this.folder);
+  private readonly services = new Services();
+  private readonly running = new Map<string, Running>();
+  /** The clock of the test and of every service. */
+  readonly clock = ShiftedClock.install();
 
   readonly routers = ['router-0', 'router-1', 'router-2', 'router-3'];
   private readonly operator: Identity;
@@ -100,14 +101,13 @@ export class DashboardFleet extends TrialFleetDirectory {
       cluster: this.cluster,
       clusterName: 'europe',
       coordinatorUrl: this.coordinatorUrl,
-      // Nothing listens on this port.
-      parentUrl: 'http://127.0.0.1:9',
-      parentKey: '00'.repeat(32),
+      // The first node has a parent that is unreachable.
+      ...(id === this.routers[0] && { parentUrl: `http://127.0.0.1:${await freePort()}`, parentKey: '00'.repeat(32) }),
       storeKeyFile: this.storeKeyFile(id),
       tokenFile: this.at('token'),
       budgetRho: BUDGETED_ROUNDS * ROUND_RHO,
-      pollWaitMs: 1000,
-      retryMaxMs: 200,
+      pollWaitMs: 2000,
+      retryMaxMs: 1000,
       // The savings report needs many scores.
       scoredShare: 0.6,
     });
@@ -206,18 +206,24 @@ export class DashboardFleet extends TrialFleetDirectory {
     expect(status).toMatchObject({ round: number, phase: 'published' });
   }
 
-  async kill(id: string): Promise<void> {
-    await this.launcher.processes.get(id)?.kill();
+  async stopService(id: string): Promise<void> {
+    await this.running.get(id)?.stop();
   }
 
   async stop(): Promise<void> {
-    await this.launcher.killAll();
+    await this.services.close();
+    this.clock.uninstall();
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  private async serve(id: string, app: string, settings: object): Promise<string> {
-    const environment = { ...this.clock.environment, ...(app === 'router-node' && HELD_SLOT) };
-    return this.launcher.start(id, join(apps, app, 'main.js'), this.configure(id, settings), { environment }).url;
+  private async serve(id: string, app: App, settings: object): Promise<string> {
+    const service = await this.services.embed(
+      app,
+      this.configure(id, settings),
+      app === 'router-node' ? HELD_SLOT : {},
+    );
+    this.running.set(id, service);
+    return service.url;
   }
 }
 
