@@ -1,0 +1,17 @@
+/** Measures the accuracy that "Train a model" in docs/reference/vectors.md states. */
+import { canTrain, TrainingFleet } from '../support/training-fleet';
+
+jest.setTimeout(1_200_000);
+
+const fleet = new TrainingFleet();
+afterAll(() => fleet.close());
+
+(canTrain ? it : it.skip)('trains an accurate classifier in 30 rounds, with epsilon 8', async () => {
+  await fleet.start();
+  const { accuracies } = await fleet.train(30);
+  console.log('accuracy on the test set:', ...accuracies);
+  expect(accuracies).toHaveLength(1);
+  // The noise is fresh in each run. The accuracy has a mean of 0.949 and a standard deviation of 0.007.
+  expect(accuracies[0]).toBeGreaterThan(0.905);
+  expect((await fleet.status(fleet.ids[0])).privacy?.spent_epsilon).toBeLessThanOrEqual(8);
+});
