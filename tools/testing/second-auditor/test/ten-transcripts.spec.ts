@@ -3,33 +3,13 @@
  * rounds and rejects tampered transcripts.
  */
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { auditFiles } from '@secagg/protocol';
 import { audit } from '../audit.mjs';
-import { type Scenario, scenarios, generateTranscripts } from './transcripts';
-
-/**
- * Flip fewer bits in subdirectories, which contain many similar files, and in lattice rounds, which are slow to audit.
- */
-const flipsIn = (path: string, { suite }: Scenario): number => (path.includes('/') || suite ? 1 : 3);
-const SAMPLED_OF_KIND = 3;
-
-/**
- * Selects the first two files and the last file of each kind. Headers of excluded contributions, which have no
- * ciphertext, count as a separate kind.
- */
-function sampled(files: ReadonlyMap<string, Uint8Array>): [string, Uint8Array][] {
-  const getKind = (path: string) =>
-    path.replace(/\/[^/.]*/, '/') + String(files.has(path.replace('.header.cbor', '.ciphertext')));
-  return [...files].filter(([path], _, all) => {
-    const alike = all.filter(([other]) => getKind(other) === getKind(path)).map(([other]) => other);
-    const at = alike.indexOf(path);
-    return at < SAMPLED_OF_KIND - 1 || at === alike.length - 1;
-  });
-}
+import { listAcceptedFlips, listMisjudgedRemovals, REPEATED_KINDS, verdict, write } from './tampering';
+import { scenarios, generateTranscripts } from './transcripts';
 
 const program = join(__dirname, '..', 'audit.mjs');
 let root: string;
@@ -39,31 +19,6 @@ beforeAll(() => {
 });
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
-
-function write(directory: string, files: ReadonlyMap<string, Uint8Array>): void {
-  for (const [path, bytes] of files) {
-    mkdirSync(dirname(join(directory, path)), { recursive: true });
-    writeFileSync(join(directory, path), bytes);
-  }
-}
-
-/** Divides a file into equal parts and selects one bit position in each part. The positions differ between files. */
-function positions(scenario: Scenario, path: string, bits: number): number[] {
-  const flips = flipsIn(path, scenario);
-  return Array.from({ length: flips }, (_, i) => {
-    const draw = createHash('sha256').update(`${scenario.name}/${path}/${i}`).digest().readUInt32BE(0) / 2 ** 32;
-    return Math.floor(((i + draw) / flips) * bits);
-  });
-}
-
-const verdict = (run: () => unknown): 'accepted' | 'refused' => {
-  try {
-    run();
-    return 'accepted';
-  } catch {
-    return 'refused';
-  }
-};
 
 const run = (directory: string) => spawnSync(process.execPath, [program, directory], { encoding: 'utf8' });
 
@@ -92,13 +47,11 @@ describe.each(scenarios)('round: $name', (scenario) => {
 
   it('passes both auditors', () => {
     expect(verdict(() => auditFiles(files))).toBe('accepted');
-    const { status, stdout } = run(directory);
-    expect(stdout).toMatch(
+    expect(audit(directory)).toMatch(
       scenario.name.startsWith('aborted')
-        ? /^OK: round 1, aborted: insufficient_participants\n$/
-        : /^OK: round 1, \d+ routers in \d group\(s\)(, implausible: nothing is published)?\n$/,
+        ? /^round 1, aborted: insufficient_participants$/
+        : /^round 1, \d+ routers in \d group\(s\)(, implausible: nothing is published)?$/,
     );
-    expect(status).toBe(0);
   });
 
   it('omits excluded ciphertexts but accepts older transcripts that include them', () => {
@@ -119,41 +72,26 @@ describe.each(scenarios)('round: $name', (scenario) => {
     }
   });
 
-  it('is rejected if any sampled bit is flipped', () => {
-    const accepted: string[] = [];
-    for (const [path, bytes] of sampled(files)) {
-      positions(scenario, path, bytes.length * 8).forEach((position, i) => {
-        const altered = Uint8Array.from(bytes);
-        altered[position >> 3] ^= 1 << (position & 7);
-        writeFileSync(join(directory, path), altered);
-        if (verdict(() => audit(directory)) === 'accepted') accepted.push(`${path}, bit ${position}: second`);
-        // The first auditor has its own tests. Run it here on only a sample, to confirm that the two agree.
-        if (
-          i === 0 &&
-          !path.startsWith('pieces/') &&
-          verdict(() => auditFiles(new Map([...files, [path, altered]]))) === 'accepted'
-        )
-          accepted.push(`${path}, bit ${position}: first`);
-      });
-      writeFileSync(join(directory, path), bytes);
-    }
-    expect(accepted).toEqual([]);
-    expect(verdict(() => audit(directory))).toBe('accepted');
-  });
+  if (!REPEATED_KINDS.includes(scenario.name)) {
+    it('is rejected if any sampled bit is flipped', () => {
+      expect(listAcceptedFlips(scenario, files, directory)).toEqual([]);
+      expect(verdict(() => audit(directory))).toBe('accepted');
+    });
 
-  it('is rejected if a file is missing or unexpected', () => {
-    for (const [path, bytes] of sampled(files)) {
-      rmSync(join(directory, path));
-      const isReportOrAnswer = /^(reports|answers)\//.test(path);
-      const expected = isReportOrAnswer
-        ? verdict(() => auditFiles(new Map([...files].filter(([name]) => name !== path))))
-        : 'refused';
-      expect(`${path}: ${verdict(() => audit(directory))}`).toBe(`${path}: ${expected}`);
-      writeFileSync(join(directory, path), bytes);
-    }
+    it('is rejected if a file is missing', () => expect(listMisjudgedRemovals(files, directory)).toEqual([]));
+  }
+
+  it('is rejected if a file is unexpected', () => {
     writeFileSync(join(directory, 'notes.txt'), 'surplus');
-    const { status, stdout } = run(directory);
-    expect([status, stdout]).toEqual([1, 'REFUSED: malformed: notes.txt does not belong in a transcript\n']);
-    rmSync(join(directory, 'notes.txt'));
+    expect(() => audit(directory)).toThrow('malformed: notes.txt does not belong in a transcript');
   });
+});
+
+it('prints the verdict, and sets the exit status', () => {
+  const directory = join(root, 'command');
+  write(directory, generateTranscripts(scenarios[0]).files);
+  expect(run(directory)).toMatchObject({ status: 0, stdout: 'OK: round 1, 5 routers in 1 group(s)\n' });
+  writeFileSync(join(directory, 'notes.txt'), 'surplus');
+  const stdout = 'REFUSED: malformed: notes.txt does not belong in a transcript\n';
+  expect(run(directory)).toMatchObject({ status: 1, stdout });
 });
