@@ -83,16 +83,18 @@ export class Kubernetes {
       'service-account-key-file': key,
       'service-account-signing-key-file': key,
       'service-cluster-ip-range': '10.0.0.0/24',
+      'watch-cache': 'false',
     });
-    await this.until('kubectl get --raw /readyz');
+    await this.waitForPath(port, '/readyz');
     this.spawn('kube-controller-manager', {
       kubeconfig: this.file('kubeconfig'),
       'service-account-private-key-file': key,
       'root-ca-file': this.file('certificates/apiserver.crt'),
       'leader-elect': 'false',
       'secure-port': '0',
+      controllers: 'deployment,replicaset,statefulset,serviceaccount',
     });
-    await this.until('kubectl get serviceaccount default');
+    await this.waitForPath(port, '/api/v1/namespaces/default/serviceaccounts/default');
   }
 
   private access(port: number): object {
@@ -110,7 +112,10 @@ export class Kubernetes {
     };
   }
 
-  private async until(command: string): Promise<void> {
+  /** Polls with curl, which starts much faster than kubectl. */
+  private async waitForPath(port: number, path: string): Promise<void> {
+    const credentials = `--cacert certificates/apiserver.crt --oauth2-bearer ${TOKEN}`;
+    const command = `curl --silent --fail --noproxy '*' ${credentials} https://127.0.0.1:${port}${path}`;
     const works = () => {
       try {
         return this.sh(command) !== undefined;
