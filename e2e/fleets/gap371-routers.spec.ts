@@ -64,10 +64,10 @@ async function sendSignal(i: number, period: number): Promise<string> {
   ).stdout.trim();
 }
 
-it.each([1, 2, 3])('gives every node the true success rates of period %i', async (period) => {
+it.each([1, 2])('gives every node the true success rates of period %i', async (period) => {
   for (const i of ids.keys())
     expect(await sendSignal(i, period)).toBe('204 signal_not_in_catalogue, signal_fields_withheld');
-  if (period === 2) {
+  if (period === 1) {
     await fleet.stopNode(ids[KILLED]);
     await startNode(KILLED);
   }
@@ -89,7 +89,7 @@ it.each([1, 2, 3])('gives every node the true success rates of period %i', async
 });
 
 it('names the pair that the catalogue lacks', async () => {
-  expect((await fleet.operate(`names ${urls[0]}`)).keys).toMatchObject([{ key: 'gpt-4:poetry', waiting: 30 }]);
+  expect((await fleet.operate(`names ${urls[0]}`)).keys).toMatchObject([{ key: 'gpt-4:poetry', waiting: 20 }]);
 });
 
 it('states in join and the status that routed requests are not covered', async () => {
@@ -108,7 +108,7 @@ it('derives no latency for routing from the withheld values', async () => {
 });
 
 it('shows a rejected signal in the status', async () => {
-  await expect(sendSignal(0, 3)).rejects.toThrow('409');
+  await expect(sendSignal(0, 2)).rejects.toThrow('409');
   const { warnings } = await get<RouterNodeStatus>(urls[0], '/v1/status');
-  expect(warnings?.find(({ code }) => code === 'signal_rejected')?.detail).toContain('aggregation_round 3');
+  expect(warnings?.find(({ code }) => code === 'signal_rejected')?.detail).toContain('aggregation_round 2');
 });

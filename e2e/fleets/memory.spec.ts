@@ -22,6 +22,7 @@ let fleet: TestFleet;
 const services: ServiceProcess[] = [];
 
 beforeEach(() => {
+  // The limits cover only what the services load at start-up. No round runs, so the fleet has the smallest policy.
   fleet = new TestFleet({ preset: 'unsigned-layout', routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {

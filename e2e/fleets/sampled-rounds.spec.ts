@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { type PublishedSignal, type RouterNodeClient } from '@secagg/client';
 import { decodeAuthorityKey, type PublishedResult, splitTranscript } from '@secagg/protocol';
 import { extractRelease } from '@secagg/testbed/last-release';
+import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
@@ -18,7 +19,7 @@ const CURRENT = ['a', 'b', 'c'];
 /** This node joins with the default options, so its owner has accepted only ordinary rounds. */
 const CAUTIOUS = 'd';
 /** The releases that do not support sampled rounds. */
-const RELEASES = ['c4b41d3e', '61420082', 'f2396c9b'] as const;
+const RELEASES = selectVersions(['c4b41d3e', '61420082', 'f2396c9b'] as const);
 const ALL = [...CURRENT, CAUTIOUS, ...RELEASES];
 
 const fleet = new Fleet(ALL, 'sampled');

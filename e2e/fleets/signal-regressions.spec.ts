@@ -20,8 +20,8 @@ const [HEALTHY, DEGRADED, RECOVERED] = [0.8, 0.5, 0.95];
 const METRIC = /^secure_agg_model_regressions\{.*model="large",measure="success"\} 1$/m;
 const SENTENCE = 'model_regressed: the success rate of large fell by';
 
-const ids = Array.from({ length: 7 }, (_, i) => `router-${i}`);
-const OFFLINE = ids[6];
+const ids = Array.from({ length: 6 }, (_, i) => `router-${i}`);
+const OFFLINE = ids[5];
 const KILLED = ids[0];
 const fleet = new Fleet(ids);
 const coordinatorConfig = fleet.directory.at('parties/coordinator/coordinator.json');

@@ -31,6 +31,7 @@ let fleet: CoordinatorFleet;
 let coordinators: CoordinatorProcess[] = [];
 let nodes: ServiceProcess[] = [];
 
+/** Uses the released mode with limits per router. recommended-fleet.spec.ts covers the proofs of signed pairs. */
 function createFleet(): CoordinatorFleet {
   const verified_inputs = { max_requests_per_router: 8, max_scored_per_router: 3 };
   const policy = { privacy_units: ['request' as const], verified_inputs, quarantine_rounds: 5 };
