@@ -1,4 +1,4 @@
-/** Runs a short crash test. matrix.scheduled.spec.ts checks that it detects services that were patched to lose data. */
+/** Runs a short crash test, and checks that it detects a node that was patched to break durability. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { request } from 'undici';
 import { createFixture } from '../src/create-fixture';
 import { coordinatorOperations } from '../src/points';
 import { canTrace } from '../src/power/strace';
-import { bundleScripts, runCrashTest } from './run-crash-test';
+import { bundleScripts, findProblems, runCrashTest } from './run-crash-test';
 
 jest.setTimeout(900_000);
 
@@ -24,6 +24,34 @@ it('loses no acknowledged data after random kills and power losses', async () =>
   expect(report.fleets).toBe(1);
   expect(report.outcomes.published).toBeGreaterThan(0);
   expect(report.receipts).toBeGreaterThan(3);
+});
+
+it('detects a node that acknowledges observations before they are durable', async () => {
+  // The patch computes the responses in a transaction that it rolls back, sends them, and commits only later.
+  // Before the worker thread crashes the node, it gives the main thread time to send them.
+  const early = `    this.told = !this.told;
+    if (this.told) {
+      const answers = [];
+      try {
+        this.tables.transaction(() => {
+          for (const { add, resolve } of this.pending) answers.push([resolve, add()]);
+          throw new Error("undone");
+        });
+      } catch {}
+      this.rows.recount();
+      for (const [resolve, answer] of answers) resolve(answer);
+      return false;
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, process.env.SECAGG_UNSAFE_CRASH_AT ? 4000 : 0);
+`;
+  const problems = await findProblems(
+    'routerNode',
+    [[/( +flush\(\) \{\n)( +const group\d* = \[\];\n)/, `$1${early}$2`]],
+    'router before-durable:observations-accepted',
+  );
+  expect(problems).toMatch(
+    /batch router-\d-\d+ (was acknowledged before round \d+ but is missing|was never published)|router-\d (holds|reports that \d+ observations missed)/,
+  );
 });
 
 it('lists every write operation of the coordinator in coordinator-points.ts', async () => {

@@ -1,4 +1,4 @@
-/** Checks the parts of `--matrix` that need a special round, and that it detects a service's lost write. */
+/** Checks the parts of `--matrix` that need a special round, and that it detects a coordinator's lost write. */
 import { findProblems, runCrashTest } from './run-crash-test';
 
 jest.setTimeout(900_000);
@@ -11,34 +11,6 @@ it.each([
   const { problems, printed, killed } = await runCrashTest(['--matrix', '--only', point, '--seed', 'ci']);
   expect({ problems, printed }).toMatchObject({ problems: [] });
   expect(killed).toEqual({ [point]: 1 });
-});
-
-it('detects a node that acknowledges observations before they are durable', async () => {
-  // The patch computes the responses in a transaction that it rolls back, sends them, and commits only later.
-  // Before the worker thread crashes the node, it gives the main thread time to send them.
-  const early = `    this.told = !this.told;
-    if (this.told) {
-      const answers = [];
-      try {
-        this.tables.transaction(() => {
-          for (const { add, resolve } of this.pending) answers.push([resolve, add()]);
-          throw new Error("undone");
-        });
-      } catch {}
-      this.rows.recount();
-      for (const [resolve, answer] of answers) resolve(answer);
-      return false;
-    }
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, process.env.SECAGG_UNSAFE_CRASH_AT ? 4000 : 0);
-`;
-  const problems = await findProblems(
-    'routerNode',
-    [[/( +flush\(\) \{\n)( +const group\d* = \[\];\n)/, `$1${early}$2`]],
-    'router before-durable:observations-accepted',
-  );
-  expect(problems).toMatch(
-    /batch router-\d-\d+ (was acknowledged before round \d+ but is missing|was never published)|router-\d (holds|reports that \d+ observations missed)/,
-  );
 });
 
 it('detects a coordinator that issues receipts before contributions are durable', async () => {
