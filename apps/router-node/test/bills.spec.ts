@@ -22,7 +22,7 @@ const expectWithin20Percent = (predicted: unknown, billed: number): void =>
 
 async function rank(model: string, input: number, conversation?: RequestRank['conversation']) {
   const request = { task: 'code', candidates: [model], caller: 'agent', prices, input_tokens: input, conversation };
-  const { ranking, ranking_id } = await client.rank(request);
+  const { ranking, ranking_id } = await node.rank(request);
   return { ...ranking[0], call: { model, task: 'code', success: true, latency_s: 1, ranking_id } };
 }
 

@@ -55,6 +55,9 @@ export class LocalNode {
     return this.node.port;
   }
 
+  /** Runs the handler of `POST /v1/rank` without the cost of HTTP. */
+  rank: RouterNode['rank'] = (body) => this.node.rank(body);
+
   /** Always stops gracefully, regardless of the signal. */
   async stop(_signal?: NodeJS.Signals): Promise<void> {
     this.stopped ??= Promise.all([this.client.close(), this.node.close()]);
@@ -76,6 +79,7 @@ export interface TestNode {
     body?: string | Uint8Array,
     headers?: Record<string, string>,
   ): Promise<Answer>;
+  rank: LocalNode['rank'];
   /** Returns the number of waiting observations by key. */
   waiting(): Promise<Record<string, number>>;
   /** Returns everything that the node has logged. */
@@ -128,6 +132,7 @@ export function useTestNode(): TestNode {
       node = undefined;
     },
     call,
+    rank: (body) => (node as LocalNode).rank(body),
     async waiting() {
       const { json } = await call('GET', '/v1/names');
       return Object.fromEntries(
