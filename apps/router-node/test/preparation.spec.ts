@@ -12,6 +12,7 @@ import { build } from 'esbuild';
 import { ObservationService } from '../src/worker/observations/observation-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
+import { observationProgram } from './support/node-process';
 import { LocalNode } from './support/running-node';
 
 let fleet: TestFleet;
@@ -103,7 +104,8 @@ it('immediately rejects a round that closes before preparation could finish', as
 });
 
 const onLinux = process.platform === 'linux' ? it : it.skip;
-onLinux('gives the main thread priority over the observation thread', () => {
+onLinux('gives the main thread priority over the observation thread', async () => {
+  node = await LocalNode.start(fleet.environment('router-1', coordinator.port), await observationProgram());
   const threads = readdirSync('/proc/self/task').map(Number);
   expect(Math.max(...threads.map(getPriority))).toBeGreaterThan(getPriority(process.pid));
 });

@@ -11,6 +11,7 @@ import {
   readStoredState,
   startStoreThread,
   type StoreKey,
+  type StoreProgram,
   type ThreadHost,
 } from '@secagg/host';
 import { type Participation } from '@secagg/protocol';
@@ -27,7 +28,7 @@ import { type BackupMark, openRouterStore, type RouterStore } from '../store/rou
 
 export interface WorkerOptions {
   /** The bundle of observations-worker.ts. By default, it is next to this module. */
-  readonly workerScript?: URL | string;
+  readonly workerScript?: StoreProgram;
   /** Starts only the core, to test that it is independent of the features. */
   readonly withoutFeatures?: boolean;
 }

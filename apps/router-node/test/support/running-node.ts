@@ -9,7 +9,8 @@ import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';
 
 import { TestFleet } from './fleet';
-import { createClient, type LogLine, type NodeProcess, observationProgram } from './node-process';
+import { createClient, type LogLine, type NodeProcess } from './node-process';
+import { prepareSharedThread } from './shared-store-thread';
 
 export class LocalNode {
   /** Mirrors a process's exit status. Undefined while the node runs. */
@@ -26,7 +27,7 @@ export class LocalNode {
     return this.node.url;
   }
 
-  /** @param observations the path of the script for the observation store's thread */
+  /** @param observations the script of a separate thread for the store, which otherwise runs in a shared thread */
   static async start(
     environment: Record<string, string>,
     observations?: string,
@@ -45,7 +46,7 @@ export class LocalNode {
         },
         environment,
         withoutFeatures,
-        workerScript: observations ?? (await observationProgram()),
+        workerScript: observations ?? (await prepareSharedThread()),
       },
     );
     return new LocalNode(node, createClient(node.url), log);

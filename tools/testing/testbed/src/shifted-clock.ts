@@ -47,6 +47,11 @@ export class ShiftedClock {
     return clock;
   }
 
+  /** The clock that the test follows, if one is installed. */
+  static get current(): ShiftedClock | undefined {
+    return ShiftedClock.installed;
+  }
+
   uninstall(): void {
     if (this.users === 0 || --this.users > 0) return;
     ShiftedClock.installed = undefined;

@@ -1,6 +1,7 @@
 /**
  * Runs a store in a worker thread. This file contains both the worker's side and the main thread's proxy.
  */
+import { type EventEmitter } from 'node:events';
 import { type MessagePort, Worker } from 'node:worker_threads';
 import { SecaggError } from '@secagg/schema';
 import { type ServiceContext } from '../start-service';
@@ -60,23 +61,37 @@ export async function serveStore(
 
 export type ThreadHost = Pick<ServiceContext<unknown>, 'logger' | 'onFailure' | 'failed' | 'ownsProcess'>;
 
-/**
- * Starts the worker thread and returns a proxy for the store. Throws if the store cannot be opened. If the thread exits
- * unexpectedly, the service fails.
- */
-export async function startStoreThread<S extends Store>(
-  program: URL | string,
-  options: object,
-  host: ThreadHost,
-  transfers: Transfers<S>,
-): Promise<S> {
-  const worker = new Worker(program, {
+/** The part of a `Worker` that the proxy uses. It emits `message`, `error` and `exit`. */
+interface StoreWorker extends EventEmitter {
+  postMessage(message: unknown, transfers?: readonly ArrayBuffer[]): void;
+  terminate(): unknown;
+}
+
+/** The script of a new thread, or a function that opens the store in an existing thread, as tests do. */
+export type StoreProgram = URL | string | ((options: object) => StoreWorker);
+
+function startWorker(program: StoreProgram, options: object, host: ThreadHost): StoreWorker {
+  if (typeof program === 'function') return program(options);
+  return new Worker(program, {
     workerData: options,
     // A busy thread would grow its young generation to V8's limit, which is at least twice as large.
     resourceLimits: { maxYoungGenerationSizeMb: 24 },
     // An application's Node.js options and preloaded modules are not meant for this thread, and some prevent its start.
     ...(host.ownsProcess ? {} : { execArgv: [], env: {} }),
   });
+}
+
+/**
+ * Starts the worker thread and returns a proxy for the store. Throws if the store cannot be opened. If the thread exits
+ * unexpectedly, the service fails.
+ */
+export async function startStoreThread<S extends Store>(
+  program: StoreProgram,
+  options: object,
+  host: ThreadHost,
+  transfers: Transfers<S>,
+): Promise<S> {
+  const worker = startWorker(program, options, host);
   const exited = new Promise((resolve) => worker.once('exit', resolve));
   const waiting = new Map<number, { resolve: (value: unknown) => void; reject: (error: unknown) => void }>();
   let calls = OPEN;
