@@ -1,6 +1,6 @@
 /**
  * Tests attacks on a victim's vector and on the round by a coordinator, its accomplice on the committee and malicious
- * routers. Real member processes reject each attack at a specific check.
+ * routers. Real members reject each attack at a specific check.
  */
 import './support/without-checks';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
@@ -134,19 +134,6 @@ const attacks: Record<string, Attack> = {
       );
     },
   },
-  'a changed list of contributions after the report': {
-    layers: ['report.once'],
-    run: async () => {
-      const { round } = await victimsRound();
-      harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM))]);
-      const first = await harness.reports(round);
-      harness.show(round, empties(round, own(MINIMUM + 1)));
-      // A member caches the views, so restart it to make it fetch them again.
-      await Promise.all(HONEST.map((id) => harness.restart(id)));
-      const second = await harness.reports(round);
-      return second.every(({ body }, i) => Buffer.compare(body, first[i].body) !== 0);
-    },
-  },
   'a member that reports every box as unusable': {
     layers: [quietly('set.false_reports')],
     run: async () => {
@@ -267,6 +254,22 @@ const attacks: Record<string, Attack> = {
       return (await harness.answers(round, others, decision, HONEST)).map(requireSent).length === HONEST.length;
     },
   },
+  // This attack runs last, because its member remains a process, which makes later attacks more expensive.
+  'a changed list of contributions after the report': {
+    layers: ['report.once'],
+    run: async () => {
+      const [member] = HONEST;
+      await harness.moveToProcess(member);
+      const { round } = await victimsRound();
+      harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM))]);
+      const [first] = await harness.reports(round, [member]);
+      harness.show(round, empties(round, own(MINIMUM + 1)));
+      // A member caches the views, so kill it to make it fetch them again.
+      await harness.restart(member);
+      const [second] = await harness.reports(round, [member]);
+      return Buffer.compare(second.body, first.body) !== 0;
+    },
+  },
 };
 
 /** Opens the sum without the contributions that the honest members found unusable. */
@@ -345,12 +348,12 @@ describe('a member that restarts from an older disk', () => {
   it('counts as corrupt after a rollback, and its votes become evidence', async () => {
     const { round, expected } = await victimsRound();
     const [everybody, others] = await twoProposals(round);
-    await harness.node(member).stop('SIGKILL');
+    await harness.node(member).stop();
     const saved = join(harness.fleet.folder, 'saved');
     cpSync(directory(), saved, { recursive: true });
     await harness.start(member);
     const forAll = await harness.votes(round, everybody, ['router-0', member]);
-    await harness.node(member).stop('SIGKILL');
+    await harness.node(member).stop();
     rmSync(directory(), { recursive: true });
     cpSync(saved, directory(), { recursive: true });
     await harness.start(member);
@@ -391,7 +394,7 @@ describe('a member that restarts from an older disk', () => {
   it('cannot use its seat after a restore, even with checks disabled', async () => {
     const { round } = await victimsRound();
     const [everybody] = await twoProposals(round);
-    await harness.node(member).stop('SIGKILL');
+    await harness.node(member).stop();
     expect(committeeFiles().length).toBeGreaterThan(0);
     for (const name of committeeFiles()) rmSync(join(directory(), name));
     await harness.start(member);

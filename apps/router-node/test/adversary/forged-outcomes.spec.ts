@@ -40,7 +40,7 @@ import { empties } from './support/rounds';
 
 let harness: AttackHarness;
 beforeAll(async () => {
-  harness = await AttackHarness.create();
+  harness = await AttackHarness.create({ hasLocalVictim: true });
 });
 afterEach(() => {
   harness.answer = () => false;

@@ -1,6 +1,6 @@
 /**
- * Tests attacks on verified inputs by a coordinator, its accomplice on the committee and malicious routers. Real node
- * processes stop each attack at a specific check.
+ * Tests attacks on verified inputs by a coordinator, its accomplice on the committee and malicious routers. Real nodes
+ * stop each attack at a specific check.
  */
 import './support/without-checks';
 import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto';
@@ -197,6 +197,7 @@ withProofs('with a minimum per pair', () => {
   });
 
   it('opens the exact sum although a member is killed between the openings', async () => {
+    await harness.moveToProcess(HONEST[0]);
     // With the accomplice's claim, the pair opens, so the answers contain the masks that the killed member had cached.
     harness.switchOff(['input.proof']);
     const first = await openPresence(harness, MINIMUM.routers * MINIMUM.requests);

@@ -1,6 +1,6 @@
 /**
  * Tests an attacker on the network path who forges unsigned responses or replays old documents and round numbers. Real
- * node processes treat such responses as hints, so each round ends as it would have without the attack.
+ * nodes treat such responses as hints, so each round ends as it would have without the attack.
  */
 import './support/without-checks';
 import { type ServerResponse } from 'node:http';
@@ -14,6 +14,7 @@ import {
   roundStatusMessage,
   signedMessage,
   voteBodyMessage,
+  workMessage,
 } from '@secagg/schema';
 import { deriveRound, signDocument, type VerifiedRound } from '@secagg/protocol';
 import { pollUntil, eventually } from '@secagg/test-support/wait';
@@ -35,7 +36,11 @@ const UNRELATED_SERIAL = 9;
 
 let harness: AttackHarness;
 beforeAll(async () => {
-  harness = await AttackHarness.create({ routers: 8, cluster: { quarantine_rounds: QUARANTINE } });
+  harness = await AttackHarness.create({
+    hasLocalVictim: true,
+    routers: 8,
+    cluster: { quarantine_rounds: QUARANTINE },
+  });
 });
 afterEach(() => {
   harness.answer = () => false;
@@ -198,12 +203,17 @@ it.each(Object.entries(forRouters))('protects a router from %s', async (_name, a
   await expectLayers(harness, attack);
 });
 
+const isIdle = (member: string): boolean =>
+  workMessage.decode(harness.coordinator.local.work(member as never, Date.now(), true)).items.length === 0;
+
 /** Returns true if a round with honest members fails after each member receives one forged response. */
 const isDisruptedBy = (
   part: string,
   forge: (url: URL, response: ServerResponse, key: string) => void,
 ): Promise<boolean> =>
   harness.honestly(async () => {
+    // A member repeats all of its work when any item changes, so an earlier round could make it resend its report.
+    await eventually('the end of the earlier work', () => HONEST.every(isIdle));
     const { key } = harness.announceWith(harness.minimum);
     let left = HONEST.length;
     const done = new Set<string>();

@@ -5,11 +5,10 @@ import { RouterNodeClient } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
 import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
+import { NODE_DOUBLES } from './node-doubles';
 
 /** Selects the production build, or a build whose checks a test can disable. */
 export type Build = 'as-shipped' | 'with-switches';
-
-const NODE_DOUBLES = ['apps/router-node/src', 'apps/router-node/test/adversary/without-checks'] as const;
 
 export const program = (kind: Build = 'as-shipped'): Promise<string> =>
   kind === 'as-shipped' ? bundled('router-node') : bundled('router-node', kind, [withoutChecks(NODE_DOUBLES)]);

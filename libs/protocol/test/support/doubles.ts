@@ -52,8 +52,8 @@ export function withoutChecks(...directories: (readonly [source: string, doubles
 }
 
 /** Substitutes the doubles in the Jest process. Call it before loading the libraries. */
-export function mockProtocol(): void {
-  for (const [module, double] of doublesIn(PROTOCOL)) {
+export function mockProtocol(...directories: (readonly [source: string, doubles: string])[]): void {
+  for (const [module, double] of [PROTOCOL, ...directories].flatMap(doublesIn)) {
     let isLoading = false;
     jest.doMock(module, () => {
       const actual = jest.requireActual<object>(module);

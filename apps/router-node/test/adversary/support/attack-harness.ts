@@ -1,8 +1,8 @@
 /**
- * A fleet of real router-node processes with the recommended policy and a malicious coordinator. The coordinator can
- * send each committee member any work and any views, and it records what they sign. One of the four members (any two
- * can open a vector) is its accomplice. It knows the data of every router except the victim, so it offers rounds only
- * to the victim, and the harness contributes zeros for the others.
+ * A fleet of real nodes with the recommended policy and a malicious coordinator. The coordinator can send each
+ * committee member any work and any views, and it records what they sign. One of the four members (any two can open a
+ * vector) is its accomplice. It knows the data of every router except the victim, so it offers rounds only to the
+ * victim, and the harness contributes zeros for the others.
  *
  * The file exceeds 400 lines because each method builds one message for attacks, and all methods share one state.
  */
@@ -71,6 +71,7 @@ import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from '../../support/fleet';
 import { type LogLine, NodeProcess } from '../../support/node-process';
+import { type AnyNode, LocalNode } from '../../support/running-node';
 import { emptyContribution } from './forge';
 import { keystreamSum, openSum } from './open-sum';
 
@@ -93,10 +94,20 @@ export type MemberReply =
   | { readonly sent: Bytes; readonly refused?: undefined }
   | { readonly sent?: undefined; readonly refused: LogLine };
 
+interface HarnessOptions extends Partial<TestFleetOptions> {
+  /**
+   * Runs the victim in the test's process, like the members. By default, it has its own process, because only there can
+   * the checks of its store be disabled.
+   */
+  readonly hasLocalVictim?: boolean;
+}
+
 export class AttackHarness {
   readonly fleet: TestFleet;
   readonly coordinator: CoordinatorDouble;
-  readonly nodes = new Map<string, NodeProcess>();
+  readonly nodes = new Map<string, AnyNode>();
+  /** The ids of the nodes that run in their own processes. */
+  private readonly processIds = new Set<string>();
   readonly accomplice: LocalMember;
   /** The work that each member receives at its next poll, by member id. */
   private readonly asked = new Map<string, Bytes>();
@@ -119,9 +130,10 @@ export class AttackHarness {
   private offeredAtMs = 0;
 
   private constructor(
-    options: Partial<TestFleetOptions>,
+    { hasLocalVictim, ...options }: HarnessOptions,
     private readonly victimSettings: Record<string, string>,
   ) {
+    if (!hasLocalVictim) this.processIds.add(VICTIM);
     const { routers = 5 } = options;
     this.fleet = new TestFleet({
       preset: 'recommended-exact',
@@ -139,9 +151,9 @@ export class AttackHarness {
     this.accomplice.commit({ events: takeFreshness(state, this.fleet.freshness, Date.now()), reply: undefined });
   }
 
-  /** Starts all processes and waits for an active epoch. */
+  /** Starts all nodes and waits for an active epoch. */
   static async create(
-    options: Partial<TestFleetOptions> = {},
+    options: HarnessOptions = {},
     victimSettings: Record<string, string> = {},
   ): Promise<AttackHarness> {
     const harness = new AttackHarness(options, victimSettings);
@@ -158,23 +170,23 @@ export class AttackHarness {
     return harness;
   }
 
-  async start(id: string, overrides: Record<string, string> = {}): Promise<void> {
+  async start(id: string): Promise<void> {
     if (id === VICTIM) this.held = undefined;
-    this.nodes.set(
-      id,
-      await NodeProcess.start(
-        this.fleet.environment(id, this.coordinator.port, {
-          TEST_CHECKS_OFF: this.switches,
-
-          ...(id === VICTIM ? this.victimSettings : {}),
-          ...overrides,
-        }),
-        { build: 'with-switches' },
-      ),
-    );
+    const environment = this.fleet.environment(id, this.coordinator.port, id === VICTIM ? this.victimSettings : {});
+    const node = this.processIds.has(id)
+      ? await NodeProcess.start({ ...environment, TEST_CHECKS_OFF: this.switches }, { build: 'with-switches' })
+      : await LocalNode.start(environment);
+    this.nodes.set(id, node);
   }
 
-  /** Kills a node and starts it again, which discards its in-memory state. */
+  /** Gives a node its own process, so that {@link restart} kills it instead of stopping it gracefully. */
+  async moveToProcess(id: string): Promise<void> {
+    if (this.processIds.has(id)) return;
+    this.processIds.add(id);
+    await this.restart(id);
+  }
+
+  /** Stops or kills a node and starts it again, which discards its in-memory state. */
   async restart(id: string): Promise<void> {
     await this.node(id).stop('SIGKILL');
     await this.start(id);
@@ -230,9 +242,9 @@ export class AttackHarness {
     return off.size === 0;
   }
 
-  node(id: string): NodeProcess {
+  node(id: string): AnyNode {
     const node = this.nodes.get(id);
-    if (!node) throw new Error(`there is no process for ${id}`);
+    if (!node) throw new Error(`${id} has not been started`);
     return node;
   }
 
