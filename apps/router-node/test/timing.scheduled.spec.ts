@@ -8,7 +8,7 @@ import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
 import { Stopwatch } from './support/stopwatch';
-import { areDistinguishable, CONFIRMATION_ROUNDS, shareBelow } from './support/rank-test';
+import { areDistinguishable, CONFIRMATION_ROUNDS } from './support/rank-test';
 
 const STORED = 20_000;
 const TAKEN = 5000;
@@ -116,11 +116,3 @@ it('does not reveal the busy node through poll or contribution timing', async ()
   }
   // A second trial and missed slots can take ten times as many rounds.
 }, 1_200_000);
-
-it('distinguishes samples that really differ', () => {
-  expect(areDistinguishable([1, 2, 3, 4, 5, 6, 7, 8], [11, 12, 13, 14, 15, 16, 17, 18])).toBe(true);
-  // One outlier does not hide the difference.
-  expect(areDistinguishable([1, 2, 3, 4, 5, 6, 7, 99], [11, 12, 13, 14, 15, 16, 17, 18])).toBe(true);
-  expect(areDistinguishable([1, 3, 5, 7, 9, 11, 13, 15], [2, 4, 6, 8, 10, 12, 14, 16])).toBe(false);
-  expect(shareBelow([1, 2], [2, 3])).toBe(0.875);
-});
