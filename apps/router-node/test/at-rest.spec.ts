@@ -3,16 +3,18 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
+import { toStartupFault } from '@secagg/host';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { NodeProcess } from './support/node-process';
+import { type AnyNode, LocalNode } from './support/running-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-const running: NodeProcess[] = [];
+const running: AnyNode[] = [];
 
 beforeEach(async () => {
   fleet = new TestFleet({
@@ -30,11 +32,21 @@ afterEach(async () => {
   fleet.remove();
 });
 
-const start = async (overrides: Record<string, string> = {}): Promise<NodeProcess> => {
+const start = async (overrides: Record<string, string> = {}): Promise<LocalNode> => {
+  const node = await LocalNode.start(fleet.environment('router-0', coordinator.port, overrides));
+  running.push(node);
+  return node;
+};
+const startProcess = async (overrides: Record<string, string> = {}): Promise<NodeProcess> => {
   const node = await NodeProcess.start(fleet.environment('router-0', coordinator.port, overrides));
   running.push(node);
   return node;
 };
+/** Expects the start to fail with an error that main.ts reports with this exit status and text. */
+async function expectFailure(exitCode: number, text: string, overrides: Record<string, string> = {}): Promise<void> {
+  const fault = await start(overrides).then(() => undefined, toStartupFault);
+  expect([fault?.exitCode, fault?.message]).toEqual([exitCode, expect.stringContaining(text)]);
+}
 const dataDir = (): string => join(fleet.folder, 'router-0-data');
 const storeKeyFile = (): string => join(fleet.folder, 'router-0.store.key');
 const identityFile = (): string => join(fleet.folder, 'router-0.key');
@@ -63,7 +75,7 @@ const NO_STORE_KEY = { SECAGG_STORE_KEY_FILE: '' };
 
 it('seals observations, epoch secrets and the identity key on disk', async () => {
   await sealIdentity();
-  const node = await start();
+  const node = await startProcess();
   coordinator.beginPeriod();
   expect(await node.client.postObservations([secret], { idempotencyKey: 'k' })).toMatchObject({ accepted: 1 });
   coordinator.startEpoch();
@@ -105,10 +117,7 @@ it('seals existing data once a store key is configured', async () => {
   await sealed.stop();
   expect(onDisk().includes('1.23456789')).toBe(false);
 
-  const without = await start(NO_STORE_KEY);
-  await without.untilEnded();
-  expect(without.exit).toEqual({ code: 78, signal: null });
-  expect(without.stderr.join('')).toContain('no store key is configured');
+  await expectFailure(78, 'no store key is configured', NO_STORE_KEY);
 });
 
 it('reports a wrong store key and changes nothing', async () => {
@@ -121,14 +130,14 @@ it('reports a wrong store key and changes nothing', async () => {
 
   const right = readFileSync(storeKeyFile());
   writeFileSync(storeKeyFile(), randomBytes(32));
-  const wrong = await start();
+  const wrong = await startProcess();
   await wrong.untilEnded();
   expect(wrong.exit).toEqual({ code: 78, signal: null });
   expect(wrong.stderr.join('')).toContain('another store key');
   expect(rows()).toEqual(before);
 
   const key = right.toString('hex');
-  const back = await start({ ...NO_STORE_KEY, SECAGG_STORE_KEY: key });
+  const back = await startProcess({ ...NO_STORE_KEY, SECAGG_STORE_KEY: key });
   expect((await back.client.status()).observations.waiting).toBe(1);
   expect(JSON.stringify(back.log)).not.toContain(key);
   expect(back.log.filter(({ msg }) => msg.includes('SECAGG_STORE_KEY'))).toHaveLength(1);
@@ -173,7 +182,7 @@ it('rotates the store key safely despite repeated crashes', async () => {
     'in-durable:observations-sealed',
     'after-durable:observations-sealed',
   ]) {
-    const killed = await start({ SECAGG_UNSAFE_CRASH_AT: point });
+    const killed = await startProcess({ SECAGG_UNSAFE_CRASH_AT: point });
     await killed.untilEnded();
     expect(killed.exit).toEqual({ code: null, signal: 'SIGKILL' });
   }
@@ -191,18 +200,13 @@ it('rotates the store key safely despite repeated crashes', async () => {
   await after.stop();
 
   writeFileSync(storeKeyFile(), old);
-  const withOld = await start();
-  await withOld.untilEnded();
-  expect(withOld.exit).toEqual({ code: 78, signal: null });
+  await expectFailure(78, 'SECAGG_IDENTITY_KEY_FILE');
 });
 
 it('requires the right store key for a sealed identity key', async () => {
   await sealIdentity();
   writeFileSync(storeKeyFile(), randomBytes(32));
-  const node = await start();
-  await node.untilEnded();
-  expect(node.exit).toEqual({ code: 78, signal: null });
-  expect(node.stderr.join('')).toContain('SECAGG_IDENTITY_KEY_FILE');
+  await expectFailure(78, 'SECAGG_IDENTITY_KEY_FILE');
 });
 
 it('fails to start if others can read a key or a database', async () => {
@@ -210,10 +214,7 @@ it('fails to start if others can read a key or a database', async () => {
   const databases = ['router.db', 'observations.db', 'committee.db'].map((name) => join(dataDir(), name));
   for (const path of [storeKeyFile(), identityFile(), ...databases]) {
     chmodSync(path, 0o640);
-    const rejected = await start();
-    await rejected.untilEnded();
-    expect([path, rejected.exit]).toEqual([path, { code: 77, signal: null }]);
-    expect(rejected.stderr.join('')).toContain(`chmod 600 ${path}`);
+    await expectFailure(77, `chmod 600 ${path}`);
     chmodSync(path, 0o600);
   }
   expect((await (await start()).client.status()).id).toBe('router-0');

@@ -8,6 +8,7 @@ import { auditTranscript } from '@secagg/protocol';
 import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
+import * as undici from 'undici';
 import { TrialService } from '../src/rounds/trial-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
@@ -91,9 +92,9 @@ let config: RoundConfig;
 let sums: ArrayLike<number>;
 
 async function post(side: number, path: string, body: object): Promise<void> {
-  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-  const response = await fetch(`http://127.0.0.1:${nodes[side].port}${path}`, init);
-  expect(await response.json()).toMatchObject({ accepted: 1 });
+  const init = { method: 'POST' as const, headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  const response = await undici.request(`http://127.0.0.1:${nodes[side].port}${path}`, init);
+  expect(await response.body.json()).toMatchObject({ accepted: 1 });
 }
 
 /** Reports one attempt as an observation or as a LiteLLM payload. */

@@ -13,11 +13,14 @@ let nodes: AnyNode[] = [];
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 
-/** Starts two nodes. The first is the only committee member, and the second is under test. */
+/**
+ * Starts two nodes. The first is the only committee member, and the second is under test.
+ * @param processId the node that needs its own process, because the test signals it
+ */
 async function begin(
   settings: Record<string, string> = {},
   options: Partial<TestFleetOptions> = {},
-  kind: typeof LocalNode | typeof NodeProcess = LocalNode,
+  processId?: string,
 ): Promise<AnyNode> {
   fleet = new TestFleet({
     routers: 2,
@@ -28,10 +31,9 @@ async function begin(
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const limits = { SECAGG_BUDGET_RHO: '100', SECAGG_MAX_ROUND_RHO: '10' };
-  nodes = [
-    await kind.start(fleet.environment('router-0', coordinator.port, limits)),
-    await kind.start(fleet.environment('router-1', coordinator.port, settings)),
-  ];
+  const start = (id: string, overrides: Record<string, string>): Promise<AnyNode> =>
+    (id === processId ? NodeProcess : LocalNode).start(fleet.environment(id, coordinator.port, overrides));
+  nodes = [await start('router-0', limits), await start('router-1', settings)];
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   return nodes[1];
@@ -267,7 +269,7 @@ it('stops taking part and logs the reason when it is revoked', async () => {
 });
 
 it('exits cleanly on SIGTERM in the middle of a round', async () => {
-  const node = await begin({}, {}, NodeProcess);
+  const node = await begin({}, {}, 'router-1');
   coordinator.startRound(plain);
   await eventually('joining', async () => (await participation(node))?.state === 'prepared');
   await node.stop('SIGTERM');
@@ -275,7 +277,7 @@ it('exits cleanly on SIGTERM in the middle of a round', async () => {
 });
 
 it('completes a round in progress despite new documents and a restart', async () => {
-  const node = await begin({}, {}, NodeProcess);
+  const node = await begin({}, {}, 'router-0');
   await node.client.postObservations([row]);
   const key = coordinator.startRound({ ...plain, maxParticipants: 3 });
   await coordinator.releaseSlots(key, nodes);
@@ -286,7 +288,7 @@ it('completes a round in progress despite new documents and a restart', async ()
   coordinator.startEpoch();
   await eventually('the new epoch', () => coordinator.local.state.epoch?.body.epoch === 2);
   await nodes[0].stop('SIGKILL');
-  nodes[0] = await NodeProcess.start(fleet.environment('router-0', coordinator.port));
+  nodes[0] = await LocalNode.start(fleet.environment('router-0', coordinator.port));
   await coordinator.closeRound(key, 2);
   await ended(key);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
@@ -305,7 +307,7 @@ describe('a router in quarantine', () => {
   it('retains its observations and budget, and contributes again afterwards', async () => {
     const settings = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '0.06' };
     // With periods, the observations would expire with the rounds that the node misses.
-    let node = await begin(settings, { preset: 'unsigned-layout', cluster: { quarantine_rounds: 3 } }, NodeProcess);
+    let node = await begin(settings, { preset: 'unsigned-layout', cluster: { quarantine_rounds: 3 } }, 'router-1');
     let untilRound: number | undefined = 3;
     Object.assign(coordinator.local.context, {
       quarantinedUntil: (_cluster: string, router: string) => (router === 'router-1' ? untilRound : undefined),
@@ -342,7 +344,7 @@ describe('a router in quarantine', () => {
       async () => (await node.client.signal())?.signal.aggregation_round === 2,
     );
     await node.stop('SIGKILL');
-    node = nodes[1] = await NodeProcess.start(fleet.environment('router-1', coordinator.port, settings));
+    node = nodes[1] = await LocalNode.start(fleet.environment('router-1', coordinator.port, settings));
     expect((await node.client.status()).quarantine).toEqual({ until_round: 3 });
     const third = coordinator.startRound(noisy);
     await refusedHere(node, 3);

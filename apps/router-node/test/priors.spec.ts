@@ -115,7 +115,7 @@ it('counts rounds and local requests once, and retains priors across restarts', 
   expectNearly(after?.success.alpha, 81);
 
   await node.stop('SIGKILL');
-  nodes[0] = await NodeProcess.start(fleet.environment('router-0', coordinator.port));
+  nodes[0] = await LocalNode.start(fleet.environment('router-0', coordinator.port));
   await untilRounds(2);
   const back = (await getPack())?.priors.find(({ model, task }) => model === 'm1' && task === 't1');
   expectNearly(back?.success.alpha, 81);

@@ -23,6 +23,9 @@ const COMMON: Outcomes = {
   abort: 'ignored',
 };
 
+/** These SDKs name the task of the model `tagged` in their metadata. */
+const SDKS_WITH_METADATA = ['vercel', 'langfuse'];
+
 async function run(sdk: string, encoding: string, models: readonly string[]) {
   await node.start();
   await promisify(execFile)(process.execPath, [application, `${node.url}/v1/traces`, encoding, sdk, ...models]);
@@ -38,18 +41,16 @@ it.each<[sdk: string, encoding: string, outcomes: Outcomes, aborts: number]>([
   ['langfuse', 'json', { 'unknown-tool': 'failure' }, 1],
 ])('judges the calls of %s, exported as %s', async (sdk, encoding, outcomes, aborts) => {
   const expected = { ...COMMON, ...outcomes };
-  const { reports, sums } = await run(sdk, encoding, Object.keys(expected));
+  const tagged = SDKS_WITH_METADATA.includes(sdk) ? ['tagged'] : [];
+  const { reports, sums } = await run(sdk, encoding, [...Object.keys(expected), ...tagged]);
   const outcomeOf = (model: string): unknown => {
     const sum = Object.entries(sums).find(([key]) => key === `${model}:general`)?.[1];
     if (sum?.requests !== 1) return sum ?? 'ignored';
     return sum.successes === 1 ? 'success' : 'failure';
   };
   expect(Object.fromEntries(Object.keys(expected).map((model) => [model, outcomeOf(model)]))).toEqual(expected);
+  expect(Object.keys(sums).filter((key) => key.startsWith('tagged:'))).toEqual(tagged.map(() => 'tagged:support'));
   // The ignored calls did arrive, and were skipped for the right reason.
   expect(reports.skipped).toMatchObject({ caller_failure: 1, client_gone: aborts });
   expect(reports.rejected).toEqual({});
-});
-
-it.each(['vercel', 'langfuse'])('reads the task from the metadata of %s', async (sdk) => {
-  expect(Object.keys((await run(sdk, 'protobuf', ['tagged'])).sums)).toEqual(['tagged:support']);
 });

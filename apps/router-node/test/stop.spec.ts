@@ -39,13 +39,9 @@ async function send(port: number, text: string): Promise<{ ended: Promise<string
 const HALF_HEAD = 'POST /v1/observations HTTP/1.1\r\nhost: localhost\r\n';
 const HALF_BODY = `${HALF_HEAD}content-type: application/json\r\ncontent-length: 100\r\n\r\n[{"model"`;
 
-it.each([
-  ['nothing', ''],
-  ['partial headers', HALF_HEAD],
-  ['a partial body', HALF_BODY],
-])('exits with 0 while a connected client has sent %s', async (_what, text) => {
+it('exits with 0 while clients have sent nothing or partial requests', async () => {
   node = await NodeProcess.start(environment());
-  await send(node.port as number, text);
+  for (const text of ['', HALF_HEAD, HALF_BODY]) await send(node.port as number, text);
   await node.client.status();
   await node.stop();
   expect({ ...node.exit, stderr: node.stderr }).toEqual({ code: 0, signal: null, stderr: [] });
