@@ -240,8 +240,7 @@ const attacks: Record<string, Attack> = {
         ...(await harness.reports(round)),
         harness.falseReport(round, () => true),
       ]);
-      const [first] = await harness.votes(round, proposal, ['router-0']);
-      const decision = harness.decision(round, [first]);
+      const decision = harness.decision(round, await harness.votes(round, proposal, ['router-0']));
       return (await harness.answers(round, proposal, decision, HONEST)).map(requireSent).length === HONEST.length;
     },
   },
@@ -258,15 +257,14 @@ const attacks: Record<string, Attack> = {
   'a changed list of contributions after the report': {
     layers: ['report.once'],
     run: async () => {
-      const [member] = HONEST;
-      await harness.moveToProcess(member);
+      await harness.moveToProcess(HONEST[0]);
       const { round } = await victimsRound();
       harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM))]);
-      const [first] = await harness.reports(round, [member]);
+      const [first] = await harness.reports(round, [HONEST[0]]);
       harness.show(round, empties(round, own(MINIMUM + 1)));
       // A member caches the views, so kill it to make it fetch them again.
-      await harness.restart(member);
-      const [second] = await harness.reports(round, [member]);
+      await harness.restart(HONEST[0]);
+      const [second] = await harness.reports(round, [HONEST[0]]);
       return Buffer.compare(second.body, first.body) !== 0;
     },
   },

@@ -220,6 +220,8 @@ export class AttackHarness {
 
   async stop(): Promise<void> {
     clearInterval(this.ticker);
+    // This ends the members' pending polls.
+    this.isScripted = false;
     await Promise.all([...this.nodes.values()].map((node) => node.stop('SIGKILL')));
     await this.coordinator.close();
     this.fleet.remove();
