@@ -16,7 +16,7 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   coverage: { args: 'libs/internal/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
   simulate: { args: '--routers 10 --dimension 4 --committee 4 --threshold 2', prints: /router_cpu_ms/ },
   bench: { args: '--only accumulation_d100000_ms', prints: /accumulation_d100000_ms +\d/ },
-  load: { args: '--help', prints: /Usage: load/ },
+  load: { args: '--routers 4 --seconds 1 --factor 0', prints: /sum verified/ },
   // fuzz.spec.ts and routes.spec.ts run the same targets with more inputs.
   fuzz: { args: '--help', prints: /Usage: fuzz/ },
   'task-weights': {
@@ -29,20 +29,17 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   'crash-test': { args: '--list', prints: /^router before-durable:observations-accepted$/m },
   // simulator.spec.ts runs seeds with the same program.
   simulator: { args: '--help', prints: /Usage: / },
-  soak: { args: '--help', prints: /Usage: / },
+  soak: { args: '--rounds 6', prints: /^rounds +\d+, [1-9]\d* with a result/m },
   secagg: { args: '--help', prints: /Usage: secagg/ },
   // A real run would rewrite the reports while lint, which runs the same program, compares them.
   api: { args: '--help', prints: /Usage: api-report/ },
+  docs: { prints: /html generated at/ },
 };
 
-/** The longer runs of our own tools, for test/npm-scripts.scheduled.spec.ts. */
+/** The real runs of the scripts whose code other specs already run, for test/npm-scripts.scheduled.spec.ts. */
 export const SCHEDULED_RUNS: Readonly<Record<string, ScriptRun>> = {
-  load: { args: '--routers 4 --seconds 1 --factor 0', prints: /sum verified/ },
   fuzz: { args: '--inputs 200 --seed 1', prints: / 0 findings/ },
   'crash-test': { args: '--kills 1 --seed 1', prints: /^failures +0$/m },
-  soak: { args: '--rounds 6', prints: /^rounds +\d+, [1-9]\d* with a result/m },
-  // For every change, check-references.mjs checks the site's links.
-  docs: { prints: /html generated at/ },
 };
 
 /** The scripts that another file runs, with the text in that file that runs them. */

@@ -1,4 +1,4 @@
-/** Runs the scripts whose smallest real run is too long for every change. */
+/** Runs the scripts that npm-scripts.spec.ts only starts, because other specs run their code. */
 import { SCHEDULED_RUNS } from '../src/script-runs';
 import { run, runScript } from './run-script';
 
