@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { getErrorMessage } from '@secagg/host';
-import { runTool } from '@secagg/sandbox/command-line';
+import { exitAfterOutput, runTool } from '@secagg/sandbox/command-line';
 import { stopForkServer } from '@secagg/sandbox/litellm-preload';
 import { runAttackDemo } from './attack/attack-demo';
 import { type Attack, MALICIOUS_ROUTER_COMMAND, runMaliciousRouter } from './attack/malicious-router';
@@ -32,4 +32,4 @@ async function demo(options: DemoOptions): Promise<number> {
 
 const args = process.argv.slice(2);
 if (args[0] === MALICIOUS_ROUTER_COMMAND) process.stdout.write(await runMaliciousRouter(JSON.parse(args[1]) as Attack));
-else process.exit(await runTool(() => parseOptions(args), demo));
+else await exitAfterOutput(await runTool(() => parseOptions(args), demo));

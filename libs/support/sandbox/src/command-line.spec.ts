@@ -1,4 +1,13 @@
-import { numberBetween, numberFrom, oneOf, outputFile, runTool, toolCommand, wholeNumber } from './command-line';
+import {
+  exitAfterOutput,
+  numberBetween,
+  numberFrom,
+  oneOf,
+  outputFile,
+  runTool,
+  toolCommand,
+  wholeNumber,
+} from './command-line';
 
 const command = () =>
   toolCommand('tool', 'does something')
@@ -51,4 +60,18 @@ it('propagates errors thrown by the tool', async () => {
       },
     ),
   ).rejects.toThrow('broken');
+});
+
+it('exits only after a slow reader has accepted the output', async () => {
+  let accept: () => void = jest.fn();
+  const write = jest.spyOn(process.stdout, 'write').mockImplementation((_, callback) => ((accept = callback), false));
+  const exit = jest.spyOn(process, 'exit').mockImplementation();
+  const exited = exitAfterOutput(3);
+  write.mockRestore();
+  await new Promise(setImmediate);
+  expect(exit).not.toHaveBeenCalled();
+  accept();
+  await exited;
+  expect(exit).toHaveBeenCalledWith(3);
+  exit.mockRestore();
 });

@@ -71,3 +71,10 @@ export async function runTool<Options, Status>(
   }
   return run(options);
 }
+
+/** Exits even if handles remain open. `process.exit` alone discards the output that a slow reader has not accepted. */
+export async function exitAfterOutput(status: number): Promise<never> {
+  const flush = (stream: NodeJS.WriteStream) => new Promise((resolve) => stream.write('', resolve));
+  await Promise.all([process.stdout, process.stderr].map(flush));
+  process.exit(status);
+}

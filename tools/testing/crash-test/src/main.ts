@@ -1,6 +1,6 @@
 /** Entry point of the crash test. */
 import { fileURLToPath } from 'node:url';
-import { runTool } from '@secagg/sandbox/command-line';
+import { exitAfterOutput, runTool } from '@secagg/sandbox/command-line';
 import { formatCounts, writeJson } from '@secagg/sandbox/report';
 import { crashTest } from './crash-test';
 import { type CrashTestCommand, parseCommandLine } from './options';
@@ -48,4 +48,4 @@ async function run(command: CrashTestCommand): Promise<number> {
   return report.failures === 0 ? 0 : 1;
 }
 
-process.exit(await runTool(() => parseCommandLine(process.argv.slice(2)), run));
+await exitAfterOutput(await runTool(() => parseCommandLine(process.argv.slice(2)), run));
