@@ -63,15 +63,19 @@ it('propagates errors thrown by the tool', async () => {
 });
 
 it('exits only after a slow reader has accepted the output', async () => {
-  let accept: () => void = jest.fn();
-  const write = jest.spyOn(process.stdout, 'write').mockImplementation((_, callback) => ((accept = callback), false));
+  const callbacks: (() => void)[] = [];
+  const writes = [process.stdout, process.stderr].map((stream) =>
+    jest.spyOn(stream, 'write').mockImplementation((_, callback) => callbacks.push(callback) === 0),
+  );
   const exit = jest.spyOn(process, 'exit').mockImplementation();
   const exited = exitAfterOutput(3);
-  write.mockRestore();
-  await new Promise(setImmediate);
-  expect(exit).not.toHaveBeenCalled();
-  accept();
+  for (const write of writes) write.mockRestore();
+  for (const accept of callbacks) {
+    await new Promise(setImmediate);
+    expect(exit).not.toHaveBeenCalled();
+    accept();
+  }
   await exited;
-  expect(exit).toHaveBeenCalledWith(3);
+  expect([callbacks.length, exit.mock.calls]).toEqual([2, [[3]]]);
   exit.mockRestore();
 });
