@@ -2,7 +2,7 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 
 /** These files run for minutes, and the longest come first. Without earlier timings, Jest sorts by file size. */
 const LONGEST = [
-  /[\\/](npm-scripts|node-versions|images)\.spec\.ts$/,
+  /[\\/](busy-week\.scheduled|npm-scripts|node-versions|images)\.spec\.ts$/,
   /\.slow\.spec\.ts$/,
   /[\\/](one-package|crash-test|crash|power-loss|gateways|simulator|dashboard|kubernetes)\.spec\.ts$/,
   /(litellm[\w-]*|signal-regressions|gap371-routers|fleet-page)\.spec\.ts$/,
