@@ -65,7 +65,10 @@ it('propagates errors thrown by the tool', async () => {
 it('exits only after a slow reader has accepted the output', async () => {
   const callbacks: (() => void)[] = [];
   const writes = [process.stdout, process.stderr].map((stream) =>
-    jest.spyOn(stream, 'write').mockImplementation((_, callback) => callbacks.push(callback) === 0),
+    jest.spyOn(stream, 'write').mockImplementation((_, callback: unknown) => {
+      callbacks.push(callback as () => void);
+      return false;
+    }),
   );
   const exit = jest.spyOn(process, 'exit').mockImplementation();
   const exited = exitAfterOutput(3);
