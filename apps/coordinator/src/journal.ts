@@ -9,8 +9,6 @@
  *
  * Writing, following other replicas and rebuilding live in one file because they share the journal position and the
  * flag that marks memory as stale.
- *
- * Queueing, committing and rebuilding share that uncommitted state, so they remain in one class despite its length.
  */
 import { Journal } from '@secagg/journal';
 import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
