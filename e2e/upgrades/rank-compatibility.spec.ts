@@ -31,6 +31,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   d4c6b0b7: { requests: routedRequests, reads: allReads },
   '5bcfcde0': { requests: routedRequests, reads: allReads },
   f8a6cc4a: { requests: routedRequests, reads: allReads },
+  d7019ca6: { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */
 const REPEATS = 100;

@@ -4,7 +4,16 @@ import { extractArchive, type FindProgram, readArchive, type Release } from './r
 import { bundleReleasePackages } from './release-packages';
 
 /** The released commits, latest first. */
-export const RELEASES = ['f8a6cc4a', '5bcfcde0', 'd4c6b0b7', '5fcc3919', 'c4b41d3e', '61420082', 'f2396c9b'] as const;
+export const RELEASES = [
+  'd7019ca6',
+  'f8a6cc4a',
+  '5bcfcde0',
+  'd4c6b0b7',
+  '5fcc3919',
+  'c4b41d3e',
+  '61420082',
+  'f2396c9b',
+] as const;
 type ReleaseId = (typeof RELEASES)[number];
 
 const workspace = join(__dirname, '../../../..');
