@@ -5,13 +5,21 @@ import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
-const featureLibraries = ['client', 'gateway-formats', 'http', 'journal', 'metrics', 'priors', 'schema'].map(
-  (name) => `lib:${name}`,
-);
+const featureLibraries = [
+  'client',
+  'conditions',
+  'gateway-formats',
+  'http',
+  'journal',
+  'metrics',
+  'priors',
+  'schema',
+].map((name) => `lib:${name}`);
 
 /** The libraries that each project may import, listed from the lowest layer to the highest. */
 const boundaries = [
   { sourceTag: 'lib:schema', onlyDependOnLibsWithTags: [] },
+  { sourceTag: 'lib:conditions', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:dp-noise', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:crypto', onlyDependOnLibsWithTags: ['lib:schema'] },
   // Pure libraries may import only the journal's index, which has no disk access.
@@ -25,11 +33,11 @@ const boundaries = [
   { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
-  { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
+  { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:host'] },
   // Only types come from the client and the metrics.
   {
     sourceTag: 'lib:gateway-formats',
-    onlyDependOnLibsWithTags: ['lib:schema', 'lib:tasks', 'lib:priors', 'lib:client', 'lib:metrics'],
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:tasks', 'lib:priors', 'lib:client', 'lib:metrics'],
   },
   { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host', 'lib:comparison'] },
   {
@@ -170,6 +178,7 @@ const pureLibraries = [
   'libs/routing',
   'libs/tasks',
   'libs/internal/comparison',
+  'libs/internal/conditions',
   'libs/internal/regressions',
   'libs/internal/gateway-formats',
 ];

@@ -59,6 +59,14 @@ export const routerPrivacySchema = z.looseObject({
 });
 export type RouterPrivacy = z.infer<typeof routerPrivacySchema>;
 
+const remedySchema = z.object({
+  /** The party that can apply the remedy: `gateway_owner`, `node_owner`, `operator` or `authority`. */
+  actor: z.string(),
+  text: z.string(),
+  /** The unquoted arguments of the `secagg` command that applies the remedy. */
+  command: z.array(z.string()).readonly().optional(),
+});
+
 /** An entry in the list of problems of a coordinator or a node. */
 export const dueSchema = z.looseObject({
   /** Stable, machine-readable code. */
@@ -71,6 +79,8 @@ export const dueSchema = z.looseObject({
   command: z.string().nullable(),
   /** Null if the item applies to the whole fleet, or to a node. */
   cluster: z.string().nullable(),
+  /** The remedies that `action` describes. Services before 0.9.0 omit this field. */
+  remedies: z.array(remedySchema).readonly().optional(),
 });
 
 /** The number of regressions in progress, and a sentence about what the rounds can detect. */

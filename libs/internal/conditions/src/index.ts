@@ -1,0 +1,11 @@
+export {
+  type Actor,
+  type Condition,
+  type ConditionType,
+  type Declaration,
+  defineCondition,
+  type Remedy,
+  type Severity,
+} from './condition';
+export { listProblems, type Problem, type Reader, renderCondition } from './render';
+export { getVerdict, type Verdict } from './verdict';

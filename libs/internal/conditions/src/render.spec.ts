@@ -1,0 +1,69 @@
+import { defineCondition, getVerdict, listProblems, type Reader, renderCondition } from './index';
+
+const quote = (argument: string) => (argument.includes(' ') ? `'${argument}'` : argument);
+const member: Reader = { actors: ['node_owner'], quote };
+const authority: Reader = { actors: ['authority'], quote };
+
+const notAMember = defineCondition({
+  reason: 'not_a_member',
+  summary: 'The policy does not name the node.',
+  severity: 'broken',
+  detail: ({ id }: { id: string }) => `the policy does not name ${id}`,
+  remedies: ({ id }) => [{ actor: 'authority', text: 'add the node', command: ['fleet', 'policy', '--members', id] }],
+  supersedes: ['skipped'],
+});
+const skipped = defineCondition({
+  reason: 'skipped',
+  summary: 'The node skipped a round.',
+  severity: (isExpected: boolean) => (isExpected ? 'note' : 'due'),
+  detail: () => 'the node skipped a round',
+  remedies: () => [{ actor: 'node_owner', text: 'read the log' }],
+});
+
+describe('renderCondition', () => {
+  it('gives the quoted command to the party that can run it', () => {
+    expect(renderCondition(notAMember({ id: 'a b' }), authority)).toMatchObject({
+      detail: 'the policy does not name a b',
+      action: 'add the node',
+      command: "secagg fleet policy --members 'a b'",
+    });
+  });
+
+  it('tells another party whom to ask', () => {
+    expect(renderCondition(notAMember({ id: 'a' }), member)).toMatchObject({
+      action: "ask the fleet's authority to add the node (secagg fleet policy --members a)",
+      command: null,
+    });
+  });
+});
+
+describe('listProblems', () => {
+  it('lists the most urgent problem first', () => {
+    expect(listProblems([skipped(true), skipped(false)], member).map(({ severity }) => severity)).toEqual([
+      'due',
+      'note',
+    ]);
+  });
+
+  it('omits a superseded condition', () => {
+    const problems = listProblems([{ ...skipped(false), cluster: 'x' }, notAMember({ id: 'a' })], member);
+    expect(problems.map(({ reason }) => reason)).toEqual(['not_a_member']);
+  });
+
+  it("retains another cluster's condition", () => {
+    const conditions = [
+      { ...skipped(false), cluster: 'x' },
+      { ...notAMember({ id: 'a' }), cluster: 'y' },
+    ];
+    expect(listProblems(conditions, member)).toHaveLength(2);
+  });
+});
+
+it.each([
+  [[], 'well'],
+  [['note'], 'well'],
+  [['note', 'due'], 'degraded'],
+  [['due', 'broken'], 'broken'],
+] as const)('gives the severities %j the verdict %s', (severities, verdict) => {
+  expect(getVerdict(severities.map((severity) => ({ severity })))).toBe(verdict);
+});

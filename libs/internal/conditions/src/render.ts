@@ -1,0 +1,64 @@
+/** Turns conditions into the list of problems that a status, `doctor` and the pages show. */
+import { type Actor, type Condition, type Remedy, type Severity } from './condition';
+
+/** The party that reads a list of problems. */
+export interface Reader {
+  /** The roles whose remedies the reader can apply. */
+  readonly actors: readonly Actor[];
+  /** Quotes one argument for the reader's shell. */
+  readonly quote: (argument: string) => string;
+}
+
+/** A condition as it appears on the wire. */
+export type Problem<Reason extends string = string> = {
+  readonly reason: Reason;
+  readonly severity: Severity;
+  readonly detail: string;
+  /** The text of all remedies. */
+  readonly action: string;
+  /** The first command that the reader can run, or null if there is none. */
+  readonly command: string | null;
+  readonly cluster: string | null;
+  readonly remedies: readonly Remedy[];
+};
+
+const ACTOR_NAMES: Readonly<Record<Actor, string>> = {
+  gateway_owner: "the gateway's owner",
+  node_owner: "the node's owner",
+  operator: "the fleet's operator",
+  authority: "the fleet's authority",
+};
+
+const SEVERITIES: readonly Severity[] = ['broken', 'due', 'note'];
+
+/** Omits the superseded conditions, and renders the others with the most urgent first. */
+export function listProblems(conditions: readonly Condition[], reader: Reader): Problem[] {
+  return conditions
+    .filter((condition) => !conditions.some((other) => isSupersededBy(condition, other)))
+    .map((condition) => renderCondition(condition, reader))
+    .sort((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity));
+}
+
+/** A condition of one cluster hides only conditions of that cluster. */
+const isSupersededBy = (condition: Condition, other: Condition): boolean =>
+  other.supersedes.includes(condition.reason) && (other.cluster === undefined || other.cluster === condition.cluster);
+
+export function renderCondition<Reason extends string>(condition: Condition<Reason>, reader: Reader): Problem<Reason> {
+  const { reason, severity, detail, remedies } = condition;
+  const isOwn = (remedy: Remedy): boolean => reader.actors.includes(remedy.actor);
+  const formatCommand = (args: readonly string[]): string => ['secagg', ...args.map(reader.quote)].join(' ');
+  const primary = remedies.find((remedy) => isOwn(remedy) && remedy.command !== undefined);
+  const sentences = remedies.map((remedy) => {
+    const text = isOwn(remedy) ? remedy.text : `ask ${ACTOR_NAMES[remedy.actor]} to ${remedy.text}`;
+    return remedy.command === undefined || remedy === primary ? text : `${text} (${formatCommand(remedy.command)})`;
+  });
+  return {
+    reason,
+    severity,
+    detail,
+    action: sentences.join('; '),
+    command: primary?.command === undefined ? null : formatCommand(primary.command),
+    cluster: condition.cluster ?? null,
+    remedies,
+  };
+}
