@@ -257,6 +257,12 @@ async function listRunningProcesses({ launcher, cluster }: DemoFleet) {
 }
 type RunningFleet = Awaited<ReturnType<typeof listRunningProcesses>>;
 
+/** In Windows PowerShell, `curl` is an alias of another command. */
+const CURL = process.platform === 'win32' ? 'curl.exe' : 'curl';
+
+const formatKill = (pids: readonly unknown[]): string =>
+  process.platform === 'win32' ? `taskkill -f ${pids.map((pid) => `-pid ${pid}`).join(' ')}` : `kill ${pids.join(' ')}`;
+
 /** Describes the running fleet and suggests commands to try next. */
 function describeKept({ running, dashboard, cluster }: RunningFleet, fleet: DemoFleet, round: number): string[] {
   const { keys } = fleet.plan;
@@ -266,7 +272,7 @@ function describeKept({ running, dashboard, cluster }: RunningFleet, fleet: Demo
   return [
     `the fleet is still running; its configuration, keys and logs are in ${fleet.folder}`,
     ...running.map(({ id, url, pid }) => `  ${id.padEnd(12)} ${url}  pid ${pid}`),
-    `stop it with: kill ${running.map(({ pid }) => pid).join(' ')}`,
+    `stop it with: ${formatKill(running.map(({ pid }) => pid))}`,
     '',
     `dashboard: ${dashboard}`,
     `log in with: ${fleet.token}`,
@@ -274,7 +280,7 @@ function describeKept({ running, dashboard, cluster }: RunningFleet, fleet: Demo
     '',
     'try next:',
     `  ${SECAGG} status ${coordinator}`,
-    `  curl -s ${router}/v1/rank -H 'content-type: application/json' -d ${shellQuote(JSON.stringify({ task, candidates }))}`,
+    `  ${CURL} -s ${router}/v1/rank -H ${shellQuote('content-type: application/json')} -d ${shellQuote(JSON.stringify({ task, candidates }))}`,
     `  ${SECAGG} audit ${coordinator} --cluster ${cluster} --round ${round} --authority ${shellQuote(`${fleet.folder}/authority.pub`)}`,
   ];
 }

@@ -6,7 +6,7 @@
  */
 import { resolve } from 'node:path';
 import { parseServiceUrl } from '@secagg/client';
-import { shellQuote } from '@secagg/host';
+import { formatWithVariable, shellQuote } from '@secagg/host';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Command } from 'commander';
@@ -63,7 +63,8 @@ export function fleetUpCommand(): Command {
       announceSchedule(directory.policy().clusters[0], output);
       if (listOpenInvitations(directory.record()).some(({ state }) => state === 'preapproved')) {
         const file = shellQuote(`@${locateInvitations(directory, 'NAME')}`);
-        output.out(`start each node with: SECAGG_ID=NAME secagg join ${shellQuote(shown)} ${file} --start`);
+        const join = `secagg join ${shellQuote(shown)} ${file} --start`;
+        output.out(`start each node with: ${formatWithVariable('SECAGG_ID', 'NAME', join)}`);
       }
       return maintainForever(directory, localUrl, output);
     });

@@ -1,5 +1,5 @@
 /** The `join` command, which turns an invitation into a node configuration on the invited router's machine. */
-import { shellQuote } from '@secagg/host';
+import { formatWithVariable } from '@secagg/host';
 import { command } from '../command';
 import { collectModels } from '../compare/options';
 import { findJoinSource } from '../joining/join-source';
@@ -68,4 +68,5 @@ export const joinCommand = () =>
     return runNode(joined.config);
   });
 
-const formatStartCommand = (config: string): string => `SECAGG_CONFIG=${shellQuote(config)} secagg router-node`;
+const formatStartCommand = (config: string): string =>
+  formatWithVariable('SECAGG_CONFIG', config, 'secagg router-node');

@@ -1,5 +1,6 @@
 /** The lines that connect a gateway that only contributes. They have no double quotes, which JSON output would escape. */
 import { join } from 'node:path';
+import { detectShell, formatSetVariable } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
 import { replaceFile } from '../files';
 import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
@@ -19,12 +20,14 @@ export const listGatewayLines = (layout: ClusterPolicy['layout'], settings: Node
 
 function buildLines({ port }: NodeSettings): GatewayLines {
   const url = `http://127.0.0.1:${Number(port ?? NEW_NODE_SETTINGS.port)}`;
+  // `cmd` has no comments at the end of a line.
+  const comment = detectShell() === 'cmd' ? '' : ' # in the directory of config.yaml';
   return {
-    litellm_shell: ['secagg litellm init # in the directory of config.yaml', `export ROUTER_NODE_URL=${url}`],
+    litellm_shell: [`secagg litellm init${comment}`, formatSetVariable('ROUTER_NODE_URL', url)],
     litellm_config_yaml: ['litellm_settings: { callbacks: [secagg_router.secagg_router] }'],
     or_opentelemetry: [
-      `export OTEL_EXPORTER_OTLP_TRACES_ENDPOINT=${url}/v1/traces`,
-      'export OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf',
+      formatSetVariable('OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', `${url}/v1/traces`),
+      formatSetVariable('OTEL_EXPORTER_OTLP_TRACES_PROTOCOL', 'http/protobuf'),
     ],
     then_check: [`secagg names ${url}`],
   };

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
 import { createAliases, parseAliases } from '@secagg/gateway-formats/aliases';
-import { type OptionsOf, shellQuote } from '@secagg/host';
+import { formatWithVariable, type OptionsOf, shellQuote } from '@secagg/host';
 import { comparisonSettings } from '@secagg/node-comparison/settings';
 import { type WatchList } from '@secagg/schema/internal';
 import {
@@ -165,9 +165,10 @@ export function describeOptIn(directory: string, fleet: WatchList, config: Compa
   const options = REQUIRED_OPTIONS.filter((option) => config[SETTING_BY_OPTION[option]] === undefined).map(
     (option) => ` ${toFlag(option)} ${examples[option]}`,
   );
+  const watch = `secagg watch ${shellQuote(fleet.models.join())} --dir ${shellQuote(directory)}${options.join('')}`;
   return [
     `The fleet watches ${fleet.models.join(', ')} for regressions. Your node receives the results, but contributes no comparisons.`,
     'Comparisons cost money, and send prompts to the models that you list and to the judge. To contribute, run:',
-    `${KEY_VARIABLE}=KEY secagg watch ${shellQuote(fleet.models.join())} --dir ${shellQuote(directory)}${options.join('')}`,
+    formatWithVariable(KEY_VARIABLE, 'KEY', watch),
   ];
 }

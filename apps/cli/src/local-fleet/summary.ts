@@ -1,6 +1,6 @@
 /** Describes a running local fleet, and the commands to try next. */
 import { dirname, join, relative } from 'node:path';
-import { shellQuote } from '@secagg/host';
+import { detectShell, formatWithVariable, shellQuote } from '@secagg/host';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { LOCAL_DEFAULTS } from '../authority/init/init-options';
@@ -22,8 +22,7 @@ export async function formatLocalFleet(
   const event = `fleet ${directory.record().fleet} is up at ${coordinator}`;
   const nodes = layout.nodes.map((node) => ({ id: node.id, url: formatLocalUrl(node) }));
   const logs = directory.at('logs');
-  const cli = `${directory.path === 'fleet' ? '' : `SECAGG_FLEET_DIR=${shellQuote(directory.path)} `}npx secagg`;
-  const next = [...suggestTraffic(directory, layout), `${cli} round start --wait`];
+  const next = [...suggestTraffic(directory, layout), formatCommand(directory, 'round start --wait')];
   const dashboard = isReadable
     ? await createLoginLink(coordinator, findOperatorDirectory('operator', directory))
     : `${coordinator}/dashboard/`;
@@ -34,7 +33,7 @@ export async function formatLocalFleet(
     ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
     `By default, a local node counts up to ${ROWS_PER_LOCAL_NODE.toLocaleString('en-US')} observations per round, across all pairs.`,
     '',
-    `Dashboard (a login link works once, for a minute; \`${cli} login link\` prints a new one):`,
+    `Dashboard (a login link works once, for a minute; \`${formatCommand(directory, 'login link')}\` prints a new one):`,
     indent(dashboard),
     '',
     'Next, in another terminal in this directory:',
@@ -42,6 +41,11 @@ export async function formatLocalFleet(
     '',
     'Press Ctrl-C to stop the fleet.',
   ].join('\n');
+}
+
+function formatCommand({ path }: FleetDirectory, args: string): string {
+  const command = `npx secagg ${args}`;
+  return path === 'fleet' ? command : formatWithVariable('SECAGG_FLEET_DIR', path, command);
 }
 
 const locateExample = (name: string): string =>
@@ -52,7 +56,10 @@ function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: Local
   if (!layout?.pairs) return [];
   if (layout.input === 'signals') {
     const pair = `${layout.pairs.models[0]}:${layout.pairs.tasks[0]}`;
-    const send = `python3 ${shellQuote(locateExample('reward-signal.py'))} ${shellQuote(pair)}`;
+    const python = process.platform === 'win32' ? 'python' : 'python3';
+    const send = `${python} ${shellQuote(locateExample('reward-signal.py'))} ${shellQuote(pair)}`;
+    if (detectShell() !== 'posix')
+      return nodes.map((node) => formatWithVariable('ROUTER_NODE_URL', formatLocalUrl(node), send));
     const ports = nodes.map(({ port }) => port).join(' ');
     return [`for port in ${ports}; do ROUTER_NODE_URL=http://127.0.0.1:$port ${send}; done`];
   }

@@ -1,5 +1,5 @@
 /** Builds commands that the user can paste into the same shell. */
-import { shellQuote } from '@secagg/host';
+import { formatWithVariable, shellQuote } from '@secagg/host';
 import { parseServiceUrl } from '@secagg/client';
 import { getDefaultFleet, clusterName } from '../authority/directory/fleet-lookup';
 import { type Invocation } from './form';
@@ -13,8 +13,8 @@ export function getExecutable(): string {
 /** Formats a command for the invocation's fleet directory. It uses the variable, because some commands lack `--dir`. */
 export function suggest({ options: { dir } }: Invocation, command: string, ...args: readonly unknown[]): string {
   const isElsewhere = typeof dir === 'object' && dir.path !== getDefaultFleet().path;
-  const variables = isElsewhere ? [`SECAGG_FLEET_DIR=${shellQuote(dir.path)}`] : [];
-  return [...variables, getExecutable(), command, ...args.map((value) => shellQuote(String(value)))].join(' ');
+  const line = [getExecutable(), command, ...args.map((value) => shellQuote(String(value)))].join(' ');
+  return isElsewhere ? formatWithVariable('SECAGG_FLEET_DIR', dir.path, line) : line;
 }
 
 /** Returns the flags and values of the named options, if the invocation has them. */
@@ -40,7 +40,7 @@ export const suggestForService = (invocation: Invocation, command: string, ...ar
   );
 
 export const suggestService = (service: 'coordinator' | 'router-node', config: unknown): string =>
-  `SECAGG_CONFIG=${shellQuote(String(config))} ${getExecutable()} ${service}`;
+  formatWithVariable('SECAGG_CONFIG', String(config), `${getExecutable()} ${service}`);
 
 /** Shortens the commands that a service suggests, because a service knows only the hash of a cluster. */
 export const nameClusterOptions = (text: string): string =>

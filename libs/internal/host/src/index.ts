@@ -77,7 +77,7 @@ export {
   plainText,
   rejectLongDashes,
 } from './settings/text-value';
-export { shellQuote } from './shell-quote';
+export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
 export { deserializeError, type SerializedError, serializeError } from './threads/errors';
 export { Jobs, type Step, type Urgency } from './threads/jobs';
 export { serveStore, startStoreThread, type StoreProgram, type ThreadHost } from './threads/store-thread';

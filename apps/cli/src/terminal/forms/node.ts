@@ -1,7 +1,7 @@
 /** The terminal forms of the commands that a node's owner runs. */
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { shellQuote } from '@secagg/host';
+import { formatPrintFile } from '@secagg/host';
 import { locateGatewayLines } from '../../joining/gateway-lines';
 import { locateGuarantee } from '../../joining/guarantee';
 import { ROUTED_TERMS } from '../../joining/signal-declarations';
@@ -12,7 +12,7 @@ const toLines = (lines: unknown): string[] => (lines ?? []) as string[];
 const joinLines = (lines: unknown): string => toLines(lines).join('\n');
 const omitIfEmpty = (lines: readonly string[]): readonly string[] | undefined => (lines.length > 0 ? lines : undefined);
 const suggestReading = (purpose: string, file: string): string[] =>
-  existsSync(file) ? [`${purpose}: cat ${shellQuote(relative('.', file))}`] : [];
+  existsSync(file) ? [`${purpose}: ${formatPrintFile(relative('.', file))}`] : [];
 
 /** Replaces the fields that the summary of the guarantee covers. The owner's own declarations are still shown. */
 const shortenGuarantee = ({ privacySummary, signals }: Fields): Fields => ({
