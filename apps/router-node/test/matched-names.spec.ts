@@ -146,7 +146,10 @@ describe.each([
     await sendSpan(request, false);
     expect((await store.service.status()).warnings).toEqual([]);
     await sendSpan({ ...request, [answer]: 'gpt-4o-mini-2024-07-18' });
-    expect((await store.service.status()).warnings[0].action).toContain('{"models":{"gpt-4o":"gpt-4o-mini"}}');
+    expect((await store.service.status()).warnings[0]).toHaveProperty(
+      'action',
+      expect.stringContaining('{"models":{"gpt-4o":"gpt-4o-mini"}}'),
+    );
     expect(await runRound()).toEqual([0, 3]);
   });
 
@@ -161,7 +164,7 @@ describe.each([
     it('excludes the calls, and suggests no alias', async () => {
       const { warnings } = await store.service.status();
       expect(warnings).toMatchObject([{ code: 'model_name_ambiguous' }]);
-      expect(warnings[0].action).not.toContain('alias');
+      expect(warnings[0]).toHaveProperty('action', expect.not.stringContaining('alias'));
       expect(await runRound()).toEqual([0, 0]);
     });
 

@@ -1,7 +1,9 @@
 /** Builds the one list of a node's problems that its page, `secagg status` and `secagg doctor` show. */
 import { type Due, type RouterNodeStatus as Status } from '@secagg/client';
+import { type Condition, renderCondition } from '@secagg/conditions';
 import { type Feature } from '@secagg/node-feature/main';
 import { formatNames } from '@secagg/schema/internal';
+import { NODE_READER } from './reader';
 import { checkPeriods } from './period-problems';
 import { type Problem } from '@secagg/node-feature/warning';
 
@@ -20,7 +22,7 @@ export function listProblems(
   status: Status,
   features: readonly Feature[],
   restoredAtMs?: number,
-  others: readonly Problem[] = [],
+  others: readonly (Problem | Condition)[] = [],
 ): Due[] {
   let problems: readonly Problem[] = [
     ...(status.not_ready ?? []).map((problem) => ({ ...problem, severity: 'broken' as const })),
@@ -33,7 +35,9 @@ export function listProblems(
     ...checkFinishReasons(status),
     ...convertWarnings(status),
     ...(status.signals?.notes ?? []).map(({ code, ...note }) => ({ reason: code, ...note, severity: 'note' as const })),
-    ...others,
+    ...[...others, ...features.flatMap((feature) => feature.listConditions?.(status) ?? [])].map((found) =>
+      'remedies' in found ? renderCondition(found, NODE_READER) : found,
+    ),
   ];
   for (const feature of features) problems = feature.addProblems?.(problems, status) ?? problems;
   return problems

@@ -1,7 +1,9 @@
 /** Collects lasting problems that the node's operator should fix (docs/reference/troubleshooting.md, "Warnings"). */
 import { type RouterNodeStatus } from '@secagg/client';
+import { type Condition, renderCondition } from '@secagg/conditions';
 import { type Logger } from 'pino';
 import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { NODE_READER } from './reader';
 
 type ListedWarning = NonNullable<RouterNodeStatus['warnings']>[number];
 
@@ -48,7 +50,7 @@ export class Warnings {
   }
 
   /** @param found current warnings that the caller has fetched from another thread */
-  list(found: readonly Warning[] = []): ListedWarning[] {
+  list(found: readonly (Warning | Condition)[] = []): ListedWarning[] {
     this.dropExpired(this.now());
     const raised = Array.from(this.raised.values(), ({ firstMs, lastMs, ...warning }) => ({
       ...warning,
@@ -57,7 +59,9 @@ export class Warnings {
     }));
     const current = this.checks
       .flatMap((check) => check())
-      .concat(found)
+      .concat(
+        found.map((item) => ('remedies' in item ? { ...renderCondition(item, NODE_READER), code: item.reason } : item)),
+      )
       .map(({ code, detail, action }) => ({ code, source: NODE, detail: toLine(detail), action: toLine(action) }));
     return [...raised, ...current];
   }

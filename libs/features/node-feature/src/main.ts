@@ -3,6 +3,7 @@
  * "The node's core and its features").
  */
 import { type RouterNodeStatus } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type Names } from '@secagg/gateway-formats/names';
 import { type Environment } from '@secagg/host';
@@ -27,6 +28,8 @@ export interface Feature<Summary = unknown> {
   getStatus?(): Partial<RouterNodeStatus> | Promise<Partial<RouterNodeStatus>>;
   /** Returns the node's problems, with the feature's own inserted in order of importance. */
   addProblems?(problems: readonly Problem[], status: RouterNodeStatus): readonly Problem[];
+  /** Returns the feature's conditions that the status lists only in `due`. */
+  listConditions?(status: RouterNodeStatus): readonly Condition[];
   /** Runs before each scrape of the metrics. */
   refreshGauges?(): void;
 }

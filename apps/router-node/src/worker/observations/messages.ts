@@ -5,6 +5,7 @@ import { formatSettings } from '@secagg/gateway-formats/settings';
 import { type BodyFormat } from '@secagg/gateway-formats/sources';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { type SerializedError } from '@secagg/host';
+import { type Condition } from '@secagg/conditions';
 import { type Warning } from '@secagg/node-feature/warning';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
 import { type OpenRound, type RoundConfig } from '@secagg/schema';
@@ -64,7 +65,7 @@ export interface StoreStatus {
   readonly claims: readonly Claim[];
   readonly names: NameCounts;
   /** Reports if this node's latest published contribution differs grossly from those of the other routers. */
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly (Warning | Condition)[];
 }
 
 /** Counts the waiting observations that are and are not in the catalogue. */
