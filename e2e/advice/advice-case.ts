@@ -1,0 +1,125 @@
+/** Runs the commands that a status advises, each in the directory of the party that it addresses. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { type Due } from '@secagg/client';
+import { eventually } from '@secagg/test-support/wait';
+import { withCoordinator } from '../../apps/cli/src/services';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { type Fleet } from '../support/fleet';
+
+export interface AdviceCase {
+  readonly reason: string;
+  /** The node whose status has the condition. Omit it for a condition of the coordinator. */
+  readonly node?: string;
+  /** The commands to run, in this order. Each is named by its words before the first option or value. */
+  readonly commands: readonly string[];
+  /** Brings the fleet into the condition, unless an earlier step has done so. */
+  readonly cause?: (fleet: Fleet) => Promise<unknown> | void;
+  /** Returns the values that the reader fills in for placeholders such as `NAMES`. */
+  readonly fillIn?: (fleet: Fleet) => Readonly<Record<string, string>>;
+  /** The node in whose directory an owner's command runs, if the condition is the coordinator's. */
+  readonly owner?: string;
+  /** True if the last command runs until it is stopped. It then runs as a process, until the condition has cleared. */
+  readonly keepsRunning?: true;
+  /** Performs the steps of the remedy that are not commands, such as a restart. */
+  readonly finish?: (fleet: Fleet) => Promise<unknown> | void;
+  /** False if the commands only show information, so that the condition remains. */
+  readonly isFix: boolean;
+}
+
+/** Cases that run in order, in one fleet. */
+export interface Scenario {
+  readonly name: string;
+  readonly createFleet: () => Fleet;
+  readonly start: (fleet: Fleet) => Promise<unknown>;
+  readonly cases: readonly AdviceCase[];
+}
+
+const CLI = join(__dirname, '../../dist/tools/cli/main.js');
+/** Only guards against hangs. */
+const WAIT_LIMIT_MS = 120_000;
+
+export async function listDue(fleet: Fleet, node?: string): Promise<readonly Due[]> {
+  if (node !== undefined) return (await fleet.status(node)).due ?? [];
+  return (await withCoordinator(fleet.url, { directory: fleet.directory }, (client) => client.overview())).due;
+}
+
+export async function followAdvice(fleet: Fleet, advice: AdviceCase): Promise<void> {
+  const { reason, node, commands } = advice;
+  await advice.cause?.(fleet);
+  let remedies: Remedy[] = [];
+  await waitForStatus(fleet, node, `${reason} to advise ${commands.join(', ')}`, (due) => {
+    const advised = due.flatMap((problem) => (problem.reason === reason ? (problem.remedies ?? []) : []));
+    remedies = commands.flatMap((name) => advised.find((remedy) => isCommand(remedy, name)) ?? []);
+    return remedies.length === commands.length;
+  });
+  const invocations = remedies.map((remedy) => toInvocation(fleet, advice, remedy));
+  const lasting = advice.keepsRunning && invocations.pop();
+  for (const invocation of invocations) await run(invocation);
+  const stop = lasting && start(fleet, lasting);
+  try {
+    await advice.finish?.(fleet);
+    if (advice.isFix)
+      await waitForStatus(fleet, node, `${reason} to clear`, (due) => due.every((other) => other.reason !== reason));
+  } finally {
+    await stop?.();
+  }
+}
+
+type Remedy = NonNullable<Due['remedies']>[number];
+
+interface Invocation {
+  readonly cwd: string;
+  readonly args: readonly string[];
+}
+
+const isCommand = ({ command = [] }: Remedy, name: string): boolean =>
+  name.split(' ').every((word, index) => command[index] === word);
+
+/** Only the operator and the authority work next to the fleet directory. */
+function toInvocation(fleet: Fleet, advice: AdviceCase, { actor, command = [] }: Remedy): Invocation {
+  const values = advice.fillIn?.(fleet) ?? {};
+  const args = command.map((argument) => values[argument] ?? argument);
+  if (actor === 'operator' || actor === 'authority') return { cwd: fleet.root, args };
+  const owner = advice.owner ?? advice.node;
+  if (owner === undefined) throw new Error(`the case for ${advice.reason} does not name the owner`);
+  return { cwd: fleet.at(owner), args };
+}
+
+async function run({ cwd, args }: Invocation): Promise<void> {
+  process.chdir(cwd);
+  const { status, out, err } = await secagg(...args);
+  if (status !== 0) throw new Error(`secagg ${args.join(' ')} exited with ${status}: ${out}${err}`);
+}
+
+/** Returns a function that stops the process, and fails if the process has already exited. */
+function start(fleet: Fleet, { cwd, args }: Invocation): () => Promise<void> {
+  const env = { ...process.env, ...fleet.clock.environment };
+  const child = spawn(process.execPath, [CLI, ...args], { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] });
+  const closed = once(child, 'close');
+  let errors = '';
+  child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+  return async () => {
+    const { exitCode } = child;
+    child.kill();
+    await closed;
+    if (exitCode !== null) throw new Error(`secagg ${args.join(' ')} exited with ${exitCode}: ${errors}`);
+  };
+}
+
+async function waitForStatus(
+  fleet: Fleet,
+  node: string | undefined,
+  what: string,
+  isReached: (due: readonly Due[]) => boolean,
+): Promise<void> {
+  let due: readonly Due[] = [];
+  const check = async (): Promise<boolean> => {
+    due = await listDue(fleet, node);
+    return isReached(due);
+  };
+  await eventually(what, check, WAIT_LIMIT_MS).catch((cause: unknown) => {
+    throw new Error(`expected ${what}, but the status has ${JSON.stringify(due, null, 2)}`, { cause });
+  });
+}

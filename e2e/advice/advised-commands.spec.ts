@@ -1,0 +1,41 @@
+/** Runs every command that a condition advises, as the party that it addresses, in a fleet that has the condition. */
+import { type Fleet } from '../support/fleet';
+import { followAdvice, type Scenario } from './advice-case';
+import { type DeclaredCommand, findCommands, listDeclaredCommands } from './declared-commands';
+
+const SCENARIOS: readonly Scenario[] = [];
+
+jest.setTimeout(300_000);
+
+function hasCase({ file, reason, name }: DeclaredCommand): boolean {
+  const isCoordinator = file.startsWith('apps/coordinator/');
+  return SCENARIOS.flatMap(({ cases }) => cases).some(
+    (advice) =>
+      (advice.node === undefined) === isCoordinator &&
+      (reason === undefined || advice.reason === reason) &&
+      advice.commands.includes(name),
+  );
+}
+
+it('has a case for every declared command', () => {
+  expect(listDeclaredCommands().filter((command) => !hasCase(command))).toEqual([]);
+});
+
+it('notices a new command that has no case', () => {
+  const source = "defineCondition({ reason: 'new', remedies: () => [{ command: ['round', 'start', '--force'] }] })";
+  const [command] = findCommands('apps/coordinator/src/conditions.ts', source);
+  expect([command.reason, command.name, hasCase(command)]).toEqual(['new', 'round start', false]);
+});
+
+for (const { name, createFleet, start, cases } of SCENARIOS)
+  describe(name, () => {
+    let fleet: Fleet;
+    beforeAll(() => {
+      fleet = createFleet();
+      return start(fleet);
+    });
+    afterAll(() => fleet.close());
+
+    for (const advice of cases)
+      it(`${advice.reason}: ${advice.commands.join(', ')}`, () => followAdvice(fleet, advice));
+  });
