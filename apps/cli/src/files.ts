@@ -3,24 +3,24 @@ import {
   chownSync,
   closeSync,
   existsSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { pause } from '@secagg/client';
 import {
+  createDirectories,
   exitCodes,
   toHostFault,
   HostFault,
   parseJsonFile,
   InvalidValueError,
   readKeyFile,
+  renameFile,
   syncPath,
   decodeTextFile,
 } from '@secagg/host';
@@ -79,7 +79,7 @@ export function makeDurably(path: string, make: (draft: string) => void): void {
   try {
     make(draft);
     syncPath(draft);
-    renameSync(draft, path);
+    renameFile(draft, path);
     syncPath(dirname(path));
   } catch (error) {
     for (const suffix of ['', '-wal', '-shm', '-journal']) rmSync(draft + suffix, { force: true });
@@ -89,10 +89,7 @@ export function makeDurably(path: string, make: (draft: string) => void): void {
 
 /** Creates a directory and any missing parents. */
 export function makeDirectory(path: string, mode?: number): void {
-  const first = mkdirSync(path, { recursive: true, mode });
-  if (first === undefined) return;
-  const around = dirname(resolve(first));
-  for (let made = resolve(path); made !== around; made = dirname(made)) copyOwner(made, around);
+  for (const directory of createDirectories(path, mode)) copyOwner(directory, dirname(directory));
 }
 
 /** When running as root, copies the owner from `like`, so that the service can open the new file. */

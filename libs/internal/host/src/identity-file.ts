@@ -7,7 +7,6 @@ import {
   fsyncSync,
   openSync,
   readFileSync,
-  renameSync,
   statSync,
   writeSync,
 } from 'node:fs';
@@ -16,7 +15,8 @@ import { randomFillSync } from 'node:crypto';
 import { type AtRest, atRest, openIdentityKey, sealedIdentityLength, sealIdentityKey, wipe } from '@secagg/crypto';
 import { type PartyId, unlessRefused } from '@secagg/schema';
 import { exitCodes, HostFault } from './faults';
-import { fileFault, HEX_KEY, parseKey, readKeyFile, syncPath } from './key-file';
+import { renameFile, syncPath } from './disk';
+import { fileFault, HEX_KEY, parseKey, readKeyFile } from './key-file';
 import { settingName } from './settings/setting';
 
 export interface IdentityFile {
@@ -80,12 +80,12 @@ export function replaceKeyFile(path: string, content: Uint8Array, like = path): 
   } finally {
     closeSync(file);
   }
-  renameSync(draft, path);
+  renameFile(draft, path);
   syncPath(dirname(path));
 }
 
 /** Replaces the current signing key with the next key. The old key is lost. */
-export const promoteNextIdentity = (path: string): void => renameSync(nextIdentityFile(path), path);
+export const promoteNextIdentity = (path: string): void => renameFile(nextIdentityFile(path), path);
 
 const tryOpenIdentity = (storeKey: AtRest, content: Uint8Array, id: PartyId): Uint8Array | undefined =>
   unlessRefused(() => openIdentityKey(storeKey, content, id));

@@ -45,7 +45,8 @@ export {
   wipeStoreKey,
   writeNextIdentity,
 } from './identity-file';
-export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readTokenFile, syncPath } from './key-file';
+export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readTokenFile } from './key-file';
+export { createDirectories, renameFile, syncPath } from './disk';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
 export { escapeControls } from './terminal-log';

@@ -1,6 +1,7 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
-import { chmodSync, closeSync, fstatSync, fsyncSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
+import { chmodSync, closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { createDirectories, isWindows, syncPath } from './disk';
 import { exitCodes, toHostFault, HostFault, describeFileError } from './faults';
 import { shellQuote } from './shell-quote';
 
@@ -9,7 +10,7 @@ const FORBIDDEN = 0o177;
 const GROUP_READS = 0o040;
 
 /** Windows controls access with ACLs. It reports mode 0666 or 0444 for every file, so the mode checks do not apply. */
-const isWindows = (): boolean => process.platform === 'win32';
+const hasFileModes = (): boolean => !isWindows();
 
 /**
  * Reads a secret key file, following symbolic links. The file must have mode 0600 or 0400.
@@ -36,7 +37,7 @@ export const fileFault = (setting: string, path: string, what: string): HostFaul
   new HostFault(exitCodes.config, `${setting}: ${path} ${what}`);
 
 function checkMode(setting: string, path: string, mode: number, groupAccess: boolean): void {
-  if (isWindows()) return;
+  if (!hasFileModes()) return;
   if ((mode & (groupAccess ? FORBIDDEN & ~GROUP_READS : FORBIDDEN)) === 0) return;
   const hint = (mode & FORBIDDEN) === GROUP_READS ? `, ${GROUP_ACCESS_HINT}` : '';
   throw new HostFault(
@@ -94,7 +95,7 @@ export function ensurePrivateDatabase(path: string, groupAccess = false): void {
 }
 
 function requireOwnerOnly(path: string, groupAccess: boolean): void {
-  if (isWindows()) return;
+  if (!hasFileModes()) return;
   const mode = getFileMode(path);
   if (mode === undefined || (mode & (groupAccess ? 0o007 : 0o077)) === 0) return;
   const hint = (mode & 0o007) === 0 ? `, ${GROUP_ACCESS_HINT}` : '';
@@ -128,27 +129,13 @@ export function createDataDirectory(setting: string, path: string): void {
 }
 
 function createDirectoryDurably(path: string): void {
-  const first = mkdirSync(path, { recursive: true, mode: 0o700 });
+  const created = createDirectories(path, 0o700);
+  for (const directory of created) syncPath(dirname(directory));
+  if (created.length > 0) return;
   try {
-    for (let directory = path; ; directory = dirname(directory)) {
-      syncPath(dirname(directory));
-      if (first === undefined || directory === first) return;
-    }
-  } catch (error) {
-    // The parent of an existing directory may be unreadable. That is harmless, because the entry was synced when the
-    // directory was created.
-    if (first !== undefined) throw error;
-  }
-}
-
-/** Flushes a file's content, or a directory's entries, to disk. */
-export function syncPath(path: string): void {
-  // Windows can flush only a handle that is open for writing, so directories are skipped there.
-  if (isWindows() && statSync(path).isDirectory()) return;
-  const opened = openSync(path, isWindows() ? 'r+' : 'r');
-  try {
-    fsyncSync(opened);
-  } finally {
-    closeSync(opened);
+    // A previous start may have been killed between creating the directory and syncing its entry.
+    syncPath(dirname(path));
+  } catch {
+    // The parent of an existing directory may be unreadable, in which case another user has created the directory.
   }
 }

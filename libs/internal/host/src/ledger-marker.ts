@@ -3,10 +3,11 @@
  * an empty data directory does not renew the budget. The file is empty, unless the operator or the authority has stated
  * how much a lost ledger had spent.
  */
-import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { type Predecessor, predecessorSchema } from '@secagg/schema/internal';
-import { fileFault, syncPath } from './key-file';
+import { renameFile, syncPath } from './disk';
+import { fileFault } from './key-file';
 import { readPublicFile } from './public-files';
 import { decodeTextFile } from './settings/text-file';
 import { InvalidValueError } from './settings/text-value';
@@ -29,7 +30,7 @@ export function writeLedgerMarker(identityKeyFile: string, bound?: number | Pred
   const draft = `${path}.new`;
   writeFileSync(draft, text, { mode: 0o600 });
   syncPath(draft);
-  renameSync(draft, path);
+  renameFile(draft, path);
   syncPath(dirname(path));
 }
 

@@ -49,10 +49,15 @@ const joinLines = (text: string): string => text.replace(/[\r\n]/g, ' ');
 /** Quotes for the C runtime's parser of arguments, in which backslashes are special only before a quote. */
 const quoteForRuntime = (text: string): string => `"${text.replace(/\\+(?="|$)/g, '$&$&').replaceAll('"', '""')}"`;
 
+/** `cmd` expands %NAME% even between quotes, so each percent sign is escaped outside them. */
+function quoteForCmd(text: string): string {
+  if (text === '') return '""';
+  return joinLines(text).replace(/%|[^%]+/g, (part) => (part === '%' ? '^%' : quoteForRuntime(part)));
+}
+
 const cmd: Syntax = {
   plainWord: /^[\w@+:,./\\-]+$/,
-  // `cmd` expands %NAME% even between quotes, so each percent sign is escaped outside them.
-  quote: (text) => joinLines(text).split('%').map(quoteForRuntime).join('^%'),
+  quote: quoteForCmd,
   // `set` would store any quotes, so special characters are escaped instead.
   setVariable: (name, value) => `set ${name}=${joinLines(value).replace(/[\^&|<>()"%]|(?<=%)./g, '^$&')}`,
   // A space before the ampersands would become part of the value.

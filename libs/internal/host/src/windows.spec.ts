@@ -1,8 +1,9 @@
-/** Emulates two file system behaviours of Node.js on Windows. These tests do not replace a run on Windows itself. */
+/** Emulates file system behaviours of Node.js on Windows. These tests do not replace a run on Windows itself. */
 import fs, { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createDataDirectory, ensurePrivateDatabase, readKeyFile, syncPath } from './key-file';
+import { createDirectories, renameFile, syncPath } from './disk';
+import { createDataDirectory, ensurePrivateDatabase, readKeyFile } from './key-file';
 
 describe('on Windows', () => {
   const { platform } = process;
@@ -33,6 +34,30 @@ describe('on Windows', () => {
   it('creates a data directory without syncing it', () => {
     createDataDirectory('dataDir', join(directory, 'a/b'));
     expect(fs.fsyncSync).not.toHaveBeenCalled();
+  });
+
+  it('lists new directories although mkdirSync returns a prefixed path', () => {
+    const { mkdirSync } = fs;
+    jest.spyOn(fs, 'mkdirSync').mockImplementation((...args) => `\\\\?\\${mkdirSync(...args)}`);
+    expect(createDirectories(join(directory, 'a/b'))).toEqual([join(directory, 'a'), join(directory, 'a/b')]);
+  });
+
+  describe('if another process has a file open', () => {
+    const rejectRename = () => {
+      throw Object.assign(new Error('operation not permitted'), { code: 'EPERM' });
+    };
+    beforeEach(() => void jest.spyOn(Atomics, 'wait').mockReturnValue('timed-out'));
+
+    it('renames the file once it is closed', () => {
+      jest.spyOn(fs, 'renameSync').mockImplementationOnce(rejectRename).mockImplementationOnce(rejectRename);
+      renameFile(path, join(directory, 'renamed'));
+      expect(fs.readdirSync(directory)).toEqual(['renamed']);
+    });
+
+    it('reports the error if the file stays open', () => {
+      jest.spyOn(fs, 'renameSync').mockImplementation(rejectRename);
+      expect(() => renameFile(path, join(directory, 'renamed'))).toThrow('operation not permitted');
+    });
   });
 
   it('reads a key file with mode 0666', () => {

@@ -14,10 +14,10 @@
  * - parties/<id>/: files to give to the party: certificate.cbor, authority.pub, and identity.key unless the party
  *   generated its own
  */
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentityKey, identityPublicKey } from '@secagg/crypto';
-import { systemRandom } from '@secagg/host';
+import { renameFile, systemRandom } from '@secagg/host';
 import { type Authority, decodeAuthorityKey, type FleetDocuments, handOver, hex } from '@secagg/protocol';
 import {
   type Certificate,
@@ -180,7 +180,7 @@ export class FleetDirectory {
     const number = new Set([...before, link]).size;
     replaceFile(this.at(`authority-${number}.pub`), authorityKeyText(from.publicKey));
     this.writeAuthorityKey(to.publicKey);
-    renameSync(nextFile, keyFile);
+    renameFile(nextFile, keyFile);
   }
 
   /** Whether {@link handOver} was interrupted. */

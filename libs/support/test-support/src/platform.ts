@@ -1,0 +1,53 @@
+/** Lets the quick specs run on Linux, macOS and Windows. */
+import { readdirSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
+
+export const isWindows = process.platform === 'win32';
+
+type Declare = typeof it | typeof describe;
+
+/** Returns `it` or `describe`, or a version that skips its tests and adds the reason to their names. */
+function skipIf<T extends Declare>(isSkipped: boolean, declare: T, reason: string): T {
+  if (!isSkipped) return declare;
+  const skip = (name: string): void => it.skip(`${name} (skipped: ${reason})`, () => undefined);
+  return Object.assign(skip, { each: () => skip }) as unknown as T;
+}
+
+/**
+ * Skips tests on Windows, as in `needsPosix(it, 'file modes')('name', ...)`.
+ * @param feature what the tests use and Windows lacks
+ */
+export const needsPosix = <T extends Declare>(declare: T, feature: string): T =>
+  skipIf(isWindows, declare, `Windows lacks ${feature}`);
+
+/** Skips tests on macOS and Windows. */
+export const needsLinux = <T extends Declare>(declare: T, feature: string): T =>
+  skipIf(process.platform !== 'linux', declare, `only Linux has ${feature}`);
+
+/**
+ * Removes a temporary directory. The SQLite driver holds a closed database open until it is garbage-collected, and
+ * Windows cannot delete such a file. The test run removes what remains when it exits.
+ */
+export function removeDirectory(path: string): void {
+  try {
+    rmSync(path, { recursive: true, force: true });
+  } catch (error) {
+    if (!isWindows) throw error;
+  }
+}
+
+/** Lists the files below a directory that this process has open, including deleted ones. Works only on Linux. */
+export function listOpenFiles(directory: string): string[] {
+  const prefix = `${realpathSync(directory)}/`;
+  return readdirSync('/proc/self/fd')
+    .map(readDescriptor)
+    .filter((path) => path.startsWith(prefix));
+}
+
+function readDescriptor(descriptor: string): string {
+  try {
+    return readlinkSync(`/proc/self/fd/${descriptor}`);
+  } catch {
+    // The descriptor that listed the directory has been closed.
+    return '';
+  }
+}
