@@ -2,6 +2,7 @@
 import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { listOpenFiles, needsLinux, removeDirectory } from '@secagg/test-support/platform';
 import Libsql from 'libsql';
 import { secagg } from '../../test/support/secagg';
 import { makeBackup, restoreBackup } from './data-directory';
@@ -17,7 +18,15 @@ beforeEach(() => {
   database.close();
   makeBackup(at('from'), at('backup'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => removeDirectory(folder));
+
+// Windows cannot rename a database that is still open.
+needsLinux(it, '/proc')('closes each database that it renames', () => {
+  mkdirSync(at('new'));
+  makeBackup(at('from'), at('new/backup'));
+  restoreBackup(at('backup'), at('new/data'), { units: 1 });
+  expect(listOpenFiles(at('new'))).toEqual([]);
+});
 
 it.each(['router.db', 'router.db-wal', 'router.db-shm', 'router.db-journal', 'committee.db-wal'])(
   'rejects a restore into a directory that contains %s',

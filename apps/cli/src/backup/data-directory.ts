@@ -13,6 +13,11 @@ import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../files';
 import { CommandError, UsageError } from '../output';
 
 type SqliteDatabase = InstanceType<typeof Database>;
+/**
+ * A database that will be renamed must not prepare statements. The driver holds the file open until they are
+ * garbage-collected, and Windows cannot rename an open database.
+ */
+type DraftDatabase = Pick<SqliteDatabase, 'exec'>;
 
 /** Each service's database, with a table that identifies it. */
 const kinds = [
@@ -75,9 +80,10 @@ export function makeBackup(dataDir: string, file: string) {
     withDatabase(join(dataDir, name), (source) => source.prepare('VACUUM INTO ?').run([draft]));
     updateDurably(draft, (backup) => {
       backup.exec(MARK_TABLE);
-      const sql =
-        'INSERT INTO backup_mark (id, made_at_ms) VALUES (1, ?) ON CONFLICT (id) DO UPDATE SET made_at_ms = excluded.made_at_ms';
-      backup.prepare(sql).run([madeAtMs]);
+      backup.exec(
+        `INSERT INTO backup_mark (id, made_at_ms) VALUES (1, ${madeAtMs}) ` +
+          'ON CONFLICT (id) DO UPDATE SET made_at_ms = excluded.made_at_ms',
+      );
     });
   });
   return { service, file, bytes: statSync(file).size };
@@ -116,18 +122,18 @@ export function restoreBackup(backup: string, dataDir: string, assumed: RestoreA
 }
 
 function recordAssumptions(
-  database: SqliteDatabase,
+  database: DraftDatabase,
   service: Kind['service'],
   { units, rounds }: RestoreAssumptions,
 ): void {
   if (service === 'router-node') {
-    if (units !== undefined) database.prepare('UPDATE backup_mark SET assumed_units = ?').run([units]);
+    if (units !== undefined) database.exec(`UPDATE backup_mark SET assumed_units = ${units}`);
     return;
   }
   // Coordinator backups from earlier releases have no mark, so their creation time is unknown.
   database.exec(MARK_TABLE);
-  database.prepare('INSERT INTO backup_mark (id) VALUES (1) ON CONFLICT (id) DO NOTHING').run([]);
-  if (rounds !== undefined) database.prepare('UPDATE backup_mark SET assumed_numbers = ?').run([rounds]);
+  database.exec('INSERT INTO backup_mark (id) VALUES (1) ON CONFLICT (id) DO NOTHING');
+  if (rounds !== undefined) database.exec(`UPDATE backup_mark SET assumed_numbers = ${rounds}`);
 }
 
 /**
@@ -174,7 +180,7 @@ function withDatabase<T>(path: string, act: (database: SqliteDatabase) => T): T 
 }
 
 /** Modifies a database durably, without leaving journal files behind. */
-const updateDurably = (path: string, act: (database: SqliteDatabase) => void): void =>
+const updateDurably = (path: string, act: (database: DraftDatabase) => void): void =>
   withDatabase(path, (database) => {
     database.exec('PRAGMA journal_mode = DELETE');
     database.exec('PRAGMA synchronous = FULL');

@@ -6,7 +6,7 @@ import { LocalFleet, type MemberEvent, memberRole, takeSeat } from '@secagg/prot
 import { decodeCanonical, defaultFields, encodeCanonical, type WorkItem } from '@secagg/schema';
 import { storedSecret } from '../../test/support/stored-secret';
 import { useTestFolder } from '../../test/support/test-directory';
-import { openCommitteeStore } from '../store/committee/committee-store';
+import { eraseCommitteeStore, openCommitteeStore } from '../store/committee/committee-store';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const nowMs = 1_800_000_000_000;
@@ -119,5 +119,27 @@ describe('the committee store', () => {
     expect(onDisk(sealed)).toBe(false);
     expect(store.journal.state.seats.size).toBe(0);
     store.close();
+  });
+
+  describe('after it has been erased', () => {
+    const fleet = new LocalFleet({ routers: 1, committee: { size: 1, threshold: 1 }, random, nowMs });
+    const storeKey = random(32);
+    beforeEach(() => {
+      const store = open(fleet, storeKey);
+      store.journal.append([{ type: 'fleet-updated', documents: fleet.view.documents }]);
+      store.close();
+      eraseCommitteeStore(directory());
+    });
+
+    it('opens without its earlier events', () => {
+      const store = open(fleet, storeKey);
+      expect(store.journal.hasBegun).toBe(false);
+      store.close();
+    });
+
+    it('leaves an empty file, because Windows cannot delete it yet', () => {
+      expect(readdirSync(directory())).toEqual(['committee.db']);
+      expect(readFileSync(join(directory(), 'committee.db'))).toHaveLength(0);
+    });
   });
 });

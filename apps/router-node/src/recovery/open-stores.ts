@@ -23,7 +23,7 @@ import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { observationSettings, type ObservationStoreOptions } from '../worker/observations/messages';
 import { DataReleases } from '../store/router/data-releases';
-import { type CommitteeStore, openCommitteeStore, removeCommitteeStore } from '../store/committee/committee-store';
+import { type CommitteeStore, eraseCommitteeStore, openCommitteeStore } from '../store/committee/committee-store';
 import { type BackupMark, openRouterStore, type RouterStore } from '../store/router/router-store';
 
 export interface WorkerOptions {
@@ -142,7 +142,7 @@ async function openSeats(
 function dropSeats({ config, fleet, log }: Node, seats: CommitteeStore): void {
   seats.close();
   fleet.remove(seats.journal);
-  removeCommitteeStore(config.dataDir);
+  eraseCommitteeStore(config.dataDir);
   log.warn('restored from a backup: this node has lost its seats until a later epoch');
 }
 

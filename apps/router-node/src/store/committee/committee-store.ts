@@ -1,8 +1,8 @@
 /** Stores a committee member's state in `committee.db` in the data directory. This file is never backed up. */
-import { rmSync } from 'node:fs';
+import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { type EpochSecrets, type MemberEvent, memberRole, type MemberState } from '@secagg/protocol';
-import { failpoint, type StoreKey } from '@secagg/host';
+import { failpoint, type StoreKey, syncPath } from '@secagg/host';
 import { Database, type Migration, StoredJournal } from '@secagg/journal/sqlite';
 import { copySecret, wipe } from '@secagg/crypto';
 import { encodeCanonical, viewCanonical } from '@secagg/schema';
@@ -68,10 +68,15 @@ function purge(database: Database): void {
   failpoint('after-durable:purge');
 }
 
-/** Deletes the database and its auxiliary files, including all votes and epoch secrets. */
-export function removeCommitteeStore(dataDir: string): void {
-  for (const suffix of ['', '-wal', '-shm', '-journal'])
-    rmSync(join(dataDir, `committee.db${suffix}`), { force: true });
+/**
+ * Empties a store that has been closed, which erases all votes and epoch secrets. The file is truncated instead of
+ * deleted, because the driver may still hold it open, and Windows cannot delete an open database.
+ */
+export function eraseCommitteeStore(dataDir: string): void {
+  const path = join(dataDir, 'committee.db');
+  truncateSync(path);
+  syncPath(path);
+  for (const suffix of ['-wal', '-shm', '-journal']) rmSync(path + suffix, { force: true });
 }
 
 /** Inserts nothing if the sealed secret is null. */
