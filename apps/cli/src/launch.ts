@@ -5,7 +5,15 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { locateProgram, type ProgramName, runNode, runProgram, SERVE_FOR_PARENT, SET_UP_FOR_PARENT } from './programs';
+import {
+  locateProgram,
+  type ProgramName,
+  runNode,
+  runProgram,
+  SERVE_FOR_PARENT,
+  SET_UP_FOR_PARENT,
+  STOP_MESSAGE,
+} from './programs';
 
 const SERVICES = ['coordinator', 'router-node', 'parent'] as const;
 
@@ -41,6 +49,12 @@ async function setUpAndRunNode(args: readonly string[]): Promise<void> {
 
 /** Runs a service for as long as the parent lives, and notifies the parent once the service is listening. */
 function serveForParent(service: ProgramName): Promise<void> {
+  process.on('message', (message) => {
+    if (message !== STOP_MESSAGE) return;
+    // A service that has no handler yet is still loading, so it has nothing to close.
+    if (process.listenerCount('SIGTERM') === 0) process.exit(0);
+    process.emit('SIGTERM', 'SIGTERM');
+  });
   exitWithParent();
   process.once(`${service}:listening`, () => process.send?.('listening'));
   return runProgram(service);

@@ -19,6 +19,9 @@ export const SET_UP_FOR_PARENT = '--set-up-for-parent';
 /** The first argument of a child process that runs a service of a local fleet. */
 export const SERVE_FOR_PARENT = '--serve-for-parent';
 
+/** The message with which the parent stops such a service. */
+export const STOP_MESSAGE = 'stop';
+
 /** `exitCodes.inUse`, which is not imported because a service would retain the whole library in memory. */
 const IN_USE = 75;
 

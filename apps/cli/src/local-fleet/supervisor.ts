@@ -5,7 +5,7 @@ import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { pause } from '@secagg/client';
 import { CommandError } from '../output';
-import { type ProgramName, SERVE_FOR_PARENT } from '../programs';
+import { type ProgramName, SERVE_FOR_PARENT, STOP_MESSAGE } from '../programs';
 
 const RESTART_DELAY_MS = 1000;
 
@@ -53,7 +53,8 @@ export class Supervisor {
   /** Resolves once every service has exited. Each service limits the duration of its own shutdown. */
   async stop(): Promise<void> {
     this.isStopping = true;
-    for (const child of this.children) child.kill('SIGTERM');
+    // A signal would not let a service shut down on Windows. A send can fail only if the service is already exiting.
+    for (const child of this.children) child.send(STOP_MESSAGE, () => undefined);
     await Promise.all([...this.children].map((child) => once(child, 'close')));
   }
 }
@@ -67,7 +68,8 @@ function spawnService(program: ProgramName, config: string, logFile: string): Ch
       env: { ...Object.fromEntries(inherited), SECAGG_CONFIG: config, SECAGG_LOCAL_FLEET: 'true' },
       stdio: ['ignore', log, log, 'ipc'],
       // Ctrl-C must reach only the supervisor, which could otherwise mistake an exit for a crash.
-      detached: process.platform !== 'win32',
+      detached: true,
+      windowsHide: true,
     });
   } finally {
     closeSync(log);
