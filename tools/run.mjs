@@ -12,18 +12,20 @@ import { existsSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { withLock } from './build/lock.mjs';
+import { getNpmCommand } from './build/npm.mjs';
 
 const root = dirname(import.meta.dirname);
 // Load Nx plugins in-process, because the ten-second startup limit of plugin workers is too short on a busy machine.
 const env = { ...process.env, NX_WORKSPACE_ROOT_PATH: root, NX_ISOLATE_PLUGINS: 'false', NX_TUI: 'false' };
 
 /** Runs a command, and exits with its status if it fails. With `quiet`, its output is shown only on failure. */
-async function run(command, args, { quiet = false, cwd = root, shell = false } = {}) {
-  const child = spawn(command, args, { cwd, env, shell, stdio: quiet ? ['ignore', 'pipe', 'pipe'] : 'inherit' });
+async function run(command, args, { quiet = false, cwd = root } = {}) {
+  const child = spawn(command, args, { cwd, env, stdio: quiet ? ['ignore', 'pipe', 'pipe'] : 'inherit' });
   const output = [];
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => output.push(chunk));
   const signals = ['SIGTERM', 'SIGINT', 'SIGHUP'];
-  const forward = (signal) => child.kill(signal);
+  // On Windows, the console sends Ctrl-C to the child too, and `kill` would end it before it can clean up.
+  const forward = (signal) => process.platform !== 'win32' && child.kill(signal);
   for (const signal of signals) process.on(signal, forward);
   const status = await new Promise((resolve, reject) => {
     child.on('error', reject).on('close', (code, signal) => resolve(code ?? 128 + constants.signals[signal]));
@@ -41,7 +43,7 @@ await withLock(join(root, 'tmp/build.lock'), async () => {
   if (getModifiedTime('node_modules/.package-lock.json') < getModifiedTime('package-lock.json')) {
     console.error('Installing packages from the lock file ...');
     const options = ['--include=dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
-    await run('npm', ['ci', ...options], { quiet: true, shell: process.platform === 'win32' });
+    await run(...getNpmCommand(['ci', ...options]), { quiet: true });
   }
   if (!existsSync(join(root, '.nx'))) console.error(`Building with \`nx run ${target}\` ...`);
   await run(process.execPath, ['node_modules/nx/dist/bin/nx.js', 'run', target, ...(script ? [] : rest)], {

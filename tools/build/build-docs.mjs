@@ -3,21 +3,22 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './declarations.mjs';
+import { getNpmCommand } from './npm.mjs';
 import { libraries } from './published-libraries.mjs';
 import { listPublicExports } from './site/public-api.cjs';
 
 const site = join(root, 'tools/build/site');
-const run = (program, ...args) => {
+const run = (program, args) => {
   const { status } = spawnSync(program, args, { cwd: site, stdio: 'inherit' });
   if (status !== 0) process.exit(status ?? 1);
 };
 /** Runs a generator with a large young generation, because most of its allocations are short-lived. */
-const generate = (...args) => run(process.execPath, '--max-semi-space-size=64', ...args);
+const generate = (...args) => run(process.execPath, ['--max-semi-space-size=64', ...args]);
 
 // The site has its own dependencies, which nothing else needs.
 const installed = join(site, 'node_modules/.package-lock.json');
 if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(join(site, 'package-lock.json')).mtimeMs)
-  run('npm', 'ci', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error');
+  run(...getNpmCommand(['ci', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']));
 
 // Copy the pages into the site directory so that those dependencies resolve.
 const pages = join(site, 'pages');

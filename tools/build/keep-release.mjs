@@ -21,7 +21,7 @@ const commit = git('rev-parse', process.argv[2] ?? 'HEAD')
   .trim();
 const directory = mkdtempSync(join(tmpdir(), 'secagg-release-'));
 execFileSync('tar', ['-x', '-C', directory], { input: git('archive', commit) });
-symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
+symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'junction');
 // Earlier releases have a different directory layout.
 const findPath = (...paths) => paths.find((path) => existsSync(join(directory, path)));
 const buildKernels = findPath('tools/build/build-kernels.mjs', 'tools/build-kernels.mjs');

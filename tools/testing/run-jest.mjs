@@ -8,9 +8,13 @@
  */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { run } from 'jest';
-import { matchPaths, readSpecList } from './spec-lists.cjs';
+import { escapePattern, matchPaths, readSpecList } from './spec-lists.cjs';
+
+const root = join(import.meta.dirname, '../..');
+/** Jest would insert its `<rootDir>` into a pattern without escaping it. */
+const rootPattern = escapePattern(root.replaceAll(sep, '/'));
 
 /** These specs take minutes each. */
 const slowSpecs = '\\.slow\\.spec\\.ts$';
@@ -18,9 +22,10 @@ const slowSpecs = '\\.slow\\.spec\\.ts$';
 const scheduledSpecs = '\\.scheduled\\.spec\\.ts$';
 /** These specs start services. */
 const serviceSpecs =
-  '/e2e/|/(apps/[^/]+|cli/demo|tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate))/test/';
+  `${rootPattern}/(e2e|apps/([^/]+|cli/demo)/test|` +
+  'tools/[^/]+/(crash-test|deploy|fuzz|packages|repository|second-auditor|simulate)/test)/';
 /** These specs test the project's own harnesses, studies and build scripts. */
-const toolSpecs = '<rootDir>/(tools|libs/support)/';
+const toolSpecs = `${rootPattern}/(tools|libs/support)/`;
 /** The only service spec of the quick tests. */
 const auditedRound = '/e2e/fleets/recommended-fleet\\.spec\\.ts$';
 
@@ -42,7 +47,7 @@ const ignoredByTier = {
   scheduled: () => [allExcept(scheduledSpecs, findVariableSpecs())],
 };
 
-process.chdir(join(import.meta.dirname, '../..'));
+process.chdir(root);
 
 const [suite, ...options] = process.argv.slice(2);
 const tier = options.find((option) => option.startsWith('--tier='))?.slice('--tier='.length);

@@ -1,8 +1,10 @@
 const { existsSync, readFileSync } = require('node:fs');
 const { join } = require('node:path');
 
+const escapePattern = (text) => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+
 /** Returns a pattern that matches the given paths, which are relative to the workspace. */
-const matchPaths = (paths) => `/(${paths.join('|').replaceAll('.', '\\.')})$`;
+const matchPaths = (paths) => `/(${paths.map(escapePattern).join('|')})$`;
 
 /** Returns a pattern that matches the specs that a file in this directory lists. */
 function readSpecList(name) {
@@ -12,4 +14,4 @@ function readSpecList(name) {
   return matchPaths(paths);
 }
 
-module.exports = { matchPaths, readSpecList };
+module.exports = { escapePattern, matchPaths, readSpecList };

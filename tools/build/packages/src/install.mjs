@@ -8,6 +8,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync } from 'no
 import { dirname, join, resolve } from 'node:path';
 import { root } from '../../declarations.mjs';
 import { withLock } from '../../lock.mjs';
+import { getNpmCommand } from '../../npm.mjs';
 import { libraries } from '../../published-libraries.mjs';
 import { buildLibrary } from './library.mjs';
 
@@ -24,7 +25,8 @@ await withLock(join(staging, 'lock'), async () => {
   if (missing.length === 0) return;
   for (const name of missing) if (name !== 'secagg') await buildLibrary(name, getDirectory(name));
   const args = ['pack', ...missing.map(getDirectory), '--silent', '--ignore-scripts', '--pack-destination', staging];
-  const files = execFileSync('npm', args, { cwd: root, encoding: 'utf8' }).trim().split('\n').slice(-missing.length);
+  const output = execFileSync(...getNpmCommand(args), { cwd: root, encoding: 'utf8' });
+  const files = output.trim().split('\n').slice(-missing.length);
   for (const [i, name] of missing.entries()) renameSync(join(staging, files[i]), getTarball(name));
 });
 
@@ -44,5 +46,6 @@ for (const dependency of dependencies) {
   const source = join(root, 'node_modules', dependency);
   if (dependency.startsWith('@secagg/') || !existsSync(source)) continue;
   mkdirSync(dirname(getTarget(dependency)), { recursive: true });
-  symlinkSync(source, getTarget(dependency));
+  // Unlike a symbolic link, a junction needs no privileges on Windows. Other systems ignore the type.
+  symlinkSync(source, getTarget(dependency), 'junction');
 }

@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { scriptCommand } from '../../command.mjs';
 import { root } from '../../declarations.mjs';
+import { getNpmCommand } from '../../npm.mjs';
 import { checkTarball } from './check.mjs';
 import { libraries } from '../../published-libraries.mjs';
 import { buildWithTypes } from './library.mjs';
@@ -18,7 +19,9 @@ mkdirSync(out, { recursive: true });
 // `npm run pack` has already built the programs of the root package.
 const directories = [root, ...libraries.map((name) => join(root, 'dist/packages', name))];
 const args = ['pack', ...directories, '--silent', '--ignore-scripts', '--pack-destination', resolve(out)];
-const names = execFileSync('npm', args, { cwd: root, encoding: 'utf8' }).trim().split('\n');
+const names = execFileSync(...getNpmCommand(args), { cwd: root, encoding: 'utf8' })
+  .trim()
+  .split('\n');
 for (const name of names) {
   const tarball = join(out, name);
   console.log(tarball);

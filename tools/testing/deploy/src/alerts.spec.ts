@@ -17,6 +17,12 @@ const rules = (readDeployYaml('prometheus/rules.yml') as Rules).groups.flatMap((
 const names = rules.map(({ alert }) => alert);
 const promtool = findExecutable('promtool');
 
+// Helm reads only files inside the chart, and a symbolic link does not survive every checkout.
+it('has an identical copy in the chart', () => {
+  const read = (path: string) => readFileSync(deployPath(path), 'utf8');
+  expect(read('helm/secagg/files/rules.yml')).toBe(read('prometheus/rules.yml'));
+});
+
 (promtool === undefined ? describe.skip : describe)('promtool', () => {
   it.each([
     ['test rules', 'rules.test.yml'],

@@ -31,7 +31,8 @@ describe('tools/run.mjs', () => {
   const run = (...args: string[]) => spawnSync(process.execPath, getArguments(...args), { encoding: 'utf8' });
 
   beforeEach(() => {
-    for (const path of ['tools/run.mjs', 'tools/build/lock.mjs']) cpSync(join(root, path), join(directory, path));
+    for (const path of ['tools/run.mjs', 'tools/build/lock.mjs', 'tools/build/npm.mjs'])
+      cpSync(join(root, path), join(directory, path));
     write('node_modules/nx/dist/bin/nx.js', nx);
     write('echo.js', 'console.log(JSON.stringify([process.cwd(), ...process.argv.slice(2)]))');
   });
