@@ -60,10 +60,10 @@ afterEach(async () => {
 it.each(['HTTP_PROXY', 'http_proxy'])('uses the proxy and credentials in %s', async (name) => {
   const [port, proxyPort] = [await service(), await proxy()];
   const url = `http://coordinator.invalid:${port}`;
-  expect(await fetchText(url, { [name]: `http://user:secret@127.0.0.1:${proxyPort}` })).toBe(
+  expect(await fetchText(url, { [name]: `http://user:50%off@127.0.0.1:${proxyPort}` })).toBe(
     `here coordinator.invalid:${port}`,
   );
-  expect(proxyRequests).toEqual([`GET ${url}/v1/fleet Basic ${Buffer.from('user:secret').toString('base64')}`]);
+  expect(proxyRequests).toEqual([`GET ${url}/v1/fleet Basic ${Buffer.from('user:50%off').toString('base64')}`]);
 });
 
 it('tunnels HTTPS through the proxy', async () => {
@@ -73,6 +73,17 @@ it('tunnels HTTPS through the proxy', async () => {
     fetchText(`https://coordinator.invalid:${port}`, { HTTPS_PROXY: `http://127.0.0.1:${proxyPort}` }),
   ).rejects.toThrow();
   expect(proxyRequests).toEqual([`CONNECT coordinator.invalid:${port}`]);
+});
+
+it.each(['http', 'https'])("explains a proxy's rejection of the password for %s", async (scheme) => {
+  const server = createServer((_, outgoing) => outgoing.writeHead(407).end());
+  server.on('connect', (_, socket) => socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n'));
+  const environment = { HTTP_PROXY: `http://user:secret@127.0.0.1:${await startListening(server)}` };
+  const transport = new Transport({ url: `${scheme}://coordinator.invalid`, name: 'coordinator', environment });
+  const sending = transport.send({ method: 'GET', path: '/', maxBytes: 1000, idempotent: false });
+  await expect(sending).rejects.toThrow("put the proxy's user name and password in HTTPS_PROXY");
+  await expect(sending).rejects.not.toThrow('secret');
+  await transport.close();
 });
 
 it.each(['127.0.0.1', 'localhost'])('bypasses the proxy for %s', async (host) => {

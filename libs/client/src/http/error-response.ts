@@ -45,12 +45,15 @@ function parseObject(body: Uint8Array): Record<string, unknown> | undefined {
   }
 }
 
+export const PROXY_CREDENTIALS_ADVICE =
+  "put the proxy's user name and password in HTTPS_PROXY or HTTP_PROXY, with % written as %25";
+
 /** Returns the likely fix for a status that the service did not send. */
 function suggestFix(status: number, requestBytes: number): string {
   if (status === 413)
     return `raise the proxy's request body limit (client_max_body_size in nginx) above ${requestBytes} bytes`;
   if (status === 401) return "put the proxy's user name and password in the URL";
-  if (status === 407) return "put the proxy's user name and password in HTTPS_PROXY or HTTP_PROXY";
+  if (status === 407) return PROXY_CREDENTIALS_ADVICE;
   if ([403, 406, 415].includes(status))
     return 'allow this client, and bodies of type application/cbor, in the proxy or web application firewall';
   if (status === 429) return "raise the proxy's rate limit";

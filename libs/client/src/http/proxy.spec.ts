@@ -1,14 +1,15 @@
+import fc from 'fast-check';
 import { findProxy } from './proxy';
 
 const ORIGIN = 'https://fleet.example.invalid';
 const SOCKS = 'socks5://proxy.invalid:1080';
 
-it.each(['proxy.invalid:3128', 'user:secret@proxy.invalid', '[::1]:3128'])('assumes http:// for %s', (address) => {
-  expect(findProxy(ORIGIN, { HTTPS_PROXY: ` ${address}\r` })).toBe(`http://${address}`);
+it.each(['proxy.invalid:3128', 'proxy.invalid', '[::1]:3128'])('assumes http:// for %s', (address) => {
+  expect(findProxy(ORIGIN, { HTTPS_PROXY: ` ${address}\r` })).toEqual({ uri: `http://${address}` });
 });
 
 it('falls back to HTTP_PROXY for an HTTPS service', () => {
-  expect(findProxy(ORIGIN, { HTTP_PROXY: 'http://proxy.invalid' })).toBe('http://proxy.invalid');
+  expect(findProxy(ORIGIN, { HTTP_PROXY: 'http://proxy.invalid' })).toEqual({ uri: 'http://proxy.invalid' });
 });
 
 it.each([SOCKS, 'http://', 'http:/proxy', 'proxy:port'])('rejects %s if the service needs it', (HTTPS_PROXY) => {
@@ -28,4 +29,43 @@ it.each([
 
 it.each(['ample.invalid', 'example.invalid:80', ','])('uses the proxy despite NO_PROXY=%s', (NO_PROXY) => {
   expect(findProxy(ORIGIN, { HTTPS_PROXY: 'proxy.invalid', NO_PROXY })).toBeDefined();
+});
+
+describe('when the variable has credentials', () => {
+  const find = (credentials: string) => findProxy(ORIGIN, { HTTPS_PROXY: `${credentials}@proxy.invalid:3128` });
+  const expected = (credentials: string | Buffer) => ({
+    uri: 'http://proxy.invalid:3128',
+    token: `Basic ${Buffer.from(credentials).toString('base64')}`,
+  });
+
+  it.each(['ann:50%off', 'ann:100%', 'ann:p@ss:word', 'ann:grüße', 'ann:'])('sends %s as written', (credentials) => {
+    expect(find(credentials)).toEqual(expected(credentials));
+  });
+
+  it('decodes escapes that are not UTF-8', () => {
+    expect(find('ann:%ff')).toEqual(expected(Buffer.from('ann:\xff', 'latin1')));
+  });
+
+  it('decodes any percent-encoded password', () => {
+    fc.assert(
+      fc.property(fc.string({ unit: 'grapheme' }), (password) => {
+        expect(find(`ann:${encodeURIComponent(password)}`)).toEqual(expected(`ann:${password}`));
+      }),
+    );
+  });
+
+  it('never takes the host from an unencoded password', () => {
+    const passwords = fc.string({ unit: fc.constantFrom(...'1a%@:/?#\\[ ') });
+    fc.assert(
+      fc.property(passwords, (password) => {
+        let outcome: string | undefined;
+        try {
+          outcome = find(`http://ann:${password}`)?.uri;
+        } catch (error) {
+          outcome = (error as Error).message;
+        }
+        expect(outcome).toMatch(/^http:\/\/proxy\.invalid:3128$|^HTTPS_PROXY must have .* percent-encoded/);
+      }),
+    );
+  });
 });

@@ -3,6 +3,13 @@ import { SecaggError } from '@secagg/schema';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+interface Proxy {
+  /** The proxy's scheme, host and port. */
+  readonly uri: string;
+  /** The value of the Proxy-Authorization header, if the variable has credentials. */
+  readonly token?: string;
+}
+
 /** Proxying these hosts would send observations off this machine. */
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '[::1]'];
 
@@ -10,21 +17,32 @@ const readVariable = (environment: Environment, name: string): string =>
   (environment[name.toLowerCase()] ?? environment[name] ?? '').trim();
 
 /**
- * Returns the proxy's URL, or undefined for a direct connection. As in curl, the scheme defaults to `http://`.
+ * Returns the proxy, or undefined for a direct connection. As in curl, the scheme defaults to `http://`.
  * @throws SecaggError `invalid` if the selected variable is not the address of an HTTP proxy
  */
-export function findProxy(origin: string, environment: Environment): string | undefined {
+export function findProxy(origin: string, environment: Environment): Proxy | undefined {
   const target = new URL(origin);
   const names = target.protocol === 'https:' ? ['HTTPS_PROXY', 'HTTP_PROXY'] : ['HTTP_PROXY'];
   const name = names.find((candidate) => readVariable(environment, candidate));
   if (!name || isExempt(target, readVariable(environment, 'NO_PROXY'))) return undefined;
   const value = readVariable(environment, name);
   const url = value.includes(':/') ? value : `http://${value}`;
-  if (/^https?:\/\//i.test(url) && URL.canParse(url)) return url;
-  throw new SecaggError(
-    'invalid',
-    `${name} must be host:port, or an http:// or https:// URL; correct it, or add ${target.hostname} to NO_PROXY`,
-  );
+  const reject = (expected: string): never => {
+    throw new SecaggError('invalid', `${name} must ${expected}; correct it, or add ${target.hostname} to NO_PROXY`);
+  };
+  // The URL parser would use a piece of such a password as the host, which network errors then reveal.
+  if (/^https?:\/\/.*[/?#\\].*@/is.test(url))
+    reject('have / ? # and \\ in its password percent-encoded as %2F %3F %23 and %5C');
+  if (!/^https?:\/\//i.test(url) || !URL.canParse(url)) reject('be host:port, or an http:// or https:// URL');
+  const { origin: uri, username, password } = new URL(url);
+  if (username === '' && password === '') return { uri };
+  return { uri, token: `Basic ${percentDecode(`${username}:${password}`).toString('base64')}` };
+}
+
+/** Decodes a part of a parsed URL. As in curl, a percent sign that starts no escape stands for itself. */
+function percentDecode(text: string): Buffer {
+  const decoded = text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
+  return Buffer.from(decoded, 'latin1');
 }
 
 /** Follows the rules of undici's EnvHttpProxyAgent, which cannot be created if an unused variable is invalid. */

@@ -7,7 +7,7 @@ import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Dispatcher, Pool, ProxyAgent } from 'undici';
 import { version } from '../../package.json';
 import { type Backoff, backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
-import { problemToError } from './error-response';
+import { problemToError, PROXY_CREDENTIALS_ADVICE } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
 import { type Environment, findProxy } from './proxy';
 import { ReadSigner } from './read-signer';
@@ -248,9 +248,7 @@ export class Transport {
       const network = getNetworkCode(cause);
       if (limit.signal.aborted || SILENCE.test(network.network ?? '')) this.expirePool();
       const description = cause instanceof Error ? cause.message : 'unknown error';
-      const advice = UNKNOWN_AUTHORITY.test(network.network ?? '')
-        ? ' (to trust a private CA, set NODE_EXTRA_CA_CERTS to its certificate file)'
-        : '';
+      const advice = suggestNetworkFix(description, network.network);
       throw new SecaggError('unavailable', `cannot reach the ${this.options.name}: ${description}${advice}`, {
         unreachable: true,
         ...network,
@@ -328,6 +326,12 @@ const SILENCE = /^UND_ERR_(HEADERS|BODY)_TIMEOUT$/;
 /** OpenSSL error codes for a certificate that does not chain to a trusted CA. */
 const UNKNOWN_AUTHORITY = /^(SELF_SIGNED_CERT_IN_CHAIN|DEPTH_ZERO_SELF_SIGNED_CERT|UNABLE_TO_(GET|VERIFY)_.*)$/;
 
+function suggestNetworkFix(description: string, code = ''): string {
+  if (UNKNOWN_AUTHORITY.test(code)) return ' (to trust a private CA, set NODE_EXTRA_CA_CERTS to its certificate file)';
+  // undici reports a proxy's demand for credentials only in the text of an error.
+  return description.includes('(407)') ? ` (${PROXY_CREDENTIALS_ADVICE})` : '';
+}
+
 /** Extracts the system, TLS or HTTP parser error code, such as ECONNREFUSED or CERT_HAS_EXPIRED. */
 function getNetworkCode(error: unknown): { network?: string } {
   const { code } = (error ?? {}) as { code?: unknown };
@@ -356,8 +360,8 @@ export function createDispatcher(
   // Close idle connections before the service or a proxy does, to avoid reusing a connection that is being closed.
   const common = { connections, pipelining: 1, keepAliveMaxTimeout: 50_000 };
   const connect = { timeout: 5000, ...tls, socketPath };
-  const uri = socketPath === undefined ? findProxy(origin, environment) : undefined;
-  if (uri === undefined) return new Pool(origin, { ...common, connect });
+  const proxy = socketPath === undefined ? findProxy(origin, environment) : undefined;
+  if (proxy === undefined) return new Pool(origin, { ...common, connect });
   // Only tunnel TLS traffic, because proxies commonly reject CONNECT requests to other ports.
-  return new ProxyAgent({ ...common, uri, connect, requestTls: tls, proxyTunnel: false });
+  return new ProxyAgent({ ...common, ...proxy, connect, requestTls: tls, proxyTunnel: false });
 }
