@@ -9,7 +9,7 @@ import {
   type PublishedResult,
   type RoundState,
 } from '@secagg/protocol';
-import { type SecaggError, voteBodyMessage } from '@secagg/schema';
+import { SecaggError, voteBodyMessage } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RuntimeState } from './runtime-state';
 import { getRoundKey } from './journal-entries';
@@ -93,7 +93,11 @@ export function attachLogsAndMetrics(
         );
     },
     epochStarted: (epoch: number, why: string) => logger.info({ epoch, reason: why }, 'setting up a new epoch'),
-    unexpected: (error: unknown) => logger.error({ error }, 'unexpected'),
+    /** Logs the failure of a background job. The store and the readiness check report an unavailable database. */
+    unexpected: (error: unknown) => {
+      const isOutage = error instanceof SecaggError && error.code === 'unavailable';
+      if (!isOutage) logger.error({ error }, 'unexpected');
+    },
   };
 }
 

@@ -1,8 +1,9 @@
 /** Kills the database server in the middle of a round, as a machine failure would, and restarts it. */
 import { auditTranscript } from '@secagg/protocol';
 import { type Bytes, type OpenRound, roundConfigMessage, SecaggError, type WorkItem } from '@secagg/schema';
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
+import { pino } from 'pino';
 import { request } from 'undici';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
@@ -19,6 +20,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
   /** A second replica on the same database. Contributions alternate between the two. */
   let other: InProcessCoordinator;
   let turn = 0;
+  const logged: string[] = [];
   let members: ReturnType<InProcessCoordinator['startCommittee']>;
 
   beforeAll(async () => {
@@ -29,7 +31,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
       timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
     });
     [running, other] = await Promise.all([
-      InProcessCoordinator.start(fleet, config),
+      InProcessCoordinator.start(fleet, config, { logger: pino({}, { write: (line) => void logged.push(line) }) }),
       InProcessCoordinator.start(fleet, config),
     ]);
     members = running.startCommittee(4);
@@ -141,5 +143,15 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
     for (const member of members) member.ignores.delete(kind);
     await restartAfter(500);
     await expectExact(open, routers, 12);
+  });
+
+  it('logs the outage as an outage, without a stack trace', async () => {
+    postgres.kill();
+    await running.releaseNow();
+    postgres.startAgain();
+    const log = logged.join('');
+    expect(log).toContain('the database is unavailable');
+    expect(log).not.toContain('"stack"');
+    expect(log).not.toContain(PASSWORD);
   });
 });

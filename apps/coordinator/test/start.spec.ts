@@ -8,7 +8,8 @@ import pg from 'pg';
 import { pino } from 'pino';
 import { configSchema } from '../src/config';
 import { checkStart } from '../src/key-files';
-import { kyselyOn, openPool, toPermanentFault } from '../src/replicas/connect';
+import { kyselyOn, openPool } from '../src/replicas/connect';
+import { isTransient, toDatabaseFault } from '../src/replicas/startup-errors';
 import { startCoordinator } from '../src/service';
 import { openSqlite } from '../src/store/sqlite';
 import { CoordinatorFleet } from './support/fleet';
@@ -241,13 +242,13 @@ it.each([
   ['CERT_HAS_EXPIRED', 'certificate has expired', 'TLS certificate'],
   ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'unable to verify the first certificate', 'TLS certificate'],
 ])('treats database error %s as permanent', (code, message, text) => {
-  const fault = toPermanentFault(Object.assign(new Error(message), { code }));
+  const fault = toDatabaseFault(Object.assign(new Error(message), { code }), 'postgres://host/db');
   expect(fault).toMatchObject({ exitCode: 78, message: expect.stringMatching(`^databaseUrl .*${text}`) as unknown });
 });
 
-it.each(['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', '57P03', '53300', '08006', '25006', '23505'])(
-  'does not treat database error %s as a configuration problem',
-  (code) => expect(toPermanentFault(Object.assign(new Error('x'), { code }))).toBeUndefined(),
+it.each(['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', '57P03', '53300', '08006', '25006'])(
+  'waits after database error %s',
+  (code) => expect(isTransient(Object.assign(new Error('x'), { code }))).toBe(true),
 );
 
 const server = TestPostgres.start();

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { every, type Part } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
-import { type PartyId, SecaggError } from '@secagg/schema';
+import { type PartyId } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
 import { type MemberLiveness } from './member-liveness';
@@ -82,9 +82,6 @@ export function persistContacts(
   contacts: Contacts,
   onError: (error: unknown) => void,
 ): Part {
-  const sync = (): Promise<void> =>
-    contacts.sync(store.contacts, journal.state.view, now()).catch((error: unknown) => {
-      if (!(error instanceof SecaggError) || error.code !== 'unavailable') onError(error);
-    });
+  const sync = (): Promise<void> => contacts.sync(store.contacts, journal.state.view, now()).catch(onError);
   return every(SYNC_INTERVAL_MS, sync, true);
 }

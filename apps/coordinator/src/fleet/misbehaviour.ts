@@ -3,6 +3,8 @@
  * or from another party.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { failureFields } from '@secagg/host';
+import { asSecaggError } from '@secagg/http';
 import {
   authorityKeysOf,
   disputedRouters,
@@ -65,7 +67,7 @@ export class EvidenceRecorder {
       const stored = await retryWhileUnavailable(() => storedContributions(store, key, routers));
       for (const evidence of evidenceOfDisputes(round, stored)) await this.storeWithRetry(evidence);
     } catch (error) {
-      this.log.error({ error }, 'failed to assemble evidence from disputed proofs');
+      this.log.error(failureFields(asSecaggError(error), error), 'failed to assemble evidence from disputed proofs');
     }
   }
 
@@ -82,7 +84,7 @@ export class EvidenceRecorder {
     try {
       await retryWhileUnavailable(() => this.store(evidence, authorityKeysOf(this.runtime.journal.state.view)));
     } catch (error) {
-      this.log.error({ error }, 'failed to store evidence of misbehaviour');
+      this.log.error(failureFields(asSecaggError(error), error), 'failed to store evidence of misbehaviour');
     }
   }
 

@@ -1,5 +1,4 @@
-/** PostgreSQL connections: timeouts, type conversion and startup errors. */
-import { exitCodes, HostFault, isTlsCode, getErrorMessage, readCertificates, readPublicFile } from '@secagg/host';
+/** PostgreSQL connections: timeouts and type conversion. */
 import { SecaggError } from '@secagg/schema';
 import { Kysely, PostgresDialect, type PostgresPool, type PostgresPoolClient } from 'kysely';
 import pg from 'pg';
@@ -131,61 +130,3 @@ export const kyselyOnClient = (client: PostgresPoolClient): Kysely<Tables> => {
   const lent: PostgresPoolClient = { query, release: () => undefined };
   return kyselyOn({ connect: () => Promise.resolve(lent), end: () => Promise.resolve() });
 };
-
-/**
- * Throws a HostFault if the URL is unusable. The message never quotes it, because a typo can put the password anywhere.
- */
-export function checkDatabaseUrl(setting: string, url: string): void {
-  const reject = (why: string): never => {
-    throw new HostFault(exitCodes.config, `${setting}: ${why}`);
-  };
-  if (!URL.canParse(url)) reject('invalid URL; in a password, percent-encode / ? # % and @ as %2F %3F %23 %25 and %40');
-  const parameters = new URL(url).searchParams;
-  for (const name of ['sslrootcert', 'sslcert', 'sslkey']) {
-    const path = parameters.get(name);
-    if (!path) continue;
-    if (path === 'system')
-      reject(`${name}=system is not supported; omit it to use the Node.js root certificates and NODE_EXTRA_CA_CERTS`);
-    if (name === 'sslkey') readPublicFile(`${setting}, ${name}`, path);
-    else readCertificates(`${setting}, ${name}`, path);
-  }
-  try {
-    new pg.Client({ connectionString: url });
-  } catch {
-    // Discard the driver's message, because it may contain parts of the URL.
-    reject('invalid URL; check that it is percent-encoded and has only PostgreSQL connection parameters');
-  }
-}
-
-const SETTING = 'databaseUrl (DATABASE_URL)';
-
-/** SQLSTATE codes that need an operator's attention (PostgreSQL documentation, Appendix A). */
-const PERMANENT_ERRORS: readonly (readonly [code: RegExp, text: string])[] = [
-  [/^3D000$/, 'the database does not exist'],
-  [/^28.{3}$/, 'authentication failed; check the user, the password and that the server accepts this host'],
-  [/^42501$/, 'permission denied; the user must own the database or have CREATE on the public schema'],
-  [/^3F000$/, 'the database has no schema to create tables in; run CREATE SCHEMA public'],
-];
-
-/**
- * Converts a permanent connection error into a HostFault. Returns undefined for transient errors and bugs. The driver's
- * messages may name hosts and users, but never a password.
- */
-export function toPermanentFault(error: unknown): HostFault | undefined {
-  const code = typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : undefined;
-  const text = getErrorMessage(error);
-  const createFault = (why: string) =>
-    new HostFault(exitCodes.config, `${SETTING}: ${why} (${text})`, { cause: error });
-  const known = PERMANENT_ERRORS.find(([pattern]) => code !== undefined && pattern.test(code));
-  if (known) return createFault(known[1]);
-  if (isTlsCode(code)) return createFault("the server's TLS certificate is not trusted; check sslrootcert");
-  if (/does not support SSL/i.test(text))
-    return createFault('the URL requires TLS, but the server does not support it');
-  return undefined;
-}
-
-/** The error for a database that is still unreachable after the startup timeout. */
-export const toUnreachableFault = (error: unknown): HostFault =>
-  new HostFault(exitCodes.away, `${SETTING}: the database is unreachable (${getErrorMessage(error)})`, {
-    cause: error,
-  });

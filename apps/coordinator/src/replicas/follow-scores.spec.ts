@@ -1,5 +1,4 @@
 import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol';
-import { SecaggError } from '@secagg/schema';
 import { type CoordinatorJournal, type EventListener } from '../journal';
 import { followScores } from './sharing';
 
@@ -51,18 +50,11 @@ it("reloads a cluster's scores once any replica stores a published round", async
   stop();
 });
 
-it('ignores database outages and reports other errors', async () => {
-  let looks = 0;
+it('reports a failure to reload the scores', async () => {
   const { report, errors, stop } = follow(
     async () => undefined,
-    async () => {
-      looks += 1;
-      throw looks === 1 ? new SecaggError('unavailable', 'away') : new Error('broken');
-    },
+    () => Promise.reject(new Error('broken')),
   );
-  report(published('a/1'), true);
-  await settled();
-  expect(errors).toEqual([]);
   report(published('a/1'), true);
   await settled();
   expect(errors).toEqual([new Error('broken')]);

@@ -10,23 +10,16 @@ import pg from 'pg';
 import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
 import { type CoordinatorJournal } from '../journal';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
-import {
-  beginSession,
-  clientOptions,
-  toUnreachableFault,
-  toPermanentFault,
-  kyselyOn,
-  NO_LIMITS,
-  openPool,
-} from './connect';
+import { beginSession, clientOptions, kyselyOn, NO_LIMITS, openPool } from './connect';
 import { OpenRounds } from './open-rounds';
 import { JOURNAL_CHANNEL, PostgresLog } from './postgres-log';
 import { ReplicaStore } from './replica-store';
 import { SharedIntake } from './shared-intake';
 import { ClusterShare, followScores, shareActivity, shareWaiting } from './sharing';
+import { isTransient, toConnectionFault, toDatabaseFault } from './startup-errors';
 import { TaskRunner } from './tasks';
 
-export { checkDatabaseUrl } from './connect';
+export { checkDatabaseUrl } from './startup-errors';
 
 /** Connections for journal transactions and reads. */
 const JOURNAL_CONNECTIONS = 2;
@@ -37,7 +30,7 @@ const INTAKE_CONNECTIONS = 3;
 const POLL_MS = 1000;
 /** Other replicas append in bursts, so wait this long and read the entries together. */
 const FOLLOW_DELAY_MS = 10;
-/** How long startup waits for an unreachable database. */
+/** How long startup waits for a database that is unreachable or read-only. */
 const START_TIMEOUT_MS = 30_000;
 const MIGRATION_LOCK = 0x5ecac67;
 /** Replicas that start together wait briefly for each other, which needs no warning. */
@@ -46,7 +39,7 @@ const LOCK_WARNING =
   "waiting for PostgreSQL's migration lock. Unless another replica is migrating, the likely cause is transaction " +
   'pooling, which leaves the lock on a pooled connection; switch the pooler to session mode and restart it';
 
-/** Throws a HostFault if the database rejects the connection or is unreachable for 30 seconds. */
+/** Throws a HostFault if the database rejects the connection or is unreachable or read-only for 30 seconds. */
 export async function openReplica(
   needs: StorageOptions,
   url: string,
@@ -63,7 +56,7 @@ export async function openReplica(
     failureLog.markRecovered();
   };
   try {
-    await retryUntilReachable(() => migrateWithLock(url, logger));
+    await retryUntilWritable(() => migrateWithLock(url, logger));
     const log = new PostgresLog(journalPool);
     const onRestored = () => changes.notify();
     const journal = await openJournal({ log, onStoreError: failureLog.report, onClock, onRestored }, needs);
@@ -93,15 +86,17 @@ export async function openReplica(
     };
   } catch (error) {
     await end();
-    throw toPermanentFault(error) ?? (isUnreachable(error) ? toUnreachableFault(error) : error);
+    throw toDatabaseFault(error, url) ?? error;
   }
 }
 
 /** Migrates under an advisory lock. Other replicas wait for the lock and then find nothing to do. */
 async function migrateWithLock(url: string, logger: StorageOptions['logger']): Promise<void> {
   // Disable timeouts, because both the migration and the wait for the lock can take a long time.
-  const all = kyselyOn(openPool(url, 1, NO_LIMITS));
+  const pool = openPool(url, 1, NO_LIMITS);
+  const all = kyselyOn(pool);
   try {
+    await checkConnection(pool, url);
     await all.connection().execute(async (db) => {
       // The lock is released when the session ends below.
       const timer = setTimeout(() => logger.warn(LOCK_WARNING), LOCK_WARNING_MS);
@@ -109,7 +104,16 @@ async function migrateWithLock(url: string, logger: StorageOptions['logger']): P
       await migrate(db, postgresTypes, migrations);
     });
   } finally {
-    await all.destroy();
+    await pool.end();
+  }
+}
+
+async function checkConnection(pool: pg.Pool, url: string): Promise<void> {
+  try {
+    const client = await pool.connect();
+    client.release();
+  } catch (error) {
+    throw isTransient(error) ? error : toConnectionFault(error, url);
   }
 }
 
@@ -134,25 +138,15 @@ function follow(journal: CoordinatorJournal, intake: SharedIntake, url: string):
   };
 }
 
-async function retryUntilReachable(act: () => Promise<void>): Promise<void> {
+async function retryUntilWritable(act: () => Promise<void>): Promise<void> {
   for (const until = performance.now() + START_TIMEOUT_MS; ;) {
     try {
       return await act();
     } catch (error) {
-      if (toPermanentFault(error) || !isUnreachable(error)) throw error;
-      if (performance.now() > until) throw toUnreachableFault(error);
+      if (!isTransient(error) || performance.now() > until) throw error;
       await pause(500);
     }
   }
-}
-
-/**
- * Returns whether an error comes from the network, or from a server that is starting, stopping or out of resources
- * (SQLSTATE classes 08, 53 and 57), rather than from the query.
- */
-function isUnreachable(error: unknown): boolean {
-  const code = typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
-  return /^(E[A-Z_]+|(08|53|57).{3})$/.test(code) || /timeout|terminated/i.test(getErrorMessage(error));
 }
 
 /**

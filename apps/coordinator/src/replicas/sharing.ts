@@ -1,7 +1,6 @@
 /** The information that replicas exchange: cluster configuration, node activity and suspicion scores. */
 import { createHash } from 'node:crypto';
 import { ConfigError, every, type Part, Watch } from '@secagg/host';
-import { SecaggError } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';
@@ -86,7 +85,7 @@ export class ClusterShare extends Watch implements OtherReplicas {
       this.take(shared.clusters);
       this.isFromOthers = true;
     } catch (error) {
-      if (!(error instanceof SecaggError) || error.code !== 'unavailable') this.onError(error);
+      this.onError(error);
     }
   }
 
@@ -136,7 +135,7 @@ export function shareActivity(
       if (await store.hasOlderReplica(ACTIVITY_WINDOW_MS)) members.restartWindow(now());
     } catch (error) {
       members.restartWindow(now());
-      if (!(error instanceof SecaggError) || error.code !== 'unavailable') onError(error);
+      onError(error);
     }
   };
   return every(ACTIVITY_INTERVAL_MS, share, true);
@@ -162,7 +161,7 @@ export function shareWaiting(
       for (const cluster of triggered)
         waiting.setElsewhere(cluster, await store.shareWaiting(cluster, waitingLately(cluster), WAITING_WINDOW_MS));
     } catch (error) {
-      if (!(error instanceof SecaggError) || error.code !== 'unavailable') onError(error);
+      onError(error);
       for (const cluster of triggered) waiting.setElsewhere(cluster, []);
     }
   };
@@ -183,13 +182,10 @@ export function followScores(
   refresh: (cluster: string) => Promise<void>,
   onError: (error: unknown) => void,
 ): Part {
-  const failed = (error: unknown): void => {
-    if (!(error instanceof SecaggError) || error.code !== 'unavailable') onError(error);
-  };
   const refreshAll = async (): Promise<void> => {
     for (const { cluster } of journal.state.view.policy.clusters) await refresh(cluster);
   };
-  const again = every(SCORES_EVERY_MS, () => refreshAll().catch(failed));
+  const again = every(SCORES_EVERY_MS, () => refreshAll().catch(onError));
   return {
     ...again,
     start: (onFailure) => {
@@ -200,7 +196,7 @@ export function followScores(
           finisher
             .written(event.key)
             .then(() => refresh(cluster))
-            .catch(failed);
+            .catch(onError);
       });
       again.start?.(onFailure);
     },

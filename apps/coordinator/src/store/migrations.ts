@@ -1,4 +1,5 @@
 /** Schema migrations for both databases. Never change a released migration; add a new one instead. */
+import { ConfigError } from '@secagg/host';
 import { type CoordinatorEvent } from '@secagg/protocol';
 import { type Bytes, decodeCanonical, encodeCanonical } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
@@ -49,7 +50,7 @@ export async function migrate(db: Kysely<Tables>, types: ColumnTypes, migrations
   const known = new Set(migrations.map(({ version }) => version));
   const unknown = [...had].filter((version) => !known.has(version));
   if (unknown.length > 0)
-    throw new Error(
+    throw new ConfigError(
       `the database has schema version ${Math.max(...unknown)}, which this release does not support ` +
         `(latest known version: ${Math.max(0, ...known)}); run a newer release`,
     );

@@ -1,6 +1,15 @@
 /** Runs a private PostgreSQL server using the locally installed binaries. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listChildren, getCpuSeconds } from '@secagg/sandbox/processes';
@@ -110,6 +119,23 @@ export class TestPostgres {
   endFailover(url: string): void {
     this.run('psql', [url, '-qAtc', 'ALTER SYSTEM RESET default_transaction_read_only']);
     this.run('psql', [url, '-qAtc', 'SELECT pg_reload_conf()']);
+  }
+
+  /** Restarts the server after writing files to its data directory, such as `standby.signal` or `pg_hba.conf`. */
+  restartWith(files: Readonly<Record<string, string>>): void {
+    const user = serverUser();
+    this.run('pg_ctl', ['-D', this.data, '-m', 'fast', '-w', 'stop']);
+    for (const [name, text] of Object.entries(files)) {
+      const path = join(this.data, name);
+      writeFileSync(path, text, { mode: 0o600 });
+      if (user) chownSync(path, user.uid, user.gid);
+    }
+    this.startAgain();
+  }
+
+  /** Turns a standby into the primary. */
+  promote(): void {
+    this.run('pg_ctl', ['-D', this.data, '-w', 'promote']);
   }
 
   /** Simulates a machine crash by killing all server processes with SIGKILL, and waits for them to exit. */

@@ -1,0 +1,138 @@
+/** Explains why the coordinator cannot start on a PostgreSQL database. No message contains any part of a password. */
+import {
+  ConfigError,
+  exitCodes,
+  getErrorMessage,
+  HostFault,
+  isTlsCode,
+  readCertificates,
+  readPublicFile,
+} from '@secagg/host';
+import { SecaggError } from '@secagg/schema';
+import pg from 'pg';
+
+const SETTING = 'databaseUrl (DATABASE_URL)';
+const ENCODING_ADVICE = 'in a password, percent-encode / ? # % and @ as %2F %3F %23 %25 and %40';
+
+/**
+ * Throws a HostFault if the URL is unusable. The message never quotes it, because a typo can put the password anywhere.
+ */
+export function checkDatabaseUrl(setting: string, url: string): void {
+  const reject = (why: string): never => {
+    throw new ConfigError(`${setting}: ${why}`);
+  };
+  if (!URL.canParse(url)) reject(`invalid URL; ${ENCODING_ADVICE}`);
+  const parameters = new URL(url).searchParams;
+  for (const name of ['sslrootcert', 'sslcert', 'sslkey']) {
+    const path = parameters.get(name);
+    if (!path) continue;
+    if (path === 'system')
+      reject(`${name}=system is not supported; omit it to use the Node.js root certificates and NODE_EXTRA_CA_CERTS`);
+    if (name === 'sslkey') readPublicFile(`${setting}, ${name}`, path);
+    else readCertificates(`${setting}, ${name}`, path);
+  }
+  if (usesLibpqModes(parameters) && parameters.get('sslmode') === 'verify-ca' && !parameters.get('sslrootcert'))
+    reject("sslmode=verify-ca requires sslrootcert, the file with the certificate of the server's authority");
+  try {
+    new pg.Client({ connectionString: url });
+  } catch {
+    // Discard the driver's message, because it may contain parts of the URL.
+    reject('invalid URL; check that it is percent-encoded and has only PostgreSQL connection parameters');
+  }
+}
+
+const usesLibpqModes = (parameters: URLSearchParams): boolean => parameters.get('uselibpqcompat') === 'true';
+
+const getErrorCode = (error: unknown): string =>
+  typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
+
+/** The SQLSTATE of a write to a standby, or to a server that was made read-only. */
+const READ_ONLY = '25006';
+
+/** SQLSTATE codes that need an operator's attention (PostgreSQL documentation, Appendix A). */
+const PERMANENT_ERRORS: readonly (readonly [code: RegExp, text: string])[] = [
+  [/^3D000$/, 'the database does not exist'],
+  [/^28.{3}$/, 'authentication failed; check the user, the password and that the server accepts this host'],
+  [/^42501$/, 'permission denied; the user must own the database or have CREATE on the public schema'],
+  [/^3F000$/, 'the database has no schema to create tables in; run CREATE SCHEMA public'],
+  [/^42P07$/, "the database contains another application's tables; create an empty database"],
+];
+
+/**
+ * Returns whether an error comes from the network, or from a server that is read-only, starting, stopping or out of
+ * resources (SQLSTATE classes 08, 53 and 57). A later attempt can then succeed, for example after a failover.
+ */
+export function isTransient(error: unknown): boolean {
+  const code = getErrorCode(error);
+  if (error instanceof HostFault || error instanceof SecaggError || isTlsCode(code)) return false;
+  if (explainRejection(error) !== undefined) return false;
+  const isSystemError = /^E[A-Z_]+$/.test(code) && !code.startsWith('ERR_');
+  const isServerBusy = code === READ_ONLY || /^(08|53|57).{3}$/.test(code);
+  return isSystemError || isServerBusy || /timeout|terminated/i.test(getErrorMessage(error));
+}
+
+/** Converts an error at startup into a HostFault. Returns undefined if the error has no known cause. */
+export function toDatabaseFault(error: unknown, url: string): HostFault | undefined {
+  if (error instanceof HostFault) return error;
+  if (isTransient(error)) {
+    const isReadOnly = getErrorCode(error) === READ_ONLY;
+    const why = isReadOnly
+      ? "the server is a standby or read-only; use the primary's address, or restart after the failover"
+      : 'the database is unreachable';
+    return createFault(exitCodes.away, why, error, url);
+  }
+  const why = explainTlsError(error, url) ?? explainRejection(error);
+  return why === undefined ? undefined : createFault(exitCodes.config, why, error, url);
+}
+
+/** Converts a failure to connect. Its cause is never a bug, because no query of the coordinator has run yet. */
+export const toConnectionFault = (error: unknown, url: string): HostFault =>
+  toDatabaseFault(error, url) ??
+  createFault(exitCodes.config, "the connection failed; check the URL's port and parameters", error, url);
+
+function explainRejection(error: unknown): string | undefined {
+  const code = getErrorCode(error);
+  const text = getErrorMessage(error);
+  if (code === '28000' && /no encryption|SSL off/.test(text))
+    return 'authentication failed without TLS; add sslmode=verify-full, or allow this host and user in pg_hba.conf';
+  if (/^SASL: .*client password must be/.test(text)) return 'the server requires a password, but the URL has none';
+  return PERMANENT_ERRORS.find(([pattern]) => pattern.test(code))?.[1];
+}
+
+function explainTlsError(error: unknown, url: string): string | undefined {
+  const code = getErrorCode(error);
+  if (/does not support SSL/i.test(getErrorMessage(error)))
+    return 'the URL requires TLS, but the server does not support it; enable TLS on the server, or set sslmode=disable';
+  if (code.startsWith('ERR_OSSL_'))
+    return 'the client certificate is unusable; check that sslkey is the unencrypted key of sslcert';
+  if (!isTlsCode(code)) return undefined;
+  if (code === 'EPROTO' || code.startsWith('ERR_SSL_'))
+    return "the TLS handshake failed; check sslcert, sslkey and the server's TLS settings";
+  if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID')
+    return "the server's TLS certificate is not valid now; renew it, or correct this machine's clock";
+  const why =
+    code === 'ERR_TLS_CERT_ALTNAME_INVALID'
+      ? "the server's TLS certificate names another host; use that name in the URL"
+      : "the server's TLS certificate is not trusted; check sslrootcert";
+  return why + describeStricterMode(new URL(url).searchParams);
+}
+
+/** Explains why psql can connect with the same URL. The driver checks more than libpq in three modes. */
+function describeStricterMode(parameters: URLSearchParams): string {
+  const mode = parameters.get('sslmode') ?? '';
+  if (usesLibpqModes(parameters) || !['prefer', 'require', 'verify-ca'].includes(mode)) return '';
+  return `. The driver treats sslmode=${mode} as verify-full; add uselibpqcompat=true for the weaker checks of psql`;
+}
+
+/**
+ * The driver's messages name the host, the port and the database. If the URL has an @ after its host, these can be
+ * pieces of a password with an unencoded delimiter, so the message and the cause are omitted.
+ */
+function createFault(exitCode: HostFault['exitCode'], why: string, error: unknown, url: string): HostFault {
+  const { pathname, search, hash } = new URL(url);
+  const code = getErrorCode(error);
+  if (`${pathname}${search}${hash}`.includes('@'))
+    return new HostFault(exitCode, `${SETTING}: ${why} (${code || 'no error code'}); ${ENCODING_ADVICE}`);
+  // If a host has several addresses, Node.js reports an error without a message.
+  return new HostFault(exitCode, `${SETTING}: ${why} (${getErrorMessage(error) || code})`, { cause: error });
+}

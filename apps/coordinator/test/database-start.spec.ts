@@ -1,0 +1,149 @@
+/** Starts a coordinator on PostgreSQL servers that cannot serve it. No such failure is a bug of the coordinator. */
+import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { toStartupFault } from '@secagg/host';
+import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
+import { until } from '@secagg/test-support/wait';
+import pg from 'pg';
+import { pino } from 'pino';
+import { startCoordinator } from '../src/service';
+import { CoordinatorFleet } from './support/fleet';
+
+const server = TestPostgres.start();
+if (!server) console.error('PostgreSQL is not installed: skipping the tests of its startup errors');
+afterAll(() => server?.stop());
+afterEach(() => jest.restoreAllMocks());
+
+const postgres = server as TestPostgres;
+const describeOnPostgres = server ? describe : describe.skip;
+const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
+
+/** Returns `started`, or the exit status and the message. */
+async function start(url: string): Promise<string> {
+  const environment = { SECAGG_CONFIG: fleet.writeConfig(fleet.config()), DATABASE_URL: url };
+  try {
+    const service = await startCoordinator({}, { logger: pino({ level: 'silent' }), environment });
+    await service.close();
+    return 'started';
+  } catch (error) {
+    const { exitCode, message } = toStartupFault(error);
+    expect(message).not.toContain(PASSWORD);
+    expect(message).not.toContain('\n');
+    return `${exitCode}: ${message}`;
+  }
+}
+
+async function query(url: string, text: string): Promise<void> {
+  const client = new pg.Client({ connectionString: url });
+  await client.connect();
+  await client.query(text).finally(() => client.end());
+}
+
+/** Advances the clock by 15 seconds on every read, so that the startup timeout expires quickly. */
+function hurryClock(): void {
+  const now = performance.now.bind(performance);
+  let reads = 0;
+  jest.spyOn(performance, 'now').mockImplementation(() => now() + 15_000 * reads++);
+}
+
+describeOnPostgres('on a database that it cannot use', () => {
+  it.each([
+    ["another application's tables", 'CREATE TABLE journal (day date)'],
+    ['run a newer release', 'CREATE TABLE schema_migrations AS SELECT 999 AS version'],
+  ])('exits with 78 and reports "%s"', async (text, statement) => {
+    const url = postgres.createDatabase();
+    await query(url, statement);
+    expect(await start(url)).toMatch(new RegExp(`^78: .*${text}`));
+  });
+
+  it('reports an option that the server rejects', async () => {
+    expect(await start(`${postgres.createDatabase()}?options=-cnonsense=1`)).toMatch(/^78: .*"nonsense"/);
+  });
+
+  it('hides a password whose unencoded slash starts the database name', async () => {
+    const { host } = new URL(postgres.createDatabase());
+    const output = await start(`postgres://secagg:@${host}/${PASSWORD}@${host}/db`);
+    expect(output).toMatch(/^78: .*percent-encode/);
+  });
+});
+
+describeOnPostgres('on a standby', () => {
+  let url: string;
+  beforeAll(() => {
+    url = postgres.createDatabase();
+    postgres.restartWith({ 'standby.signal': '' });
+  });
+
+  it('exits with 75 if the server stays read-only', async () => {
+    hurryClock();
+    expect(await start(url)).toMatch(/^75: .*the server is a standby/);
+  });
+
+  it('starts once the server is promoted', async () => {
+    const ended = jest.spyOn(pg.Pool.prototype, 'end');
+    const starting = start(url);
+    // Each attempt to migrate ends its own pool.
+    await until(() => ended.mock.calls.length > 0);
+    postgres.promote();
+    expect(await starting).toBe('started');
+  });
+});
+
+describeOnPostgres('on a server that requires TLS, with a certificate for another name', () => {
+  const certificate = join(fleet.folder, 'server.crt');
+  const trusted = `sslrootcert=${certificate}`;
+  let url: string;
+  beforeAll(() => {
+    const key = join(fleet.folder, 'server.key');
+    const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=instance'.split(' ');
+    execFileSync('openssl', [...request, '-keyout', key, '-out', certificate], { stdio: 'pipe' });
+    url = postgres.createDatabase();
+    postgres.restartWith({
+      'server.crt': readFileSync(certificate, 'utf8'),
+      'server.key': readFileSync(key, 'utf8'),
+      'postgresql.auto.conf': 'ssl = on',
+      'pg_hba.conf': 'hostssl all guarded all scram-sha-256\nhostssl all all all trust',
+    });
+  });
+
+  it.each([
+    ['verify-ca', trusted, 'names another host'],
+    ['require', trusted, 'names another host'],
+    ['require', '', 'is not trusted'],
+    ['prefer', '', 'is not trusted'],
+  ])('advises the parameter with which sslmode=%s works (%#)', async (mode, authority, cause) => {
+    const strict = `${url}?sslmode=${mode}&${authority}`;
+    expect(await start(strict)).toMatch(new RegExp(`^78: .*${cause}.*add uselibpqcompat=true`));
+    expect(await start(`${strict}&uselibpqcompat=true`)).toBe('started');
+  });
+
+  it('does not advise weaker checks for verify-full', async () => {
+    const output = await start(`${url}?sslmode=verify-full&${trusted}`);
+    expect(output).toMatch(/^78: .*names another host/);
+    expect(output).not.toContain('uselibpqcompat');
+  });
+
+  it('requires an authority for verify-ca', async () => {
+    expect(await start(`${url}?sslmode=verify-ca&uselibpqcompat=true`)).toMatch(/^78: .*requires sslrootcert/);
+  });
+
+  it('advises TLS if the URL has no sslmode', async () => {
+    expect(await start(url)).toMatch(/^78: .*add sslmode=verify-full/);
+  });
+
+  it('reports a client key that does not match its certificate', async () => {
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+    const key = fleet.write('other.key', privateKey.export({ type: 'pkcs8', format: 'pem' }));
+    expect(await start(`${url}?sslcert=${certificate}&sslkey=${key}`)).toMatch(/^78: .*client certificate/);
+  });
+
+  it.each([
+    ['guarded', 'requires a password'],
+    [`guarded:${PASSWORD}`, 'authentication failed'],
+  ])('reports missing or wrong credentials (%#)', async (credentials, text) => {
+    const guarded = `${url.replace(`secagg:${PASSWORD}`, credentials)}?sslmode=no-verify`;
+    expect(await start(guarded)).toMatch(new RegExp(`^78: .*${text}`));
+  });
+});
