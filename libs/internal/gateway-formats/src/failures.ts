@@ -1,6 +1,7 @@
 /** Detects responses that no application could use, although the provider reported a success. */
 import { checkJsonStructure } from '@secagg/schema';
 import { asList, asObject, asText, type JsonObject } from './fields';
+import { checkSyntax } from './json/json-syntax';
 import { type FinishVerdict, judgeFinishReasons } from './provider-codes';
 
 export interface RequestExpectations {
@@ -73,15 +74,8 @@ function fails(parts: readonly Part[], { tools, json = false, mayBeShortened = f
 function isJson(value: unknown, mayBeShortened: boolean): boolean {
   if (typeof value !== 'string' || value.trim() === '' || REDACTED.has(value)) return true;
   checkJsonStructure(value, 'the JSON in the response');
-  try {
-    JSON.parse(value);
-    return true;
-  } catch (error) {
-    const { message } = error as SyntaxError;
-    const stoppedAt = /position (\d+)/.exec(message)?.[1];
-    const isEnd = /end of JSON|Unterminated/.test(message) || Number(stoppedAt) === value.length;
-    return mayBeShortened && isEnd;
-  }
+  const syntax = checkSyntax(value);
+  return syntax === 'valid' || (mayBeShortened && syntax === 'truncated');
 }
 
 function parseAnswers(response: unknown): Answer[] | undefined {

@@ -20,3 +20,15 @@ export function asNumber(value: unknown): number | undefined {
 
 export const isTrue = (value: unknown): boolean =>
   value === true || (typeof value === 'string' && value.toLowerCase() === 'true');
+
+/**
+ * Like `Object.fromEntries`, for keys from a report. V8 allocates 12 KB if a key such as `"1000"` is added to an object,
+ * but not if `JSON.parse` creates the object with that key.
+ */
+export function createObject(entries: readonly (readonly [string, unknown])[]): JsonObject {
+  if (!entries.some(([key]) => /^\d/.test(key))) return Object.fromEntries(entries);
+  const members = entries.map(([key]) => `${JSON.stringify(key)}:null`);
+  const object = JSON.parse(`{${members.join()}}`) as Record<string, unknown>;
+  for (const [key, value] of entries) object[key] = value;
+  return object;
+}

@@ -3,7 +3,6 @@ import { parseObservation, type RewardObservation, SecaggError } from '@secagg/s
 import { type Aliases } from './aliases';
 import { asObject } from './fields';
 import { readJsonRows } from './json/json-rows';
-import { type ParsedRow } from './json/json-splitters';
 import { idsOfPlain, type IncomingRow, MAX_BATCH } from './rows';
 import { readObservationUsage } from './token-usage';
 
@@ -30,15 +29,17 @@ export function parseBatch(
   aliases?: Aliases,
   defaultTask?: string,
 ): ParsedObservation[] {
-  const rows: ParsedRow[] = [];
+  const rows: ParsedObservation[] = [];
   for (const slice of readJsonRows(body, { lines: contentType === 'application/x-ndjson', strict: true })) {
     if (rows.length + slice.length > MAX_BATCH)
       throw new SecaggError('too_large', `too many observations in one request (limit: ${MAX_BATCH}); split the batch`);
-    rows.push(...slice);
+    // Validate each row immediately, so that the values of invalid rows do not accumulate.
+    for (const row of slice)
+      rows.push(
+        'problem' in row ? row : tryParse(() => parseAliasedObservation(addTask(row.value, defaultTask), aliases)),
+      );
   }
-  return rows.map((row) =>
-    'problem' in row ? row : tryParse(() => parseAliasedObservation(addTask(row.value, defaultTask), aliases)),
-  );
+  return rows;
 }
 
 /** Returns all observations, or throws the error of the first invalid row with its zero-based `details.index`. */

@@ -2,6 +2,7 @@
 import { readPayloadCaller, readSpanCaller } from './caller';
 import { asList, type JsonObject } from './fields';
 import { jsonReader, type NextTurn, type RowReader } from './json/json-rows';
+import { buildInFull } from './json/value-limit';
 import { mapPayload } from './litellm';
 import { type Names } from './names';
 import { readSpanUsage } from './otlp/conventions';
@@ -32,6 +33,8 @@ export const MAPPERS: Record<ReportSource, (value: unknown, settings: GenAiSetti
 
 function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): Row {
   if (row.kind !== 'observation') return row;
+  // Comparisons read the request only after a random draw, which must not decide whether the row is rejected.
+  for (const part of [payload.messages, payload.model_parameters]) buildInFull(part);
   const call = { caller: readPayloadCaller(payload), usage: readPayloadUsage(payload) };
   return addPayloadRankingId({ ...row, call, servedModel: readServedModel(payload, aliases) }, payload);
 }

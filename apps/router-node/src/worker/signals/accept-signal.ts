@@ -5,7 +5,7 @@
  * configuration would not be enough, because the coordinator can choose a round's layout.
  */
 import { aliasedKey, type Aliases } from '@secagg/gateway-formats/aliases';
-import { BareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
+import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { decodeText, parseJson } from '@secagg/host';
 import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import {
@@ -108,8 +108,7 @@ export function acceptSignal(
 
 /** Python writes the undefined mean of an idle pair as a bare `NaN`. */
 function parseBody(body: Uint8Array): unknown {
-  const numbers = new BareNumbers();
-  return parseJson(decodeText(Buffer.concat([numbers.write(body), numbers.end()])), 'the body', MAX_LAYOUT_KEYS);
+  return parseJson(decodeText(quoteBareNumbers(body)), 'the body', MAX_LAYOUT_KEYS);
 }
 
 /** Describes the signs that a single sender repeats requests. */

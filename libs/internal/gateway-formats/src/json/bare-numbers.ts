@@ -1,8 +1,6 @@
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
-const NEWLINE = 0x0a;
-const WORDS = ['NaN', 'Infinity', '-Infinity'].map((word) => Buffer.from(word));
-const FIRST_BYTES: ReadonlySet<number> = new Set(WORDS.map((word) => word[0]));
+const [QUOTE, BACKSLASH, NEWLINE, MINUS, UPPER_I, UPPER_N] = Buffer.from('"\\\n-IN');
+const [NAN, INFINITY, MINUS_INFINITY] = ['NaN', 'Infinity', '-Infinity'].map((word) => Buffer.from(word));
+const NO_BYTES = Buffer.alloc(0);
 
 /** Puts quotes around `NaN`, `Infinity` and `-Infinity`, which Python emits although they are not valid JSON. */
 export class BareNumbers {
@@ -10,15 +8,14 @@ export class BareNumbers {
   /** Whether the previous byte started an escape sequence. */
   private escaped = false;
   /** Trailing bytes that may be the start of a word that continues in the next chunk. */
-  private held: Buffer = Buffer.alloc(0);
+  private held: Buffer = NO_BYTES;
 
-  write(chunk: Uint8Array): Buffer {
-    const bytes =
-      this.held.length > 0
-        ? Buffer.concat([this.held, chunk])
-        : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    this.held = Buffer.alloc(0);
-    const pieces: Buffer[] = [];
+  /** Allocates nothing for each word, because a chunk can contain millions. */
+  write(chunk: Buffer): Buffer {
+    const bytes = this.held.length > 0 ? Buffer.concat([this.held, chunk]) : chunk;
+    this.held = NO_BYTES;
+    let output: Buffer | undefined;
+    let written = 0;
     let copied = 0;
     let at = 0;
     while (at < bytes.length) {
@@ -26,23 +23,26 @@ export class BareNumbers {
         at = this.pastString(bytes, at);
         continue;
       }
-      const byte = bytes[at];
-      if (byte === QUOTE) this.inString = true;
-      if (!FIRST_BYTES.has(byte)) {
-        at += 1;
+      const word = findWord(bytes, at);
+      if (!word) {
+        this.inString = bytes[at++] === QUOTE;
         continue;
       }
-      const word = WORDS.find((candidate) => bytes.subarray(at, at + candidate.length).equals(candidate));
-      if (word) {
-        pieces.push(bytes.subarray(copied, at), Buffer.from(`"${word.toString()}"`));
-        at += word.length;
-        copied = at;
-      } else if (WORDS.some((candidate) => isBeginning(bytes.subarray(at), candidate))) {
+      if (at + word.length > bytes.length) {
         this.held = Buffer.from(bytes.subarray(at));
-        return Buffer.concat([...pieces, bytes.subarray(copied, at)]);
-      } else at += 1;
+        break;
+      }
+      // The shortest word grows from three bytes to five.
+      output ??= Buffer.alloc(Math.ceil((5 * bytes.length) / 3));
+      while (copied < at) output[written++] = bytes[copied++];
+      at += word.length;
+      output[written++] = QUOTE;
+      while (copied < at) output[written++] = bytes[copied++];
+      output[written++] = QUOTE;
     }
-    return copied === 0 ? bytes : Buffer.concat([...pieces, bytes.subarray(copied)]);
+    if (!output) return at === bytes.length ? bytes : bytes.subarray(0, at);
+    written += bytes.copy(output, written, copied, at);
+    return output.subarray(0, written);
   }
 
   end(): Buffer {
@@ -64,5 +64,25 @@ export class BareNumbers {
   }
 }
 
-const isBeginning = (tail: Buffer, word: Buffer): boolean =>
-  tail.length < word.length && word.subarray(0, tail.length).equals(tail);
+/** Puts quotes around the bare numbers of a complete text. */
+export function quoteBareNumbers(bytes: Uint8Array): Buffer {
+  const numbers = new BareNumbers();
+  const quoted = numbers.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+  const rest = numbers.end();
+  return rest.length === 0 ? quoted : Buffer.concat([quoted, rest]);
+}
+
+/** Returns the word that starts at this position, even if the end of `bytes` cuts it off. */
+function findWord(bytes: Buffer, at: number): Buffer | undefined {
+  const word = selectWord(bytes[at]);
+  if (!word) return undefined;
+  const length = Math.min(word.length, bytes.length - at);
+  for (let i = 1; i < length; i++) if (bytes[at + i] !== word[i]) return undefined;
+  return word;
+}
+
+function selectWord(firstByte: number): Buffer | undefined {
+  if (firstByte === UPPER_N) return NAN;
+  if (firstByte === UPPER_I) return INFINITY;
+  return firstByte === MINUS ? MINUS_INFINITY : undefined;
+}

@@ -1,10 +1,18 @@
-/** Finds the end of one row in a stream of JSON bytes, and parses the row with `JSON.parse`. */
+/** Finds the end of one row in a stream of JSON bytes, and parses the row. */
 import { isUtf8 } from 'node:buffer';
 import { checkJsonStructure, MAX_JSON_DEPTH, SecaggError } from '@secagg/schema';
 import { asObject } from '../fields';
-import { BareNumbers } from './bare-numbers';
+import { quoteBareNumbers } from './bare-numbers';
+import { parseDeferred } from './deferred-json';
+import { MAX_VALUES, tooManyValues, ValueBudget } from './value-limit';
 
-export type RowResult = { readonly value: unknown } | { readonly problem: SecaggError };
+export type RowResult =
+  | {
+      readonly value: unknown;
+      /** Present if the row has too many values to build, so that reading it can throw (see `value-limit.ts`). */
+      readonly hasDeferredValues?: true;
+    }
+  | { readonly problem: SecaggError };
 
 export interface RowRules {
   readonly maxRowBytes: number;
@@ -35,7 +43,7 @@ export const tooDeep = (what: string): SecaggError =>
     limit: MAX_JSON_DEPTH,
   });
 
-/** Collects one row. A row that exceeds a limit is scanned to its end, but is neither stored nor parsed. */
+/** Collects one row. A row that is too long or too deep is scanned to its end, but is neither stored nor parsed. */
 export class RowScanner {
   /** The number of open brackets. */
   depth = 0;
@@ -48,6 +56,7 @@ export class RowScanner {
   private buffer: Buffer = NO_BYTES;
   private length = 0;
   private colons = 0;
+  private values = 1;
   /** Whether the previous piece ended with the backslash of an escape sequence. */
   private escaped = false;
 
@@ -76,7 +85,12 @@ export class RowScanner {
       } else if (byte === RIGHT_BRACKET || byte === RIGHT_BRACE) {
         if (isElement && this.depth === 0) break;
         this.depth -= 1;
-      } else if (byte === COMMA && isElement && this.depth === 0) break;
+        // No comma follows the last member.
+        if (this.lastByte !== LEFT_BRACKET && this.lastByte !== LEFT_BRACE) this.values += 1;
+      } else if (byte === COMMA) {
+        if (isElement && this.depth === 0) break;
+        this.values += 1;
+      }
       this.lastByte = byte;
     }
     this.store(bytes.subarray(from, at));
@@ -87,8 +101,9 @@ export class RowScanner {
   parse(): RowResult {
     if (this.exceeded) return { problem: this.exceeded };
     const bytes = this.buffer.subarray(0, this.length);
-    const text = bytes.toString();
     try {
+      if (this.values > MAX_VALUES) return parseDenseRow(bytes, this.rules.strict);
+      const text = bytes.toString();
       const value = parseRow(text, bytes, this.rules.strict);
       if (!this.rules.strict) return { value };
       if (text.includes('\uFFFD') && !isUtf8(bytes)) throw new SecaggError('invalid', 'the row is not valid UTF-8');
@@ -138,12 +153,18 @@ export class RowScanner {
   }
 }
 
+function parseDenseRow(bytes: Buffer, strict: boolean): RowResult {
+  // The node's own formats have no unread fields.
+  if (strict) return { problem: tooManyValues('the row') };
+  const text = quoteBareNumbers(bytes).toString();
+  return { value: parseDeferred(text, new ValueBudget('the row')), hasDeferredValues: true };
+}
+
 function parseRow(text: string, bytes: Buffer, strict: boolean): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    const numbers = new BareNumbers();
-    const value: unknown = JSON.parse(Buffer.concat([numbers.write(bytes), numbers.end()]).toString());
+    const value: unknown = JSON.parse(quoteBareNumbers(bytes).toString());
     if (!strict) return value;
     // Reading NaN as a string would turn `"id": NaN` into an id that many rows share.
     const [path, word] = Object.entries(asObject(value) ?? {}).find(([, member]) => BARE_WORDS.has(member)) ?? [];

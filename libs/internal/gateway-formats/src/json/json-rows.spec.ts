@@ -147,8 +147,8 @@ it('retains no memory for each line of a row', async () => {
   // One Buffer object for each line would need about 50 MB.
   expect(measureHeap() - before).toBeLessThan(15e6);
   const found: ParsedRow[] = [];
-  for await (const rows of reader(Buffer.from('0]}'), true)) found.push(...rows);
-  expect(found).toHaveProperty('0.value.a.length', lines + 1);
+  for await (const rows of reader(Buffer.from('0],"b":1}'), true)) found.push(...rows);
+  expect(found).toHaveProperty('0.value.b', 1);
 });
 
 it('yields to the event loop while reading', async () => {

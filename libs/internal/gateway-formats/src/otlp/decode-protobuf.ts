@@ -1,14 +1,14 @@
 /** Decodes the items of a protobuf export request one at a time, so that only one is in memory besides the body. */
-import { SecaggError } from '@secagg/schema';
 import { type NextTurn, type ParsedRow } from '../json/json-rows';
 import { messageType } from './definitions';
 import { type Signal } from './format';
+import { decodeItem, LENGTH_DELIMITED, toProblem } from './protobuf-item';
 import protobuf, { type Reader, type Type } from 'protobufjs';
 
 /** The decoder yields to the event loop after this many bytes. */
 const SLICE_BYTES = 64 * 1024;
-const LENGTH_DELIMITED = 2;
 const SCOPE_TAG = (1 << 3) | LENGTH_DELIMITED;
+const SCOPE = messageType('InstrumentationScope');
 
 type Range = readonly [start: number, end: number, scope: string | undefined];
 
@@ -23,7 +23,7 @@ export async function* protobufRows(body: Uint8Array, signal: Signal, nextTurn: 
   let count = 0;
   let sliceFrom = 0;
   const fields = signal.groups.map(({ field }) => field);
-  const positions = descend(protobuf.Reader.create(body), body.length, fields);
+  const positions = descend(protobuf.Reader.create(body), body.length, fields, 0);
   for (;;) {
     let next: IteratorResult<Range>;
     try {
@@ -34,7 +34,7 @@ export async function* protobufRows(body: Uint8Array, signal: Signal, nextTurn: 
     }
     if (next.done) break;
     const [start, end, scope] = next.value;
-    rows.push({ ...decodeItem(item, body.subarray(start, end), count++), ...(scope && { scope }) });
+    rows.push({ ...toRow(item, body.subarray(start, end), count++), ...(scope && { scope }) });
     if (end - sliceFrom > SLICE_BYTES) {
       yield rows;
       rows = [];
@@ -45,29 +45,23 @@ export async function* protobufRows(body: Uint8Array, signal: Signal, nextTurn: 
   if (rows.length > 0) yield rows;
 }
 
-function decodeItem(type: Type, bytes: Uint8Array, index: number): ParsedRow {
+function toRow(type: Type, bytes: Uint8Array, index: number): ParsedRow {
   try {
-    return { index, value: type.toObject(type.decode(bytes), { longs: String }) };
+    return { index, ...decodeItem(type, bytes) };
   } catch (error) {
     return { index, problem: toProblem(error, 'the item') };
   }
 }
 
-/** The library enforces the nesting limit, which is the same as that of protoc, for messages and unknown groups. */
-function toProblem(error: unknown, what: string): SecaggError {
-  const limit = protobuf.util.recursionLimit;
-  return (error as Error).message === 'max depth exceeded'
-    ? new SecaggError('too_large', `${what} is nested too deeply (limit: ${limit} levels)`, { limit })
-    : new SecaggError('malformed', `${what} is not valid protobuf`);
-}
-
 /** Yields the position of each item. Throws the library's own errors for invalid protobuf. */
-function* descend(reader: Reader, end: number, [field, ...inner]: readonly number[]): Generator<Range> {
+function* descend(reader: Reader, end: number, fields: readonly number[], level: number): Generator<Range> {
+  const field = fields[level];
+  const isInnermost = level === fields.length - 1;
   let scope: string | undefined;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (inner.length === 0 && tag === SCOPE_TAG) {
-      scope = (messageType('InstrumentationScope').decode(reader.bytes()) as { name?: string }).name;
+    if (isInnermost && tag === SCOPE_TAG) {
+      scope = (SCOPE.decode(reader, reader.uint32()) as { name?: string }).name;
       continue;
     }
     if (tag >>> 3 !== field || (tag & 7) !== LENGTH_DELIMITED) {
@@ -77,8 +71,8 @@ function* descend(reader: Reader, end: number, [field, ...inner]: readonly numbe
     const length = reader.uint32();
     const innerEnd = reader.pos + length;
     if (innerEnd > end) throw new RangeError('a nested message extends past the end of its parent');
-    if (inner.length > 0) yield* descend(reader, innerEnd, inner);
-    else yield [reader.pos, innerEnd, scope];
+    if (isInnermost) yield [reader.pos, innerEnd, scope];
+    else if (length > 0) yield* descend(reader, innerEnd, fields, level + 1);
     reader.pos = innerEnd;
   }
 }

@@ -4,8 +4,7 @@
  */
 import protobuf, { type Type } from 'protobufjs';
 
-const { root } = protobuf.parse(
-  `
+const DEFINITIONS = `
   syntax = "proto3";
   package opentelemetry.proto;
 
@@ -50,7 +49,18 @@ const { root } = protobuf.parse(
   }
   message ArrayValue { repeated AnyValue values = 1; }
   message KeyValueList { repeated KeyValue values = 1; }
-  `,
-);
+`;
+
+/** The fields of `AnyValue` that contain further values, and their message types. */
+export const STRUCTURED_VALUES: ReadonlyMap<string, string> = new Map([
+  ['arrayValue', 'ArrayValue'],
+  ['kvlistValue', 'KeyValueList'],
+]);
+
+const { root } = protobuf.parse(DEFINITIONS);
+const { root: outlineRoot } = protobuf.parse(DEFINITIONS.replace(/\w+ (array_value|kvlist_value)/g, 'bytes $1'));
 
 export const messageType = (name: string): Type => root.lookupType(`opentelemetry.proto.${name}`);
+
+/** Returns a variant of the message type that leaves the {@link STRUCTURED_VALUES} as undecoded bytes. */
+export const outlineType = (name: string): Type => outlineRoot.lookupType(`opentelemetry.proto.${name}`);

@@ -1,6 +1,7 @@
 /** Describes the structure of OTLP export requests and reads the attributes of their items. */
-import { checkJsonStructure } from '@secagg/schema';
-import { asList, asObject, asText } from '../fields';
+import { parseEmbeddedJson } from '../json/embedded-json';
+import { defer, isDeferred, ValueBudget } from '../json/value-limit';
+import { asList, asObject, asText, createObject } from '../json-values';
 
 /** Describes where the items are in an export request for one kind of telemetry (traces or logs). */
 export interface Signal {
@@ -56,12 +57,18 @@ function readValue(anyValue: unknown): unknown {
   if (!value) return undefined;
   if (typeof value.stringValue === 'string') return value.stringValue;
   if (typeof value.boolValue === 'boolean') return value.boolValue;
-  if (value.arrayValue) return asList(asObject(value.arrayValue)?.values).map(readValue);
-  if (value.kvlistValue) return Object.fromEntries(readAttributes(asObject(value.kvlistValue)?.values));
+  // An unread attribute, such as an embedding, must stay deferred.
+  const { arrayValue: array, kvlistValue: map } = value;
+  if (array) return isDeferred(array) ? defer('array', () => readArray(array)) : readArray(array);
+  if (map) return isDeferred(map) ? defer('object', () => readMap(map)) : readMap(map);
   // In JSON, 64-bit integers and non-finite numbers are strings.
   const number = value.intValue ?? value.doubleValue;
   return typeof number === 'number' || typeof number === 'string' ? Number(number) : undefined;
 }
+
+const readArray = (array: unknown): object => asList(asObject(array)?.values).map(readValue);
+
+const readMap = (map: unknown): object => createObject([...readAttributes(asObject(map)?.values)]);
 
 /** Returns the first of these attributes that is a string, number or boolean, ignoring empty strings. */
 export const findScalar = (attributes: Attributes, names: readonly string[]): unknown =>
@@ -69,22 +76,43 @@ export const findScalar = (attributes: Attributes, names: readonly string[]): un
     .map((name) => attributes.get(name))
     .find((value) => value !== undefined && value !== '' && typeof value !== 'object');
 
+interface Structures {
+  readonly budget: ValueBudget;
+  /** The parsed strings by their attribute's name, so that each uses the budget once. */
+  readonly parsed: Map<string, unknown>;
+}
+
+const structures = new WeakMap<Attributes, Structures>();
+
+function getStructures(attributes: Attributes): Structures {
+  let found = structures.get(attributes);
+  if (!found) {
+    found = { budget: new ValueBudget('the JSON in the attributes'), parsed: new Map() };
+    structures.set(attributes, found);
+  }
+  return found;
+}
+
+/** Returns the budget that is shared by all values built from the text of these attributes. */
+export const getBudget = (attributes: Attributes): ValueBudget => getStructures(attributes).budget;
+
 /**
  * Returns a structured attribute, which an exporter may send either as a structured value or as a JSON string.
  * @returns undefined if the attribute is missing or is not valid JSON
- * @throws SecaggError `too_large` if the JSON is nested too deeply
+ * @throws SecaggError `too_large` if the JSON is nested too deeply, or the attributes' JSON has too many values
  */
-export const readStructure = (attributes: Attributes, name: string): unknown =>
-  parseStructure(attributes.get(name), name);
+export function readStructure(attributes: Attributes, name: string): unknown {
+  const value = attributes.get(name);
+  if (typeof value !== 'string') return parseStructure(attributes, value, name);
+  const { parsed } = getStructures(attributes);
+  if (!parsed.has(name)) parsed.set(name, parseStructure(attributes, value, name));
+  return parsed.get(name);
+}
 
-export function parseStructure(value: unknown, attribute: string): unknown {
+/** Like {@link readStructure}, for a value inside the named attribute. */
+export function parseStructure(attributes: Attributes, value: unknown, name: string): unknown {
   if (typeof value !== 'string') return typeof value === 'object' ? value : undefined;
-  checkJsonStructure(value, `the attribute ${attribute}`);
-  try {
-    return JSON.parse(value);
-  } catch {
-    return undefined;
-  }
+  return parseEmbeddedJson(value, `the attribute ${name}`, getBudget(attributes));
 }
 
 /** Returns the id in lower-case hexadecimal, or undefined if it is missing or all zeros. */

@@ -1,6 +1,7 @@
 /** Reads the prompt, the offered tools and the answer of a span, if the exporter is configured to send them. */
 import { type RequestExpectations, setsOutputLimit } from '../failures';
 import { asList, asObject, asText, type JsonObject } from '../fields';
+import { readFlattenedList } from './flattened-lists';
 import { type Attributes, parseStructure, readStructure } from './format';
 
 export function readPrompt(attributes: Attributes): unknown {
@@ -33,10 +34,10 @@ export function readRequestExpectations(attributes: Attributes): RequestExpectat
   const format = asText(asObject(parameters?.response_format)?.type);
   const toolLists = [
     readFlattenedList(attributes, 'llm.tools.').map(({ tool }) =>
-      parseStructure(asObject(tool)?.json_schema, 'llm.tools'),
+      parseStructure(attributes, asObject(tool)?.json_schema, 'llm.tools'),
     ),
     readFlattenedList(attributes, 'llm.request.functions.'),
-    asList(attributes.get('ai.prompt.tools')).map((tool) => parseStructure(tool, 'ai.prompt.tools')),
+    asList(attributes.get('ai.prompt.tools')).map((tool) => parseStructure(attributes, tool, 'ai.prompt.tools')),
     asList(readLangfuseInput(attributes)?.tools),
   ];
   return {
@@ -97,32 +98,4 @@ function readFlattenedMessages(attributes: Attributes, prefix: string): JsonObje
     };
   });
   return messages.length === 0 ? undefined : messages;
-}
-
-const MAX_ITEMS = 10_000;
-const MAX_STEPS = 16;
-
-/** Rebuilds a list that is flattened into attributes: `prefix.0.b.c` becomes `list[0].b.c`. */
-function readFlattenedList(attributes: Attributes, prefix: string): JsonObject[] {
-  const root = Object.create(null) as Record<string, unknown>;
-  for (const [name, value] of attributes) {
-    if (!name.startsWith(prefix) || typeof value === 'object') continue;
-    const path = name.slice(prefix.length).split('.', MAX_STEPS + 1);
-    if (path.length > MAX_STEPS) continue;
-    let at = root;
-    for (const step of path.slice(0, -1))
-      at = (at[step] = asObject(at[step]) ?? Object.create(null)) as Record<string, unknown>;
-    at[path[path.length - 1]] = value;
-  }
-  return asList(toLists(root)).flatMap<JsonObject>((item) => asObject(item) ?? []);
-}
-
-/** Turns objects whose keys are all numbers into arrays. */
-function toLists(value: unknown): unknown {
-  const object = asObject(value);
-  if (!object) return value;
-  const keys = Object.keys(object);
-  if (keys.length > 0 && keys.length < MAX_ITEMS && keys.every((key) => /^\d{1,6}$/.test(key)))
-    return keys.map((key) => toLists(object[key]));
-  return Object.fromEntries(keys.map((key) => [key, toLists(object[key])]));
 }

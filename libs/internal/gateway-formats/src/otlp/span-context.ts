@@ -4,12 +4,15 @@
  */
 import { SecaggError } from '@secagg/schema';
 import { asList, asObject, asText, type JsonObject } from '../fields';
+import { measureContainer } from '../json/deferred-json';
 import { type ParsedRow, type RowReader } from '../json/json-rows';
 import { AI_SDK_SCOPE, CONTEXT_PREFIX, SCOPE_ATTRIBUTE } from './conventions';
 import { hexId, readAttributes } from './format';
 
 /** Limits the total JSON length of the model calls that wait for their parents. */
 const MAX_WAITING_LENGTH = 16 * 1024 * 1024;
+/** A call counts as at least this long for each of its values, so that the limit also bounds their number. */
+const MIN_LENGTH_PER_VALUE = 12;
 
 interface WaitingCall {
   readonly index: number;
@@ -48,6 +51,20 @@ class SpanContext {
 
   /** Returns the rows that are now complete. */
   add(row: ParsedRow): ParsedRow[] {
+    try {
+      return this.addSpan(row);
+    } catch (error) {
+      if (!(error instanceof SecaggError)) throw error;
+      return [{ index: row.index, problem: error }];
+    }
+  }
+
+  listWaiting(): ParsedRow[] {
+    return [...this.waiting.values()].flat();
+  }
+
+  /** @throws SecaggError `too_large` if the span has too many values */
+  private addSpan(row: ParsedRow): ParsedRow[] {
     const span = 'value' in row ? asObject(row.value) : undefined;
     if (!span) return [row];
     const { index, scope } = row;
@@ -56,16 +73,14 @@ class SpanContext {
       asList(span.attributes).filter((attribute) => getKey(attribute) === 'gen_ai.operation.name'),
     ).values();
     if (operation === 'agent_step') return this.addStep(index, value);
-    return operation === 'chat' && scope === AI_SDK_SCOPE && this.defer(index, value) ? [] : [{ index, value }];
-  }
-
-  listWaiting(): ParsedRow[] {
-    return [...this.waiting.values()].flat();
+    const mayWait = operation === 'chat' && scope === AI_SDK_SCOPE && !('hasDeferredValues' in row);
+    return mayWait && this.defer(index, value) ? [] : [{ index, value }];
   }
 
   private defer(index: number, value: JsonObject): boolean {
     const parent = hexId(value.parentSpanId);
-    const { length } = JSON.stringify(value);
+    const json = JSON.stringify(value);
+    const length = Math.max(json.length, MIN_LENGTH_PER_VALUE * measureContainer(json, 0).values);
     if (parent === undefined || this.waitingLength + length > MAX_WAITING_LENGTH) return false;
     const key = `${hexId(value.traceId)}/${parent}`;
     const calls = this.waiting.get(key) ?? [];
