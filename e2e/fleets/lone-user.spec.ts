@@ -53,7 +53,9 @@ it('publishes the shared model, and names the lone one', async () => {
   result = JSON.parse(out) as PublishedResult;
   expect(Object.keys(result.signal.reward_signals)).toEqual(['shared:general']);
   expect(result.withheld).toContainEqual({ key: 'lone:general', reason: 'few_routers' });
-  expect((await onTerminal('round', 'result')).out).toContain('too few routers used them: lone');
+  expect((await onTerminal('round', 'result')).out.replace(/\s+/g, ' ')).toMatch(
+    /too few routers had enough requests: lone.* about 3 routers have \d+ requests each/,
+  );
   const { cluster_hash: cluster, aggregation_round: round } = result.signal;
   transcripts = await Promise.all([fleet.client.transcript(cluster, round), fleet.client.presence(cluster, round)]);
 });
@@ -63,6 +65,20 @@ it('lets the members attest, and warns no node of exposure', async () => {
   const readOutcome = () => fleet.client.outcome(cluster, round, { waitMs: 5000 });
   await eventually('the attested outcome', async () => (await readOutcome()) !== undefined, 60_000);
   expect(await (await fetch(`${urls[0]}/v1/status`)).text()).not.toContain('dominates_sum');
+});
+
+it('names the lone model only in the status of its user', async () => {
+  const listNotes = async (id: string): Promise<string[]> =>
+    ((await fleet.status(id)).due ?? []).flatMap(({ reason, detail }) =>
+      reason === 'requests_encrypted' ? detail : [],
+    );
+  await eventually('the note', async () => (await listNotes('a')).length > 0, 60_000);
+  expect(await listNotes('a')).toEqual([
+    expect.stringMatching(/lone stayed encrypted.* 2,000 of this node's 2,600 requests.* 3 routers have \d+ requests/),
+  ]);
+  expect(await listNotes('b')).toEqual([]);
+  await report(urls[0], 'lone', 10);
+  expect((await fleet.status('a')).requests?.summary).toContain('10 of them are in pairs that stayed encrypted');
 });
 
 it('sends masks only in answers', async () => {

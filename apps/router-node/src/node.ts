@@ -14,7 +14,7 @@ import { CoordinatorContact } from './connection/coordinator-contact';
 import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './secrets/key-files';
-import { logUnstatedSpeed, logWeakerPolicy } from './warnings/weaker-policy';
+import { logWeakerPolicy } from './warnings/weaker-policy';
 import { checkSamplingConsent } from './warnings/sampling-consent';
 import { Warnings } from './warnings/warning-list';
 
@@ -66,10 +66,7 @@ export function createNode(
     environment: config.standalone ? {} : environment,
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
-  fleet.onAccepted = (view) => {
-    logUnstatedSpeed(view, config, log);
-    logWeakerPolicy(view, config.cluster, log);
-  };
+  fleet.onAccepted = (view) => logWeakerPolicy(view, config, log);
   warnings.watch(() => checkSamplingConsent(config, fleet.view));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown(config.standalone ? [] : [config.cluster]);

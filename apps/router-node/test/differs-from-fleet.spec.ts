@@ -76,6 +76,7 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
     await nodes[1].stop();
     await start(1);
     expect(await listWarnings(nodes[1])).toHaveLength(1);
+    expect((await nodes[1].client.status()).due?.map(({ reason }) => reason)).toContain('dominates_measure');
   });
 
   it('includes the node in the next round, and clears the warning', async () => {

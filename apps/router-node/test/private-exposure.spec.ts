@@ -1,4 +1,4 @@
-/** Tests that only its owner learns that a node supplies all the scores of a pair. */
+/** Tests that only its owner learns that a node supplies all the scores of a pair, or has a lower success rate. */
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
@@ -9,7 +9,7 @@ const coordinator = new CoordinatorDouble(fleet);
 const nodes: LocalNode[] = [];
 /** The URL, headers and body of every request to the coordinator. */
 const messages: string[] = [];
-const FINDING = /dominates|nearly all|scores of/;
+const FINDING = /dominates|40%|scores of|below_fleet|clearly lower/;
 
 const read = async (path: string): Promise<string> => (await fetch(`${nodes[0].url}${path}`)).text();
 const createRows = (length: number, measures: object = {}) =>
@@ -26,7 +26,7 @@ beforeAll(async () => {
     nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, { SECAGG_LOG_LEVEL: 'trace' })));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  await nodes[0].client.postObservations(createRows(100, { quality: 1 }));
+  await nodes[0].client.postObservations([...createRows(80, { quality: 1 }), ...createRows(20, { success: false })]);
   await nodes[1].client.postObservations(createRows(900));
   await coordinator.publishRound(nodes);
   await eventually('the finding', async () => (await read('/v1/status')).includes('dominates_measure'));
@@ -38,19 +38,24 @@ afterAll(async () => {
 });
 
 it('names the measure and the pair in the status', async () =>
-  expect(await read('/v1/status')).toContain('nearly all scores of m1:t1'));
+  expect(await read('/v1/status')).toContain('40% or more of the published scores of m1:t1'));
 
-it.each(['/metrics', '/readyz', '/healthz'])('omits the finding from %s', async (path) =>
-  expect(await read(path)).not.toMatch(FINDING),
+it('names the model with a lower success rate, without its values', async () => {
+  const { below_fleet: models, due = [] } = await nodes[0].client.status();
+  expect(models).toEqual([{ model: 'm1', measures: ['success_rate'] }]);
+  expect(due.find(({ reason }) => reason === 'below_fleet')).toMatchObject({
+    severity: 'note',
+    detail: expect.stringMatching(/^\D*m1 \(success rate\)$/),
+  });
+  expect((await nodes[1].client.status()).below_fleet).toEqual([]);
+});
+
+it.each(['/metrics', '/readyz', '/healthz', '/v1/signal', '/v1/signal?rounds=4'])(
+  'omits the finding from %s',
+  async (path) => expect(await read(path)).not.toMatch(FINDING),
 );
 
-it('logs only the round', () => {
-  const { log } = nodes[0];
-  const warnings = log.filter(({ msg }) => String(msg).includes('see secagg status'));
-  expect(warnings).toMatchObject([{ round: 1 }]);
-  expect(JSON.stringify(warnings)).not.toMatch(/m1|quality/);
-  expect(JSON.stringify(log)).not.toMatch(FINDING);
-});
+it('omits the finding from the log', () => expect(JSON.stringify(nodes[0].log)).not.toMatch(FINDING));
 
 it('omits the finding from the messages of the next round', async () => {
   await coordinator.publishRound(nodes);

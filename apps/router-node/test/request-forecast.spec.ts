@@ -24,7 +24,7 @@ async function open(settings: object = {}): Promise<void> {
 const report = (model: string, length: number, atMs = store.nowMs): Promise<unknown> =>
   store.report(Array.from({ length }, () => createPayload(model, model, atMs, { end_user: 'one' })));
 
-async function summarise(facts: Partial<RouterNodeStatus> = {}): Promise<RouterNodeStatus['requests']> {
+async function summarise(facts: Parameters<typeof summariseRequests>[1] = {}): Promise<RouterNodeStatus['requests']> {
   const { names } = await store.service.status();
   return summariseRequests(await store.service.forecast(startMs), { names: { ...names }, ...facts }, false);
 }
@@ -82,6 +82,10 @@ describe('with three reported requests', () => {
   it('promises nothing if the node is not ready', async () => {
     const not_ready = [{ reason: 'coordinator_unreachable', detail: '', action: '' }];
     expect((await summarise({ not_ready }))?.summary).toContain('3 would count, but');
+  });
+
+  it('promises nothing to a node that joined during the period', async () => {
+    expect((await summarise({ hasJoinedLate: true }))?.summary).toMatch(/3 would count, but .*first round comes later/);
   });
 
   it.each<[string, object]>([

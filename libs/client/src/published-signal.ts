@@ -91,6 +91,8 @@ export const publishedSignalSchema = z.looseObject({
   bounds: z.object({ latency_s: z.number().optional(), cost_usd_per_token: z.number().optional() }).optional(),
   /** `successes` if latencies cover only successful requests. Absent if they cover all requests. */
   latency_of: z.string().optional(),
+  /** A pair is decrypted only if about `routers` routers have `requests` requests each, or more have as many in total. */
+  pair_minimum: z.object({ routers: z.int(), requests: z.int() }).optional(),
   /** Only present if the request has the parameter `rounds`. */
   pooled: z
     .looseObject({
@@ -102,7 +104,7 @@ export const publishedSignalSchema = z.looseObject({
       timestamps: z.array(z.string()).optional(),
       /** Each model's values and latency distribution over all tasks. Absent if the latest round has no sums. */
       models: z.array(modelProfileSchema).optional(),
-      /** The number of rounds in the values of each pair that too few routers used in some of `rounds`. */
+      /** The number of rounds in the values of each pair that remained encrypted in some of `rounds`. */
       open_rounds: z.record(z.string(), z.int()).optional(),
     })
     .optional(),

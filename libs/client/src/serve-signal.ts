@@ -53,10 +53,10 @@ export function serveSignal(
   const rounds = stored.vector ? [] : selectCompatible(recent);
   if (rounds.length === 0) return { ...serveAlone(), pooled: listRounds(recent, [stored.signal.aggregation_round]) };
   const [{ layout }] = rounds;
-  const { privacy } = stored;
+  const { privacy, pair_minimum } = stored;
   const header = buildHeader(stored.signal.cluster_hash, rounds);
   const result = presentResult(
-    addBounds({ ...decodeTotals(layout, addRounds(rounds), header), privacy }, layout),
+    addBounds({ ...decodeTotals(layout, addRounds(rounds), header), privacy }, { ...layout, pair_minimum }),
     rounds,
   );
   const used = rounds.map(({ round }) => round);

@@ -106,6 +106,7 @@ export { type ModelProfile, modelProfileSchema, profileModels } from './layout/m
 export {
   COST_NOTE,
   describeClosedPairs,
+  describePairMinimum,
   type DisplayedQuantity,
   type DisplayedValue,
   formatRange,
@@ -117,6 +118,7 @@ export {
   rateError,
   readDisplayedValue,
   readPercentile,
+  readStatedMinimum,
   SPEED_NOTE,
 } from './layout/displayed-values';
 export { limitKnots } from './layout/limited-mean';

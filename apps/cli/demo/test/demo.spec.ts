@@ -263,7 +263,7 @@ it('runs as the README describes and leaves a working fleet', async () => {
     expect(config.layout.max_requests_per_pair).toBe(2500);
     const hasProofs = suiteUnderTest() === 'pad';
     expect(config.verified_inputs !== undefined).toBe(hasProofs);
-    expect(tour.includes('too few routers used them: own-finetune.')).toBe(hasProofs);
+    expect(tour.includes('too few routers had enough requests: own-finetune.')).toBe(hasProofs);
     expect(Object.keys(signal.reward_signals)).toHaveLength(hasProofs ? 8 : 10);
     const answer = await fetch(new URL('/v1/session', page), {
       method: 'POST',

@@ -45,7 +45,7 @@ import { describeSharing } from './describe-sharing';
 import { listSharingOptions, planOptIn, type SharingOptions } from './opt-in';
 import { warnAboutRefill } from '../authority/policy/policy-options';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
-import { saveGuarantee } from './guarantee';
+import { saveGuarantee, warnAboutLowerMinimum } from './guarantee';
 
 const RETRY_INTERVAL_MS = 2000;
 
@@ -205,6 +205,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     writeNodeSettings(directory, settings);
     const config = getConfigPath(directory);
     if (policy) warnings.push(...listRequiredConsent(policy, settings), ...warnAboutSignals(policy, settings));
+    if (policy) warnings.push(...warnAboutLowerMinimum(directory, policy));
     if (optIn) warnings.push(...optIn.warnings);
     if (policy && accepted) warnings.push(...warnAboutRefill(policy));
     if (needsRestart) warnings.push('the standalone node is still running; restart it to connect it to the fleet');

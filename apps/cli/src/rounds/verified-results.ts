@@ -17,7 +17,7 @@ export interface ResultSource {
 }
 
 export interface VerifiedResult {
-  readonly result: PublishedResult & Pick<PublishedSignal, 'bounds' | 'latency_of'>;
+  readonly result: PublishedResult & Pick<PublishedSignal, 'bounds' | 'latency_of' | 'pair_minimum'>;
   readonly layout: RoundLayout;
   readonly evidence: StoredRound;
   readonly invalidInputs: readonly InvalidInput[];
@@ -93,9 +93,9 @@ export async function fetchResults(source: ResultSource, last: number, count: nu
 
 /** Returns the values that a node serves for a result, or for the pooled results that start with it. */
 export function serveResult({ result, evidence }: VerifiedResult, pooled?: readonly VerifiedResult[]): PublishedSignal {
-  const { signal, details, withheld, privacy, bounds, latency_of, robust } = result;
+  const { signal, details, withheld, privacy, bounds, latency_of, pair_minimum, robust } = result;
   return serveSignal(
-    { signal, details, withheld: [...withheld], privacy, bounds, latency_of, robust },
+    { signal, details, withheld: [...withheld], privacy, bounds, latency_of, pair_minimum, robust },
     pooled?.map((entry) => entry.evidence),
     evidence,
   );

@@ -14,7 +14,10 @@ const CAUSES = {
 
 type Facts = Partial<
   Pick<Status, 'last_refusal' | 'names' | 'not_ready' | 'periods' | 'privacy' | 'quarantine' | 'reports' | 'signals'>
->;
+> & {
+  /** Whether the node is new, and the fleet's current period began before it joined. */
+  readonly hasJoinedLate?: boolean;
+};
 
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 const sumCounts = (counts: Readonly<Record<string, number>>): number =>
@@ -40,6 +43,10 @@ export function summariseRequests(forecast: Forecast, facts: Facts, isSampled: b
     else if (isSampled) sentences.push('Sampled rounds count only the requests that it draws for the trial.');
     else sentences.push(describeOutlook(formatCount(counted), forecast, facts));
   }
+  if (facts.hasJoinedLate)
+    sentences.push("It joined during the fleet's current period, so its first round comes later, after a full period.");
+  else if (hasTerms && fromSignals === 0 && forecast.closed > 0)
+    sentences.push(`${formatCount(forecast.closed)} of them are in pairs that stayed encrypted in the last round.`);
   const rejected = sumCounts(reports?.rejected ?? {});
   if (rejected > 0)
     sentences.push(
@@ -67,6 +74,7 @@ function describeOutlook(counted: string, { isPartial }: Forecast, facts: Facts)
   if ((privacy && privacy.remaining_rho <= 0) || rejection?.code === 'budget_exhausted')
     return `${counted} would count, but the node skips rounds while its privacy budget is exhausted.`;
   if (quarantine) return `${counted} would count, but the node is quarantined until round ${quarantine.until_round}.`;
+  if (facts.hasJoinedLate) return `${counted} would count, but the node expects to skip the next round.`;
   if (isPartial)
     return `${counted} would count, but the fleet's period began earlier, so the node may have to skip one round.`;
   return `${counted} will count in the next round.`;

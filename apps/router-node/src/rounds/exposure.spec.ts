@@ -36,39 +36,19 @@ describe.each([
     expect([describeRound([request, 2000], 3000), describeRound([request, 20], 0)]).toEqual([[], []]);
   });
 
-  describe('when several routers use the pair', () => {
-    const bare = { ...request, quality: undefined, cost_usd: undefined };
-
-    function listMeasures(own: Rows[number], ...others: Rows) {
-      const [exposure, random] = [create(), unsafeSeededRandom('measures')];
-      exposure.recordContribution(1, readRequestCounts(layout, sumRows(layout, [own], 0, random).sums));
-      const total = sumRows(layout, [own, [bare, 9000], ...others], 6 * planShareVariance(layout, 5), random);
-      exposure.recordResult({ round: 1 as never, round_time_ms: START_MS, layout }, true, total);
-      return exposure.listProblems().map(({ reason, detail }) => `${reason}: ${detail.split('nearly all ')[1]}`);
-    }
-
-    it('names the measures that nearly only this node supplies', () => {
-      expect(listMeasures([request, 2000], [request, 50])).toEqual(['dominates_measure: scores of a:x, costs of a:x']);
-    });
-
-    it('judges scores and costs separately', () => {
-      const scored = { ...bare, quality: 1 };
-      expect(listMeasures([request, 2000], [scored, 2000])).toEqual(['dominates_measure: costs of a:x']);
-    });
-
-    it('ignores a mere majority, and scores that noise hides', () => {
-      expect([listMeasures([request, 2000], [request, 1000]), listMeasures([request, 20])]).toEqual([[], []]);
-    });
-  });
-
-  it('does not repeat the measures of a dominated pair', () => {
-    expect(describeRound([request, 3000], 0)).toEqual(['a:x']);
-  });
-
   it('names the measures that only this node omits', () => {
     const bare = { ...request, quality: undefined, cost_usd: undefined };
     expect(describeRound([bare, 2000], 9000)).toEqual(['a:x without quality, a:x without cost']);
   });
+});
+
+it('logs only the round in which the node dominates a pair', () => {
+  const [layout, warn, random] = [createLayout(['a:x']), jest.fn(), unsafeSeededRandom('log')];
+  const exposure = new Exposure({ log: { warn }, metrics: { roundsExcluded }, now: () => START_MS } as never);
+  const total = sumRows(layout, [[request, 100]], 0, random);
+  exposure.recordContribution(1, readRequestCounts(layout, total.sums));
+  exposure.recordResult({ round: 1 as never, round_time_ms: START_MS, layout }, true, total);
+  expect(warn.mock.calls).toEqual([[{ round: 1 }, expect.not.stringContaining('a:x')]]);
 });
 
 it('does not name a pair that remained closed', () => {

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
 import { type StoreStatus } from '../worker/observations/messages';
 import { type Readiness } from '../monitoring/readiness';
+import { predictLateStart } from '../monitoring/late-start';
 import { summariseRequests } from '../monitoring/request-summary';
 import { checkResults, describeResults, readScheduleFacts } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
@@ -103,9 +104,10 @@ async function buildStatus({ router, participant, readiness, member, features }:
     ...checkBudgetMode(policy, status.privacy),
     ...checkNames(held, state?.participations.values() ?? []),
     ...router.exposure.listProblems(),
+    ...held.notes,
     ...(note ? [note] : []),
     ...checkMonitorExposure(config, state?.view),
-    ...checkWeakerPolicy(state?.view, config.cluster, router.now()),
+    ...checkWeakerPolicy(state?.view, config, { nowMs: router.now(), createdAtMs: router.periods.findCreationTime() }),
   ];
   const requests = await describeRequests(router, status);
   return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, others) };
@@ -121,7 +123,11 @@ async function describeRequests(router: Router, status: Status): Promise<Status[
     ? round.privacy.sampling_ppm !== undefined
     : state !== undefined && allowsSampledRounds(state.view);
   const forecast = await router.observations.forecast(status.periods && Date.parse(status.periods.mark));
-  return summariseRequests(forecast, status, isSampled);
+  const isNew = state !== undefined && last === undefined;
+  const hasJoinedLate =
+    isNew &&
+    (router.store.history.findLatestTime(status.cluster) ? forecast.isPartial : predictLateStart(state.view, status));
+  return summariseRequests(forecast, { ...status, hasJoinedLate }, isSampled);
 }
 
 function participations(router: Router, { undecided }: Participant, { claims }: StoreStatus): Status['participations'] {

@@ -30,7 +30,7 @@ export function listProblems(
     ...checkLastRejection(status),
     ...checkMembership(status),
     ...checkMarks(status),
-    ...checkPeriods(status),
+    ...checkPeriods(status).map((found) => renderCondition(found, NODE_READER)),
     ...checkAttempts(status),
     ...checkFinishReasons(status),
     ...convertWarnings(status),

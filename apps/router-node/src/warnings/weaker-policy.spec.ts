@@ -1,11 +1,13 @@
-import { writeFileSync } from 'node:fs';
+import { utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type FleetView } from '@secagg/protocol';
-import { SPEED_STATEMENT } from '@secagg/schema/internal';
+import { describePairMinimum, SPEED_STATEMENT } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
-import { checkWeakerPolicy, logUnstatedSpeed, logWeakerPolicy } from './weaker-policy';
+import { checkWeakerPolicy, logWeakerPolicy } from './weaker-policy';
 
 const DAY_MS = 86_400_000;
+const SETTINGS = { cluster: 'c' };
+const onDay = (day: number) => ({ nowMs: day * DAY_MS, createdAtMs: 0 });
 
 /** Builds the views of policies that were accepted on consecutive days. */
 const acceptLayouts = (layouts: object[]): FleetView =>
@@ -29,8 +31,8 @@ it.each([
   ['a policy that removes it again', accept([], ['speed'], []), 2, [0, 0]],
 ])('counts the notes and log lines for %s', (_, view, day, expected) => {
   const warn = jest.fn();
-  logWeakerPolicy(view, 'c', { warn });
-  expect([checkWeakerPolicy(view, 'c', day * DAY_MS).length, warn.mock.calls.length]).toEqual(expected);
+  logWeakerPolicy(view, SETTINGS, { warn, info: jest.fn() });
+  expect([checkWeakerPolicy(view, SETTINGS, onDay(day)).length, warn.mock.calls.length]).toEqual(expected);
 });
 
 it.each<[number[], number, string[], number]>([
@@ -43,26 +45,42 @@ it.each<[number[], number, string[], number]>([
   [[1, 3], 1, [], 0],
 ])('reports the minimums %j on day %i as %j', (minimums, day, details, logLines) => {
   const [view, warn] = [acceptMinimums(minimums), jest.fn()];
-  logWeakerPolicy(view, 'c', { warn });
+  logWeakerPolicy(view, SETTINGS, { warn, info: jest.fn() });
   expect(warn).toHaveBeenCalledTimes(logLines);
-  expect(checkWeakerPolicy(view, 'c', day * DAY_MS).map(({ detail }) => detail)).toEqual(
+  expect(checkWeakerPolicy(view, SETTINGS, onDay(day)).map(({ detail }) => detail)).toEqual(
     details.map((text): unknown => expect.stringContaining(text)),
   );
 });
 
 describe("with a node's first policy", () => {
   const directory = useTestFolder();
+  const MINIMUM_OF_3 = describePairMinimum({ routers: 3, requests: 400 });
 
   it.each([
     ['warns if join did not state its speed', accept(['speed']), 'Noise protects each request.', [1, 0]],
     ['is silent if join stated it', accept(['speed']), `Noise protects each request. ${SPEED_STATEMENT}`, [0, 0]],
     ['states it if join left no record', accept(['speed']), undefined, [0, 1]],
     ['is silent without speed', accept([]), 'Noise protects each request.', [0, 0]],
+    ['warns if join stated a higher minimum', acceptMinimums([1]), MINIMUM_OF_3, [1, 0]],
     ['does not repeat the warning', accept(['speed'], ['speed']), 'Noise protects each request.', [0, 0]],
   ])('%s', (_, view, guarantee, expected) => {
     if (guarantee) writeFileSync(join(directory(), 'privacy.txt'), guarantee);
     const log = { warn: jest.fn(), info: jest.fn() };
-    logUnstatedSpeed(view, { cluster: 'c', authorityKeyFile: join(directory(), 'authority.pub') }, log);
+    logWeakerPolicy(view, { cluster: 'c', authorityKeyFile: join(directory(), 'authority.pub') }, log);
     expect([log.warn.mock.calls.length, log.info.mock.calls.length]).toEqual(expected);
+  });
+
+  it.each([
+    ['a removed minimum', acceptMinimums([1]), 1, ['minimum_lowered']],
+    ['a lower minimum under a later policy', acceptMinimums([2, 2]), 29, ['minimum_lowered']],
+    ['the same minimum', acceptMinimums([3]), 1, []],
+    ['added speed', acceptLayouts([{ measures: ['speed'], pairs: { minimum: { routers: 3 } } }]), 1, ['speed_added']],
+    ['a removed minimum after a month', acceptMinimums([1]), 31, []],
+  ])('compares the record of join with %s', (_, view, day, reasons) => {
+    const file = join(directory(), 'privacy.txt');
+    writeFileSync(file, MINIMUM_OF_3);
+    utimesSync(file, 1, 1);
+    const settings = { cluster: 'c', authorityKeyFile: join(directory(), 'authority.pub') };
+    expect(checkWeakerPolicy(view, settings, onDay(day)).map(({ reason }) => reason)).toEqual(reasons);
   });
 });

@@ -188,6 +188,8 @@ export const routerNodeStatusSchema = z.looseObject({
   tasks: taskCounts.optional(),
   /** Model health and routing counters since the node started. Nodes of earlier releases omit this field. */
   routing: routingStatusSchema.optional(),
+  /** The models with a clearly lower `success_rate` or `quality_score` here than at the other members. */
+  below_fleet: z.array(z.looseObject({ model: z.string(), measures: z.array(z.string()) })).optional(),
   /** How the fleet's scores compare with the node's own. Nodes of earlier releases omit this field. */
   fleet_advice: z
     .looseObject({

@@ -5,6 +5,7 @@ import { PriorCache } from './beliefs/prior-cache';
 import { describeTotals, followTotals } from './beliefs/totals';
 import { RoutingGauges } from './gauges';
 import { type RoutingHost } from './host';
+import { belowFleet } from './own-values/conditions';
 import { addProblems } from './problems';
 import { ModelsInUse } from './ranking/models-in-use';
 import { type FindRecommended, RoutingService } from './ranking/routing-service';
@@ -50,13 +51,15 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
       priors.changed();
     },
     onRound: () => priors.changed(),
-    getStatus: () => ({
+    getStatus: async () => ({
+      below_fleet: await jobs.listLowerModels(),
       routing: pipeline.getStatus(now()),
       fleet_advice: getAdvice(),
       scores: usage.getScoreStatus(),
       totals: describeTotals(host),
     }),
     addProblems,
+    listConditions: ({ below_fleet: models = [] }) => (models.length > 0 ? [belowFleet(models)] : []),
     refreshGauges: () => gauges.refresh(),
   };
 }

@@ -7,6 +7,8 @@ import { type ComparedScore } from '@secagg/routing/internal';
 import { type OwnComparison, type PoolableRound, selectCompatible } from '@secagg/schema/internal';
 import { type HistoryRequest, PriorMaker, type PriorsRequest, type ProvisionalRequest } from './beliefs/prior-maker';
 import { compareWithOthers } from './own-values/compare-with-others';
+import { type LowerModel } from './own-values/conditions';
+import { COMPARED_ROUNDS, listLowerModels } from './own-values/lower-models';
 import { type CallDetails, readCallDetails } from './reports/call-details';
 import { collectFeedback, type RoutingFeedback } from './reports/feedback';
 import { HOUR_MS } from './retention-limits';
@@ -28,16 +30,25 @@ export function openRouting(host: WorkerHost, settings: Settings) {
   const tables = new RequestTables(host, Math.max(1, Math.floor(settings.priorHalfLifeHours / SPANS)) * HOUR_MS);
   const { own, compared, keyLimit } = tables;
   const priors = new PriorMaker(own, host.listRounds);
+  const listRecent = (count: number) =>
+    selectCompatible(host.listRounds().rounds.slice(0, count)) as (PoolableRound & KnownRound)[];
+  const readPart = ({ isOurs, cluster, round }: KnownRound): Float64Array | undefined =>
+    isOurs ? own.readPart(roundKey(cluster, round)) : undefined;
+  let lower: { readonly rounds: readonly KnownRound[]; readonly models: LowerModel[] } | undefined;
   return {
     jobs: {
       priors: (request?: PriorsRequest) => priors.part(request),
       provisionalPriors: (request: ProvisionalRequest) => priors.computeProvisional(request),
       history: (request: HistoryRequest) => priors.history(request),
       compareWithOthers({ model, rounds }: { model: string; rounds: number }): OwnComparison {
-        const recent = selectCompatible(host.listRounds().rounds.slice(0, rounds)) as (PoolableRound & KnownRound)[];
-        return compareWithOthers(model, recent, ({ isOurs, cluster, round }) =>
-          isOurs ? own.readPart(roundKey(cluster, round)) : undefined,
-        );
+        return compareWithOthers(model, listRecent(rounds), readPart);
+      },
+      listLowerModels(): LowerModel[] {
+        // The dashboard polls the status, so compare the models only once for each set of rounds.
+        const { rounds } = host.listRounds();
+        if (lower?.rounds !== rounds)
+          lower = { rounds, models: listLowerModels(listRecent(COMPARED_ROUNDS), readPart) };
+        return lower.models;
       },
       removeOutageFailures: (failures: readonly OutageFailures[]) =>
         host.database.transaction(() => removeOutageFailures(own, failures)),

@@ -3,6 +3,7 @@ import { describeClosedPairs } from './displayed-values';
 import { type RoundLayout } from './layout';
 import { profileModels } from './model-profiles';
 import { addRounds, countOpenRounds, decodeTotals, type PoolableRound } from './pool-rounds';
+import { addBounds } from './result-bounds';
 import { buildSignedFields, createSignedLayout } from './signed-layout';
 
 const pairs = { models: ['a'], maxRequests: 2500, minimum: { routers: 3, requests: 400 } };
@@ -47,14 +48,20 @@ it('profiles only the open models', () => {
 
 it('names the closed models in one line', () => {
   expect(describeClosedPairs(first)).toBe(
-    'Not decrypted, because too few routers used them: b, 1 task of the open models.',
+    'Not decrypted, because too few routers had enough requests: b, 1 task of the open models.',
   );
   expect(describeClosedPairs({ ...first, withheld: [] })).toBeUndefined();
+});
+
+it('states how many routers and requests a pair needs', () => {
+  expect(describeClosedPairs(addBounds(first, { fields, pair_minimum: pairs.minimum }))).toContain(
+    'a pair is decrypted only if about 3 routers have 400 requests each',
+  );
 });
 
 it('states how many rounds a pooled pair covers', () => {
   const pooled = { rounds: [2, 1], open_rounds: countOpenRounds(rounds) };
   expect(describeClosedPairs({ ...decodeTotals(layout, addRounds(rounds), header), pooled })).toBe(
-    'Not decrypted, because too few routers used them: b. Only some rounds had enough routers for a:rare (1 of 2).',
+    'Not decrypted, because too few routers had enough requests: b. Only some rounds decrypted a:rare (1 of 2).',
   );
 });

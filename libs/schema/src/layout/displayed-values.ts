@@ -4,6 +4,7 @@
  */
 import { type DecodedSums, type KeyDetails, type Measure } from './decode';
 import { type ScreenedResult } from './noisy-values';
+import { type PairMinimum } from './signed-pairs';
 
 /** A value and its 95% interval, in the units of a signal. */
 export interface DisplayedValue {
@@ -110,7 +111,15 @@ const MAX_CLOSED_NAMES = 10;
 
 const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
 
-/** Returns the models whose pairs all remained encrypted because too few routers used them. */
+/** `secagg join` records this clause, and {@link readStatedMinimum} searches that record, so it must not change. */
+export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
+  `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
+
+/** Returns the minimum of routers per pair that a text states, or 1 if it states none. */
+export const readStatedMinimum = (text: string): number =>
+  Number(/a pair is decrypted only if about (\d+) routers/.exec(text)?.[1] ?? 1);
+
+/** Returns the models whose pairs all remained encrypted. */
 export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal' | 'withheld'>): string[] {
   const closed = new Set(withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? getModel(key) : [])));
   for (const key of Object.keys(signal.reward_signals)) closed.delete(getModel(key));
@@ -119,6 +128,7 @@ export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal
 }
 
 interface ClosedPairs extends Pick<DecodedSums, 'signal' | 'withheld'> {
+  readonly pair_minimum?: PairMinimum | undefined;
   readonly pooled?: { readonly rounds: readonly number[]; readonly open_rounds?: Readonly<Record<string, number>> };
 }
 
@@ -145,8 +155,10 @@ export function describeClosedPairs(result: ClosedPairs): string | undefined {
     .sort(([, a], [, b]) => a - b)
     .map(([key, count]) => `${key} (${count} of ${rounds.length})`);
   const sentences = [
-    ...(closed.length > 0 ? [`Not decrypted, because too few routers used them: ${closed.join(', ')}.`] : []),
-    ...(partial.length > 0 ? [`Only some rounds had enough routers for ${limitNames(partial).join(', ')}.`] : []),
+    ...(closed.length > 0 ? [`Not decrypted, because too few routers had enough requests: ${closed.join(', ')}.`] : []),
+    ...(partial.length > 0 ? [`Only some rounds decrypted ${limitNames(partial).join(', ')}.`] : []),
   ];
-  return sentences.length > 0 ? sentences.join(' ') : undefined;
+  if (sentences.length === 0) return undefined;
+  if (result.pair_minimum) sentences.push(`In each round, ${describePairMinimum(result.pair_minimum)}.`);
+  return sentences.join(' ');
 }

@@ -2,6 +2,7 @@
 import { BOUNDED_MEASURES } from '../signal/measures';
 import { findMeasureBound, omitsFailedLatencies } from './fields';
 import { type RoundLayout } from './layout';
+import { type PairMinimum } from './signed-pairs';
 
 /** A larger value counts as the bound. A bound is absent if the round does not collect its measure. */
 export interface ResultBounds {
@@ -9,16 +10,26 @@ export interface ResultBounds {
   readonly cost_usd_per_token?: number;
 }
 
-/** Adds the layout's bounds and its definition of latency to a result. A vector round's result is unchanged. */
+interface LayoutTerms {
+  readonly bounds?: ResultBounds;
+  readonly latency_of?: 'successes';
+  readonly pair_minimum?: PairMinimum;
+}
+
+/**
+ * Adds the layout's bounds, its definition of latency and its minimum per pair to a result. A vector round's result is
+ * unchanged.
+ */
 export function addBounds<Result extends object>(
   result: Result,
-  { fields }: Pick<RoundLayout, 'fields'>,
-): Result & { readonly bounds?: ResultBounds; readonly latency_of?: 'successes' } {
+  { fields, pair_minimum: minimum }: Pick<RoundLayout, 'fields' | 'pair_minimum'>,
+): Result & LayoutTerms {
+  const stated = minimum ? { ...result, pair_minimum: minimum } : result;
   const entries = BOUNDED_MEASURES.flatMap(({ name, bound }) => {
     const value = findMeasureBound(fields, name);
     return value === undefined ? [] : [[bound.declared, value] as const];
   });
-  if (entries.length === 0) return result;
+  if (entries.length === 0) return stated;
   const definition = omitsFailedLatencies(fields) && { latency_of: 'successes' as const };
-  return { ...result, bounds: Object.fromEntries(entries), ...definition };
+  return { ...stated, bounds: Object.fromEntries(entries), ...definition };
 }

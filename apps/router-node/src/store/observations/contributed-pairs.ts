@@ -1,15 +1,27 @@
-/** Stores parts of this node's recent contributions without their noise, for the warning `differs_from_fleet`. */
+/** Stores this node's recent contributions without their noise, so that its status can compare them with the sums. */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
+import { type RoundLayout } from '@secagg/schema';
 
-/** Covers the latest published round and the undecided rounds after it. */
-const MAX_ROUNDS = 8;
+/** This is one week at the default interval, which the pages combine. */
+export const REVIEWED_ROUNDS = 28;
+/** Also covers the undecided rounds after the latest published one. */
+const MAX_ROUNDS = REVIEWED_ROUNDS + 8;
 
 export interface ContributedPair {
   /** The pair's position in the round's catalogue. */
   readonly index: number;
   /** One value for each of the round's fields. */
   readonly units: readonly number[];
+}
+
+/** Copies the pairs that have requests. */
+export function listUsedPairs({ keys, fields }: RoundLayout, vector: Float64Array): ContributedPair[] {
+  const width = fields.length;
+  return keys.flatMap((_, index) => {
+    const units = vector.subarray(index * width, (index + 1) * width);
+    return units[0] > 0 ? { index, units: Array.from(units) } : [];
+  });
 }
 
 /** All methods that write run in the caller's transaction. */
@@ -28,10 +40,16 @@ export class ContributedPairs {
     this.database.run(`DELETE FROM contributed_pairs WHERE id NOT IN (${latest})`);
   }
 
-  get(roundKey: string): ContributedPair[] {
+  /** Returns undefined if the node did not contribute to the round, or no longer stores its contribution. */
+  get(roundKey: string): ContributedPair[] | undefined {
     const row = this.database.get('SELECT id, body FROM contributed_pairs WHERE round_key = ?', roundKey);
-    if (!row) return [];
+    if (!row) return undefined;
     return JSON.parse(this.sealed.open(row[1], 'contributed_pairs', row[0] as number)) as ContributedPair[];
+  }
+
+  /** The ids change whenever the stored contributions do. */
+  listIds(): number[] {
+    return this.database.all('SELECT id FROM contributed_pairs ORDER BY id').map(([id]) => id as number);
   }
 
   remove(roundKey: string): void {

@@ -1,7 +1,8 @@
 import { accumulate, type RewardObservation } from '@secagg/schema';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { createLayout, createRows, PAIRS, sumRound } from '../../../test/support/summed-rounds';
-import { checkAgainstFleet, selectComparablePairs } from './fleet-differences';
+import { listUsedPairs } from '../../store/observations/contributed-pairs';
+import { checkAgainstFleet } from './fleet-differences';
 
 const TRIALS = 300;
 /** The approximate noise on a count with six routers at epsilon 0.5. */
@@ -13,7 +14,7 @@ describe.each(['requests', 'signals'] as const)('with noisy sums of %s', (input)
   function listWarnings(own: RewardObservation[], others: RewardObservation[]): string[] {
     const gaussian = gaussianFrom(uniform(1));
     const noise = NOISE_REQUESTS * layout.fields[0].scale;
-    const pairs = selectComparablePairs(layout, accumulate(layout, own).vector) ?? [];
+    const pairs = listUsedPairs(layout, accumulate(layout, own).vector);
     const round = sumRound(layout, [...own, ...others]);
     return Array.from({ length: TRIALS }).flatMap(() => {
       const sums = Float64Array.from(round.source.sums, (sum) => sum + noise * gaussian());

@@ -5,10 +5,10 @@
  * If one router supplies nearly all the other requests of a pair with wrong but plausible values, a sum cannot show
  * which side is right, and the healthy node may be warned.
  */
+import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { type Warning } from '@secagg/node-feature/warning';
 import { roundKey } from '@secagg/protocol';
-import { type FieldSpec, type RoundLayout } from '@secagg/schema';
+import { type FieldSpec } from '@secagg/schema';
 import {
   decodeHistogram,
   estimateQuantile,
@@ -20,6 +20,7 @@ import {
   readKnotCounts,
 } from '@secagg/schema/internal';
 import { type ContributedPair, type ContributedPairs } from '../../store/observations/contributed-pairs';
+import { differsFromFleet } from './contribution-conditions';
 
 /** Both this node and the other routers together need this many values of a measure. */
 const MIN_REQUESTS = 100;
@@ -59,17 +60,6 @@ interface Difference {
   readonly others: number;
 }
 
-/** Copies the pairs that have enough requests for a comparison. Returns undefined unless the policy signs its pairs. */
-export function selectComparablePairs(layout: RoundLayout, vector: Float64Array): ContributedPair[] | undefined {
-  if (layout.max_requests_per_pair === undefined) return undefined;
-  const width = layout.fields.length;
-  const [samples] = layout.fields;
-  return layout.keys.flatMap((_, index) => {
-    const units = vector.subarray(index * width, (index + 1) * width);
-    return units[0] >= MIN_REQUESTS * samples.scale ? { index, units: Array.from(units) } : [];
-  });
-}
-
 /**
  * Returns the warning, if any, for the latest round that included this node.
  * @param rounds the verified rounds, latest first
@@ -77,23 +67,16 @@ export function selectComparablePairs(layout: RoundLayout, vector: Float64Array)
 export function checkAgainstFleet(
   rounds: readonly KnownRound[],
   contributed: Pick<ContributedPairs, 'get'>,
-): Warning[] {
+): Condition[] {
   const round = rounds.find(({ isOurs }) => isOurs);
   if (!round) return [];
-  const pairs = contributed.get(roundKey(round.cluster, round.round));
+  const pairs = contributed.get(roundKey(round.cluster, round.round)) ?? [];
   const findings = MEASURES.flatMap((measure) => {
     const differences = pairs.flatMap((pair) => comparePair(round, pair, measure.name) ?? []);
     return differences.length > 0 ? { text: describeDifferences(measure, differences), fix: measure.fix } : [];
   });
   if (findings.length === 0) return [];
-  const warning = {
-    code: 'differs_from_fleet',
-    detail: `in round ${round.round}, ${findings.map(({ text }) => text).join('; ')}`,
-    action:
-      `check that the gateway reports ${findings.map(({ fix }) => fix).join(', and ')}; ` +
-      'this warning clears after a round without the difference',
-  };
-  return [warning];
+  return [differsFromFleet({ round: round.round, findings })];
 }
 
 function comparePair(

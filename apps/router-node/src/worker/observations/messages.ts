@@ -64,6 +64,8 @@ export interface StoreStatus {
   readonly nearMatch?: { readonly key: string; readonly nearest: string } | undefined;
   readonly claims: readonly Claim[];
   readonly names: NameCounts;
+  /** What the published sums reveal about this node's contributions, or omit from them. */
+  readonly notes: readonly Condition[];
   /** Reports if this node's latest published contribution differs grossly from those of the other routers. */
   readonly warnings: readonly (Warning | Condition)[];
 }

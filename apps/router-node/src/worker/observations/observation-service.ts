@@ -21,7 +21,6 @@ import { type ObservationTables } from '../../store/observations/observation-tab
 import { type PeriodTerms, type StoreAge, isSignedTask } from '../../store/observations/periods';
 import { countRoundRows, getSampleLimits, type SampleLimits } from '../../store/observations/sample-limits';
 import { CallMarks } from './call-marks';
-import { checkAgainstFleet } from './fleet-differences';
 import { Intake } from './intake';
 import { LastResult } from './last-result';
 import {
@@ -38,6 +37,7 @@ import {
 import { checkAliasPatterns } from './name-warnings';
 import { OpenBatches } from './open-batch';
 import { openTables } from './open-tables';
+import { OwnRounds } from './own-rounds';
 import { prepareRound, readRound } from './prepare-round';
 import { type Forecast, RequestForecast } from './request-forecast';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
@@ -55,6 +55,7 @@ export class ObservationService {
   private readonly batches: OpenBatches;
   private readonly waitingNames: WaitingNames;
   private readonly requests: RequestForecast;
+  private readonly ownRounds: OwnRounds;
   private readonly signalReport = new LastResult<WaitingReport>();
   private isFlushing = false;
   private expired = 0;
@@ -80,6 +81,7 @@ export class ObservationService {
       isEmpty(options.aliases) ? undefined : aliases,
     );
     this.waitingNames = new WaitingNames(tables);
+    this.ownRounds = new OwnRounds(tables);
     this.requests = new RequestForecast(tables, this.intake.rows, this.waitingNames, {
       maxRequests: countRoundRows(this.limits),
       requestsPerRequester: options.config.requestsPerRequester ?? Infinity,
@@ -287,6 +289,7 @@ export class ObservationService {
     return this.once('other', () => {
       const { observations, claims } = this.tables;
       const { waiting, taken } = observations.counts();
+      const { warnings, notes } = this.ownRounds.review(this.verified.rounds);
       return {
         waiting,
         taken,
@@ -302,8 +305,9 @@ export class ObservationService {
         expiry: this.tables.periods.describeExpiry(),
         claims: claims.all(),
         ...this.waitingNames.describe(),
+        notes,
         warnings: [
-          ...checkAgainstFleet(this.verified.rounds, this.tables.contributed),
+          ...warnings,
           ...checkAliasPatterns(this.tables, this.options.aliases, this.aliases),
           ...this.intake.rows.misnamed.check(this.now()),
         ],
@@ -313,7 +317,7 @@ export class ObservationService {
 
   /** @param markMs the earliest start that the node accepts, if the cluster has periods */
   forecast(markMs?: number): Promise<Forecast> {
-    return this.once('other', () => this.requests.describe(markMs, this.verified.rounds[0]?.timeMs));
+    return this.once('other', () => this.requests.describe(markMs, this.verified.rounds.at(0)));
   }
 
   check(): Promise<void> {

@@ -2,10 +2,10 @@
 import { systemRandom } from '@secagg/host';
 import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
 import { type AnnouncedRound, deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
+import { listUsedPairs } from '../../store/observations/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { countRetainedRows, getSampleLimits } from '../../store/observations/sample-limits';
 import { chooseData } from './choose-data';
-import { selectComparablePairs } from './fleet-differences';
 import { getRequestLimit, type ObservationStoreOptions, type Preparation, type Prepared } from './messages';
 import { readRequestCounts } from './request-counts';
 
@@ -33,8 +33,9 @@ export function prepareRound(
       nowMs: now(),
     });
     const counts = readRequestCounts(round.config.layout, data.vector);
-    const pairs = selectComparablePairs(round.config.layout, data.vector);
-    if (pairs) tables.contributed.put(round.key, pairs, now());
+    // With the unit `router`, noise hides a router's whole contribution, which is also clipped later.
+    if (round.config.privacy.unit === 'request' && !round.config.layout.vector)
+      tables.contributed.put(round.key, listUsedPairs(round.config.layout, data.vector), now());
     const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
     data.take(roundKey(round.config.cluster, round.config.round));
     const drawTerms = describeRound(round.config, data.signalRequests !== undefined, now());

@@ -2,14 +2,9 @@
 import { type RoundLayout } from '@secagg/schema';
 import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
 
-/** Few gateways report these measures, so one router can supply all of them even if many routers use the pair. */
-const RARE_MEASURES = ['quality', 'cost'] as const;
-
 export interface RequestCounts {
-  /** The measure that these requests lack. If it and `having` are undefined, all requests are counted. */
+  /** The measure that these requests lack. If it is undefined, all requests are counted. */
   readonly without?: string;
-  /** The measure that these requests have. */
-  readonly having?: (typeof RARE_MEASURES)[number];
   /** The number of requests of each model–task pair. */
   readonly counts: Float64Array;
   /** The standard error of a count if each coordinate has noise with a standard deviation of one unit. */
@@ -40,6 +35,5 @@ export function readRequestCounts(
   return [
     add(all),
     ...optional.filter(isCounted).map((without) => ({ without, ...add([...all, ...listMeasured(without, -1)]) })),
-    ...RARE_MEASURES.filter(isCounted).map((having) => ({ having, ...add(listMeasured(having)) })),
   ];
 }

@@ -1,5 +1,6 @@
 /** Predicts how many of the reported requests the next round will count. It never writes, and never reads a value. */
-import { isWatchKey, selectRows } from '@secagg/schema/internal';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import { isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type RowAdder } from './row-adder';
 import { type RowLimits } from './sample-pairs';
@@ -14,7 +15,15 @@ export interface Forecast {
   /** True if the fleet's period began before the earliest start that this node accepts. */
   readonly isPartial: boolean;
   readonly counted: number;
+  /** The part of `counted` whose pairs remained encrypted in the fleet's latest round. */
+  readonly closed: number;
   readonly omitted: Discarded & Record<'unsampled', number>;
+}
+
+function listClosedKeys(round: KnownRound | undefined): string[] {
+  if (round?.source.kind !== 'sums') return [];
+  const { layout, source } = round;
+  return layout.keys.filter((_, k) => isClosed(layout, source.sums, k));
 }
 
 export class RequestForecast {
@@ -36,9 +45,10 @@ export class RequestForecast {
 
   /**
    * @param markMs the earliest start that the node accepts, if the cluster has periods
-   * @param publishedMs the time of the fleet's latest published round
+   * @param latest the fleet's latest published round
    */
-  describe(markMs: number | undefined, publishedMs: number | undefined): Forecast {
+  describe(markMs: number | undefined, latest: KnownRound | undefined): Forecast {
+    const publishedMs = latest?.timeMs;
     const { buckets, reservoir } = this.tables;
     const startMs = markMs === undefined ? undefined : Math.max(markMs, publishedMs ?? 0);
     const omitted = { ...this.countDiscarded(), unsampled: reservoir.omitted };
@@ -54,7 +64,9 @@ export class RequestForecast {
     const allowed = [...pairs.values()].reduce((sum, requests) => sum + Math.min(requests, limit), 0);
     const counted = Math.min(allowed, this.limits.maxRequests);
     omitted.unsampled += [...pairs.values()].reduce((sum, requests) => sum + requests, 0) - counted;
-    return { startMs, isPartial: (markMs ?? 0) > (publishedMs ?? Infinity), counted, omitted };
+    const allowedClosed = listClosedKeys(latest).reduce((sum, key) => sum + Math.min(pairs.get(key) ?? 0, limit), 0);
+    const closed = Math.min(allowedClosed, counted);
+    return { startMs, isPartial: (markMs ?? 0) > (publishedMs ?? Infinity), counted, closed, omitted };
   }
 
   /** Counts the period's requests, and adds those above the requester limit to `omitted`. */

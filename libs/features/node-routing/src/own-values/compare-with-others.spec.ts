@@ -8,6 +8,7 @@ import {
 } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { compareWithOthers } from './compare-with-others';
+import { listLowerModels } from './lower-models';
 
 const KEYS = ['m:code', 'm:general', 'other:general'];
 const pairs = { models: ['m', 'other'], maxRequests: 10_000, minimum: { routers: 3, requests: 400 } };
@@ -122,6 +123,29 @@ describe('if the gateway sends more of a slow and unreliable task', () => {
 
   it('marks a difference within the tasks', () =>
     expect(listClear(createRound(drawMix(900, 100, 3), drawMix(2000, 10_000)))).toEqual(['latency_p50']));
+});
+
+describe('when it lists the models with lower results', () => {
+  const listLower = (own: RewardObservation[], others = drawRequests(3000)): string[] =>
+    listLowerModels([createRound(own, others)], ({ part }) => part).flatMap(({ measures }) => measures);
+
+  it.each([
+    [{ success: 0.8 }, ['success_rate']],
+    [{ quality: 0.5 }, ['quality_score']],
+    [{ success: 1, quality: 0.9, latency: 20 }, []],
+  ])('finds the measures for %j', (changes, measures) =>
+    expect(listLower(drawRequests(1000, changes))).toEqual(measures),
+  );
+
+  it('ignores a clear difference of less than one point', () => {
+    const draw = (failures: number) => [
+      ...drawRequests(10_000 - failures, { success: 1 }),
+      ...drawRequests(failures, { success: 0 }),
+    ];
+    const round = createRound(draw(130), draw(50), { noise: 0 });
+    expect(listClear(round)).toEqual(['success_rate']);
+    expect(listLowerModels([round], ({ part }) => part)).toEqual([]);
+  });
 });
 
 describe('when it selects pairs and rounds', () => {

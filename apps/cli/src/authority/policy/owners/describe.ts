@@ -1,15 +1,13 @@
 /** Describes a cluster's signed pairs, and how a new policy changes its terms. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { type ClusterPolicy } from '@secagg/schema';
-import { type SignedPairs } from '@secagg/schema/internal';
+import { describePairMinimum, type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';
 
 export const describePairs = ({ models, tasks, max_requests: limit, proofs, minimum }: SignedPairs): string =>
   `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router may count up to ${limit} requests per pair in a round, ` +
   (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit') +
-  (minimum
-    ? `; a pair is decrypted only if about ${minimum.routers} routers have ${minimum.requests} requests each, or more routers have as many in total`
-    : '');
+  (minimum ? `; ${describePairMinimum(minimum)}` : '');
 
 export const formatRoundEpsilon = (units: number): string =>
   String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3)));

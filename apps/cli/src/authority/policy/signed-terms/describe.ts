@@ -7,13 +7,18 @@ const LONE_EXPOSURE =
   'The policy has no minimum of routers per pair, so a sum reveals a router that alone uses a model or task. It can ' +
   'also reveal a router that alone omits quality or cost, or alone occupies a range of latency, price or speed.';
 
+const MEASURE_EXPOSURE =
+  'If only one or two routers report a measure for a model, their averages can be read: by every member if there is ' +
+  'one, and by each other if there are two. This is usual for quality if few members report scores. A node usually ' +
+  'shows the note dominates_measure afterwards, but a missing note guarantees nothing.';
+
 const MINIMUM_EXPOSURE =
-  'A pair that too few routers used remains encrypted, but every member learns a noisy, capped count of its requests. ' +
-  'An open pair can still reveal a router that sends most of its requests, alone reports or omits quality or cost, or ' +
+  'A pair below the minimum remains encrypted, but every member learns a noisy, capped count of its requests. ' +
+  'An open pair can still reveal a router that sends most of its requests, alone omits quality or cost, or ' +
   'alone occupies a range of latency, price or speed. Watched pairs have no minimum, and a later policy can remove it.';
 
 export const describeExposure = ({ layout }: ClusterPolicy): string =>
-  `${layout?.pairs?.minimum ? MINIMUM_EXPOSURE : LONE_EXPOSURE} ` +
+  `${layout?.pairs?.minimum ? MINIMUM_EXPOSURE : LONE_EXPOSURE} ${MEASURE_EXPOSURE} ` +
   "A coordinator that keeps excluding a router can learn that router's long-run averages. " +
   "Even with periods, it can isolate a router's shared comparisons, or its totals if the other routers send only one " +
   'signal per period or have full stores.';

@@ -1,0 +1,57 @@
+/** The conditions of a node that loses requests because of periods. */
+import { defineCondition } from '@secagg/conditions';
+
+const HOUR_MS = 3_600_000;
+
+interface ShortRetention {
+  readonly periodMs: number;
+  /** Present if the retention covers the signed period, but not the longer period of a quiet fleet. */
+  readonly lengthened?: { readonly retentionHours: number };
+}
+
+export const retentionBelowPeriod = defineCondition<ShortRetention>({
+  reason: 'retention_below_period',
+  summary: 'The node deletes its requests before a period ends.',
+  severity: ({ lengthened }) => (lengthened ? 'due' : 'broken'),
+  detail: ({ lengthened }) =>
+    lengthened
+      ? 'the fleet has lengthened its period to collect more requests, but this node deletes them after ' +
+        `${lengthened.retentionHours} h`
+      : 'this node deletes its data before a period ends, so it cannot take part in rounds',
+  remedies: ({ periodMs }) => [
+    { actor: 'node_owner', text: `set observationRetentionHours to at least ${Math.ceil((2 * periodMs) / HOUR_MS)}` },
+  ],
+});
+
+const CAUSES: Readonly<Record<string, string>> = {
+  missed_period: 'arrived outside the periods that this node contributed to',
+  unlisted: 'had a model–task pair that the round did not count',
+  displaced: 'were observations in a round of signals, or the reverse',
+  retention: 'waited longer than observationRetentionHours',
+  abandoned: 'were sent to a round whose outcome the node never learned',
+  stale: "ended more than one period before they arrived, because of a backlog or because the sender's clock is behind",
+};
+
+interface Expired {
+  readonly lastAt: string;
+  readonly counts: readonly (readonly [reason: string, requests: number])[];
+}
+
+export const requestsExpired = defineCondition<Expired>({
+  reason: 'requests_expired',
+  summary: 'Requests [expired without entering a round](rounds.md#periods).',
+  severity: 'note',
+  detail: ({ lastAt, counts }) =>
+    `requests have expired without entering a round, most recently at ${lastAt}; in total, ` +
+    counts.map(([reason, requests]) => `${requests} ${CAUSES[reason]}`).join(', and '),
+  remedies: ({ counts }) => {
+    const has = (wanted: string): boolean => counts.some(([reason]) => reason === wanted);
+    return [
+      ...(has('stale')
+        ? [{ actor: 'gateway_owner', text: "check the sender's clock and its export queue" } as const]
+        : []),
+      { actor: 'node_owner', text: 'keep the node running when a round is due' },
+      ...(has('unlisted') ? [{ actor: 'node_owner', text: 'map unlisted names with aliases' } as const] : []),
+    ];
+  },
+});

@@ -1,0 +1,28 @@
+/** The conditions of a policy that reveals more than the node's owner has accepted. */
+import { defineCondition } from '@secagg/conditions';
+
+export const speedAdded = defineCondition({
+  reason: 'speed_added',
+  summary: 'The policy has added [speed](measures.md#speed), so the lengths of your answers now enter the sums.',
+  severity: 'note',
+  detail: () =>
+    "the fleet's policy now has the measure speed, so the output tokens per second of this node's requests enter its " +
+    'sums, with the same noise as the other measures',
+  remedies: () => [{ actor: 'authority', text: 'remove speed from --measures, if you do not want to share it' }],
+});
+
+export const minimumLowered = defineCondition<{ readonly earlier: number; readonly routers: number }>({
+  reason: 'minimum_lowered',
+  summary: '[The minimum per pair](fleet.md#a-minimum-per-pair) is lower than `join` or an earlier policy stated.',
+  severity: 'note',
+  detail: ({ earlier, routers }) =>
+    routers === 1
+      ? `the fleet's policy no longer requires ${earlier} routers per pair, so every member can read this node's ` +
+        'totals for a model that no other router uses'
+      : `the fleet's policy now requires ${routers} routers per pair instead of ${earlier}, so fewer colluding ` +
+        "routers can read this node's totals for a model",
+  remedies: ({ earlier }) => [
+    { actor: 'node_owner', text: 'stop the node if you do not accept this' },
+    { actor: 'authority', text: `restore --min-routers-per-pair ${earlier}` },
+  ],
+});

@@ -1,0 +1,51 @@
+/** The conditions that a node finds by comparing its contribution with a published sum. */
+import { defineCondition } from '@secagg/conditions';
+import { describePairMinimum, type PairMinimum } from '@secagg/schema/internal';
+import { formatList } from '../../rounds/exposure-conditions';
+
+interface Differences {
+  readonly round: number;
+  /** For each measure, how it differs and what the gateway should report. */
+  readonly findings: readonly { readonly text: string; readonly fix: string }[];
+}
+
+export const differsFromFleet = defineCondition<Differences>({
+  reason: 'differs_from_fleet',
+  summary:
+    "In this node's latest published round, a pair's mean latency or cost exceeded 30 times that of the other " +
+    'routers (4 times if it reached the bound), or its success rate was below 10% and theirs above 60%. The check ' +
+    'needs signed pairs and 100 requests on each side. It misses values that are too small, and routers with the ' +
+    'same mistake can hide each other.',
+  severity: 'due',
+  detail: ({ round, findings }) => `in round ${round}, ${findings.map(({ text }) => text).join('; ')}`,
+  remedies: ({ findings }) => [
+    {
+      actor: 'gateway_owner',
+      text:
+        `check that the gateway reports ${findings.map(({ fix }) => fix).join(', and ')}; ` +
+        'this warning clears after a round without the difference',
+    },
+  ],
+});
+
+interface Encrypted {
+  readonly round: number;
+  /** The closed models, and the closed pairs of other models, with the busiest first. */
+  readonly names: readonly string[];
+  readonly lost: number;
+  readonly total: number;
+  readonly minimum: PairMinimum | undefined;
+}
+
+export const requestsEncrypted = defineCondition<Encrypted>({
+  reason: 'requests_encrypted',
+  summary: "In this node's latest published round, some of its pairs [stayed encrypted](fleet.md#a-minimum-per-pair).",
+  severity: 'note',
+  detail: ({ round, names, lost, total, minimum }) =>
+    `in round ${round}, ${formatList(names)} stayed encrypted, so the result omits ${lost.toLocaleString('en-US')} ` +
+    `of this node's ${total.toLocaleString('en-US')} requests${minimum ? `; ${describePairMinimum(minimum)}` : ''}`,
+  remedies: () => [
+    { actor: 'node_owner', text: "see your own values on the node's page" },
+    { actor: 'authority', text: 'sign a longer period or fewer tasks, if enough other routers use these models' },
+  ],
+});

@@ -1,0 +1,29 @@
+/** The conditions that follow from comparing the gateway with the other members. */
+import { defineCondition } from '@secagg/conditions';
+
+const MAX_MODELS = 3;
+const LABELS: Readonly<Record<string, string>> = { success_rate: 'success rate', quality_score: 'quality' };
+
+export type LowerModel = {
+  readonly model: string;
+  readonly measures: string[];
+};
+
+/** The note has no values, because owners paste their status into bug reports. */
+export const belowFleet = defineCondition<readonly LowerModel[]>({
+  reason: 'below_fleet',
+  summary:
+    "In the last four rounds, a model's success rate or quality was clearly lower here than at the other members.",
+  severity: 'note',
+  detail: (models) => {
+    const named = models
+      .slice(0, MAX_MODELS)
+      .map(({ model, measures }) => `${model} (${measures.map((measure) => LABELS[measure]).join(' and ')})`);
+    const more = models.length > MAX_MODELS ? ` and ${models.length - MAX_MODELS} more` : '';
+    return `in recent rounds, this gateway's results were clearly lower than the other members' for ${named.join(', ')}${more}`;
+  },
+  remedies: () => [
+    { actor: 'node_owner', text: "select the model on the node's page to compare the values" },
+    { actor: 'gateway_owner', text: "check the model's host, rate limits and timeouts, and how answers are scored" },
+  ],
+});

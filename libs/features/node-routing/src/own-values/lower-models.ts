@@ -1,0 +1,48 @@
+/** Finds the models whose success rate or quality is clearly lower at this gateway than at the other members. */
+import { splitSignalKey } from '@secagg/schema';
+import { isWatchKey, type PoolableRound } from '@secagg/schema/internal';
+import { compareWithOthers } from './compare-with-others';
+import { type LowerModel } from './conditions';
+
+/** This is one day at the default interval, so the note clears within a day of a fix. */
+export const COMPARED_ROUNDS = 4;
+const MAX_MODELS = 50;
+/**
+ * The whole 95% interval must show at least this loss. Members always differ a little, so enough traffic would
+ * otherwise give half of them a note.
+ */
+const MIN_LOSSES = { success_rate: 0.01, quality_score: 0.02 };
+
+/**
+ * Checks the gateway's busiest models, and returns them in that order.
+ * @param rounds compatible rounds, latest first
+ * @param readPart returns the gateway's vector, or undefined if the round's sums have none
+ */
+export function listLowerModels<Round extends PoolableRound>(
+  rounds: readonly Round[],
+  readPart: (round: Round) => Float64Array | undefined,
+): LowerModel[] {
+  const parts = new Map(rounds.map((round) => [round, readPart(round)]));
+  return listBusiestModels(parts).flatMap((model) => {
+    const { differences } = compareWithOthers(model, rounds, (round) => parts.get(round));
+    const measures = Object.entries(MIN_LOSSES).flatMap(([measure, loss]) =>
+      differences[measure]?.is_clear && (differences[measure].high ?? 0) < -loss ? measure : [],
+    );
+    return measures.length > 0 ? { model, measures } : [];
+  });
+}
+
+function listBusiestModels(parts: ReadonlyMap<PoolableRound, Float64Array | undefined>): string[] {
+  const unitsByModel = new Map<string, number>();
+  for (const [{ layout }, part] of parts) {
+    const samples = layout.fields.findIndex(({ name }) => name === 'samples');
+    for (const [k, key] of layout.keys.entries()) {
+      const units = part?.[k * layout.fields.length + samples] ?? 0;
+      if (units <= 0 || isWatchKey(key)) continue;
+      const { model } = splitSignalKey(key);
+      unitsByModel.set(model, (unitsByModel.get(model) ?? 0) + units);
+    }
+  }
+  const sorted = [...unitsByModel].sort(([, a], [, b]) => b - a);
+  return sorted.slice(0, MAX_MODELS).map(([model]) => model);
+}
