@@ -69,7 +69,6 @@ function spawnService(program: ProgramName, config: string, logFile: string): Ch
       stdio: ['ignore', log, log, 'ipc'],
       // Ctrl-C must reach only the supervisor, which could otherwise mistake an exit for a crash.
       detached: true,
-      windowsHide: true,
     });
   } finally {
     closeSync(log);
