@@ -29,9 +29,10 @@ const esModulesOnly = /^@noble\//;
 
 /** Only bundlers load this module, through the export condition `module`. */
 const DEFINE_REQUIRE = `// Bundled CommonJS code loads the modules of Node.js with require(), which an ES module does not have.
-import { createRequire } from 'node:module';
 // esbuild replaces the name require with its own function, so detect an ES module by __filename.
-if (typeof __filename === 'undefined') globalThis.require ??= createRequire(process.cwd() + '/');
+// An import of createRequire would collide with the same import in the bundle's banner.
+if (typeof __filename === 'undefined')
+  globalThis.require ??= process.getBuiltinModule('node:module').createRequire(process.cwd() + '/');
 `;
 
 const external = {

@@ -30,12 +30,21 @@ describe('with the packed packages', () => {
   const project = usePackedProject();
   beforeAll(() => cpSync(directory, join(project.directory, 'examples'), { recursive: true }));
 
-  it.each(['protocol', 'client', 'metrics', 'ai-sdk'])('@secagg/%s works in an ES module bundle', async (library) => {
-    const outfile = join(project.directory, `${library}-bundle.mjs`);
-    const contents = `import * as library from '@secagg/${library}'; console.log(Object.keys(library).length);`;
-    const stdin = { contents, resolveDir: project.directory };
-    await build({ stdin, bundle: true, platform: 'node', format: 'esm', outfile, logLevel: 'silent' });
-    expect(Number(await runScript(project.directory, outfile))).toBeGreaterThan(0);
+  describe.each([
+    ['no banner', ''],
+    [
+      'the usual banner',
+      "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);",
+    ],
+  ])('in an ES module bundle with %s', (_, js) => {
+    it.each(['crypto', 'protocol', 'client', 'metrics', 'ai-sdk'])('@secagg/%s loads', async (library) => {
+      const outfile = join(project.directory, `${library}-bundle.mjs`);
+      const contents = `import * as library from '@secagg/${library}'; console.log(Object.keys(library).length);`;
+      const stdin = { contents, resolveDir: project.directory };
+      const banner = { js };
+      await build({ stdin, banner, bundle: true, platform: 'node', format: 'esm', outfile, logLevel: 'silent' });
+      expect(Number(await runScript(project.directory, outfile))).toBeGreaterThan(0);
+    });
   });
 
   it('@secagg/crypto and @secagg/metrics work without loading zod', async () => {
