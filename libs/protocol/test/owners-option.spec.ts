@@ -1,7 +1,7 @@
 /** Tests the aggregator classes with the option `owners`. */
 import { randomBytes } from 'node:crypto';
 import { type Forgery } from '@secagg/crypto';
-import { transcriptMessage } from '@secagg/schema';
+import { SignalAccumulator, type SignalAccumulatorOptions, transcriptMessage } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   auditTranscript,
@@ -89,6 +89,46 @@ describe('when a router sends an invalid vector', () => {
   });
 });
 
+describe('when the fleet has its own bounds', () => {
+  const tight = { latencyBoundSeconds: 10, costBoundUsdPerToken: 1e-5 };
+
+  function createCheapSignal(options: SignalAccumulatorOptions) {
+    const accumulator = new SignalAccumulator(options);
+    const request = { model: 'gpt-4', task: 'code', success: true, latency_s: 0.8, tokens: 1000, cost_usd: 0.0004 };
+    for (let i = 0; i < 2500; i++) accumulator.add(request);
+    return accumulator.take();
+  }
+
+  it('publishes the cost of a cheap model', () => {
+    const { keys, coordinator, nodes, finish } = createFleet(6, tight);
+    const signal = createCheapSignal({ ...tight, clock: keys.clock });
+    for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal));
+    const { cost_efficiency: cost = NaN, avg_latency: latency } = finish().signal!.reward_signals[PAIR];
+    expect(Math.abs(cost * 1e6 - 0.4)).toBeLessThan(0.2);
+    expect(latency).toBeCloseTo(0.8, 0);
+  });
+
+  it('names both bounds if a signal declares higher ones', () => {
+    const { keys, nodes } = createFleet(6, { ...tight, latencyBoundSeconds: 12.36 });
+    nodes[0].encryptRewardSignal(createCheapSignal({ clock: keys.clock }));
+    const [{ code, detail }] = nodes[0].signalReport!.warnings;
+    expect(code).toBe('signal_fields_withheld');
+    expect(detail).toContain("request_bounds.latency_s is 60, but the fleet's bound is 12.36;");
+    expect(detail).toContain("request_bounds.cost_usd_per_token is 0.0001, but the fleet's bound is 0.00001;");
+  });
+
+  it.each([
+    { latencyBoundSeconds: 0.001, costBoundUsdPerToken: 1e-9 },
+    { latencyBoundSeconds: 14_400, costBoundUsdPerToken: 1 },
+  ])('completes a round at the extremes %j', (bounds) => {
+    const { keys, coordinator, nodes, finish } = createFleet(3, { ...bounds, owners: 'one' });
+    const signal = createCheapSignal({ ...bounds, clock: keys.clock });
+    for (const node of nodes) coordinator.collectContribution(node.encryptRewardSignal(signal));
+    expect(nodes[0].withheldFields).toEqual([]);
+    expect(finish().signal?.participant_count).toBe(3);
+  });
+});
+
 describe('the budget', () => {
   it('covers a round every six hours by default', () => {
     const { policy } = createFleet(3);
@@ -143,6 +183,12 @@ it.each<[string, number, object]>([
   ['committee', 6, { committee: { size: 2, threshold: 2 } }],
   ['committee.size', 6, { committee: { size: '4', threshold: 2 } }],
   ['unsafeNoNoise', 6, { unsafeNoNoise: 'true' }],
+  ['latencyBoundSeconds', 6, { latencyBoundSeconds: 0 }],
+  ['latencyBoundSeconds', 6, { latencyBoundSeconds: '10' }],
+  ['latencyBoundSeconds', 6, { latencyBoundSeconds: 10, owners: undefined }],
+  ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: 1e-10 }],
+  ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: NaN }],
+  ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: 1e-5, owners: undefined }],
   ['catalogue', 6, { catalogue: [] }],
   ['catalogue', 6, { catalogue: ['gpt-4'] }],
   ['catalogue', 6, { catalogue: diagonal }],

@@ -1,7 +1,7 @@
 /** Derives the policy and the round plan of the aggregator classes without `owners`. Released programs rely on them. */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
-import { type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
+import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
 
@@ -14,6 +14,8 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
   const { unit = 'router' } = options;
   if (!Object.hasOwn(DEFAULT_MAX_REQUESTS, unit))
     throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
+  for (const name of BOUND_OPTIONS)
+    if (options[name] !== undefined) throw invalid(name, `${name} requires owners; without it, set fields.${name}`);
   const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
   const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100 } = options.privacy ?? {};
   const noNoise = options.unsafeNoNoise === true;

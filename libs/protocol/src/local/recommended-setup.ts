@@ -15,7 +15,7 @@ import { type Owners, recommendTerms, type RecommendedTerms } from '../core/flee
 import { planPairMinimum } from '../core/round/pair-minimum';
 import { estimateProvenBytes, MAX_CONTRIBUTIONS_BYTES } from '../core/verified-inputs/capacity';
 import { choosePairMinimum } from './minimum-setup';
-import { type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
+import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
 
@@ -31,6 +31,8 @@ const optionsSchema = z.strictObject({
     .partial()
     .optional(),
   unsafeNoNoise: z.boolean().optional(),
+  latencyBoundSeconds: z.number().optional(),
+  costBoundUsdPerToken: z.number().optional(),
   // These options have checks of their own.
   catalogue: other,
   owners: other,
@@ -51,6 +53,7 @@ const optionsSchema = z.strictObject({
  */
 export function createRecommendedSetup(n: number, owners: Owners, options: SecureAggregationOptions): FleetSetup {
   checkOptions(owners, options);
+  checkBounds(options);
   const { committee, privacy = {}, unsafeNoNoise } = options;
   const terms = recommendTerms({
     input: 'signals',
@@ -82,9 +85,9 @@ export function createRecommendedSetup(n: number, owners: Owners, options: Secur
     budget_rho_units: budgetUnits,
   };
   const minimum = choosePairMinimum(options, terms, (routers) =>
-    planPairMinimum({ ...noiseTerms, layout: createLayout(n, catalogue, terms) }, routers, { routers: n }),
+    planPairMinimum({ ...noiseTerms, layout: createLayout(n, catalogue, terms, options) }, routers, { routers: n }),
   );
-  const layout = createLayout(n, catalogue, terms, minimum);
+  const layout = createLayout(n, catalogue, terms, options, minimum);
   const noNoise = unsafeNoNoise === true;
   return {
     committee: terms.committee,
@@ -128,6 +131,16 @@ function checkOptions(owners: Owners, options: SecureAggregationOptions): void {
       throw invalid(name, `${name} conflicts with owners, which signs the fields and a limit per pair; omit it`);
 }
 
+function checkBounds(options: SecureAggregationOptions): void {
+  for (const name of BOUND_OPTIONS) {
+    try {
+      createSignedLayout({ input: 'signals', [name]: options[name] });
+    } catch (error) {
+      throw error instanceof SecaggError ? invalid(name, error.message) : error;
+    }
+  }
+}
+
 function checkSize(n: number, { committee, colluders, baseMinimum, minParticipants }: RecommendedTerms): void {
   const { size, threshold } = committee;
   if (size < 2 * threshold - 1)
@@ -146,13 +159,19 @@ function createLayout(
   n: number,
   catalogue: readonly string[],
   { pairs, committee }: RecommendedTerms,
+  { latencyBoundSeconds, costBoundUsdPerToken }: SecureAggregationOptions,
   minimum?: PairMinimum,
 ): SignedLayout & { readonly pairs: SignedPairs } {
   try {
     const names = catalogue.map(splitSignalKey);
     const [models, tasks] = [names.map(({ model }) => model), names.map(({ task }) => task)];
     const { maxRequests, proofs } = pairs;
-    const layout = createSignedLayout({ input: 'signals', pairs: { models, tasks, maxRequests, proofs, minimum } });
+    const layout = createSignedLayout({
+      input: 'signals',
+      latencyBoundSeconds,
+      costBoundUsdPerToken,
+      pairs: { models, tasks, maxRequests, proofs, minimum },
+    });
     const signed = layout.pairs as SignedPairs;
     const bytes = estimateProvenBytes(layout, listSignedKeys(signed).length, committee);
     const capacity = Math.floor(MAX_CONTRIBUTIONS_BYTES / bytes);

@@ -40,6 +40,16 @@ export interface SecureAggregationOptions {
    * too large, an explicit value is rejected, and the default is omitted with a process warning.
    */
   readonly minRoutersPerPair?: number;
+  /**
+   * With `owners`, the highest latency that a signal may declare, as a multiple of 0.001. Defaults to 60. The noise on a
+   * mean is proportional to its bound. Pass the same value to `SignalAccumulator`, or the latency is withheld.
+   */
+  readonly latencyBoundSeconds?: number;
+  /**
+   * With `owners`, the highest cost that a signal may declare, as a multiple of 1e-9. Defaults to 1e-4, at which the
+   * noise hides the cost of a cheap model. Pass the same value to `SignalAccumulator`, or the cost is withheld.
+   */
+  readonly costBoundUsdPerToken?: number;
   /** Defaults to the hash of a random name. */
   readonly clusterHash?: ClusterHash;
   /**
@@ -71,6 +81,8 @@ export interface SecureAggregationOptions {
   /** The source of randomness. Defaults to the operating system's CSPRNG. */
   readonly random?: RandomBytes;
 }
+
+export const BOUND_OPTIONS = ['latencyBoundSeconds', 'costBoundUsdPerToken'] as const;
 
 /** The parts of a fleet's policy, its routers' limits and its round plan that depend on the options. */
 export interface FleetSetup extends Pick<LocalFleetOptions, 'committee' | 'cluster' | 'policy' | 'limits'> {

@@ -1,6 +1,6 @@
 /** Explains to a router's owner what a round does with the router's signals. Reports never leave the router's node. */
 import { type RandomBytes } from '../ids';
-import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
+import { BOUNDED_MEASURES, CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures';
 import { type RequestSignal } from '../signal/request-signal';
 import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { isWatchKey } from '../signal/watch-keys';
@@ -38,6 +38,7 @@ export type SignalLayout = Pick<RoundLayout, 'keys' | 'fields' | 'max_requests_p
 
 const NAMES_SHOWN = 3;
 const MAX_NAME_LENGTH = 80;
+const MAX_DIGITS = 17;
 
 /** Lists the first few names. They are quoted, because they come from the signal. */
 export function formatNames(names: readonly string[]): string {
@@ -63,7 +64,23 @@ export function selectPairs(
   return { pairs: Object.fromEntries(selected.map((key) => [key, pairs[key]])), bounds };
 }
 
-const getBound = ({ bound_units: units, scale }: FieldSpec): number => Number((units / scale).toPrecision(3));
+/** Returns the shortest decimal that encodes as the field's bound, so that a signal can declare it. */
+function getBound({ bound_units: units, scale }: FieldSpec): number {
+  for (let digits = 1; digits < MAX_DIGITS; digits++) {
+    const bound = Number((units / scale).toPrecision(digits));
+    if (Math.round(bound * scale) === units) return bound;
+  }
+  return units / scale;
+}
+
+/** Names both bounds of every field for which the signals declare a higher bound than the fleet's. */
+function describeHighBounds(fields: readonly FieldSpec[], totals: SignalTotals): string[] {
+  return BOUNDED_MEASURES.flatMap(({ name, bound }) => {
+    const field = fields.find((candidate) => candidate.name === name);
+    if (!field || fitsBound(fields, name, totals) || sumPairs(totals, COUNT_NAMES[name].samples) === 0) return [];
+    return `its request_bounds.${bound.declared} is ${totals.bounds[name]}, but the fleet's bound is ${getBound(field)}`;
+  });
+}
 
 function describeDeclaration({ count, bound }: ContinuousMeasure, field: FieldSpec): string {
   const limit = bound && `request_bounds.${bound.declared} of at most ${getBound(field)}`;
@@ -94,10 +111,12 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
   if (withheld.length === 0) return;
   warnings.push({
     code: 'signal_fields_withheld',
-    detail:
+    detail: [
       `a signal does not bound the effect of one request on ${withheld.map(({ field }) => field).join(', ')}, so ` +
-      'these values are not sent; counts and success rates are sent, so a result reveals the volume of this router ' +
-      'if it alone omits these values',
+        'these values are not sent',
+      ...describeHighBounds(fields, listed),
+      'counts and success rates are sent, so a result reveals the volume of this router if it alone omits these values',
+    ].join('; '),
     action: `make the router send ${withheld.map(({ needs }) => needs).join('; ')}`,
   });
   if (withheld[0].field === 'avg_latency' && !countsLatencies(fields))
