@@ -3,6 +3,7 @@ export type {
   ModelEntry,
   NodeHandle,
   Preference,
+  Rates,
   RoutedModelOptions,
   RoutingCallOptions,
   RoutingMetadata,

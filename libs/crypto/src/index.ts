@@ -1,4 +1,5 @@
 export { type Hpke, type Sealed, type SealingSuite, sealingSuite } from './sealing';
+export { type AddressedMessage } from './sealing/hpke';
 export { generateIdentityKey, type IdentityKey, type MessageDomain, signMessage, verifyMessage } from './identity';
 export { type MerkleTree, merkleTree, verifyInclusion } from './transcript/merkle';
 export { type AtRest, atRest } from './at-rest';

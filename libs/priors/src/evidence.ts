@@ -121,7 +121,11 @@ export const noOwnStatistics: OwnStatistics = {
 const summariseValue = (value: number | undefined): Summary =>
   value === undefined ? NO_VALUES : { count: 1, sum: value, squares: value * value };
 
-type Outcome = Pick<RewardObservation, 'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens' | 'output_tokens'>;
+/** The fields of an observation that enter a node's own statistics. */
+export type RequestOutcome = Pick<
+  RewardObservation,
+  'success' | 'latency_s' | 'quality' | 'cost_usd' | 'tokens' | 'output_tokens'
+>;
 
 /** Prompts below 2^6 tokens share one size class, and so do those from 2^16 tokens. */
 const [MIN_SIZE_CLASS, MAX_SIZE_CLASS] = [5, 16];
@@ -130,11 +134,15 @@ const [MIN_SIZE_CLASS, MAX_SIZE_CLASS] = [5, 16];
 export const getSizeClass = (inputTokens: number): number =>
   inputTokens > 0 ? Math.min(MAX_SIZE_CLASS, Math.max(MIN_SIZE_CLASS, Math.floor(Math.log2(inputTokens)))) : 0;
 
-const summariseOutput = ({ success, tokens = 0, output_tokens: output }: Outcome): OwnStatistics['output_tokens'] =>
+const summariseOutput = ({
+  success,
+  tokens = 0,
+  output_tokens: output,
+}: RequestOutcome): OwnStatistics['output_tokens'] =>
   success && output ? { [getSizeClass(tokens - output)]: summariseValue(output) } : undefined;
 
 /** Returns the statistics of one request, which {@link addStatistics} can add up. */
-export const statisticsOf = (observation: Outcome): OwnStatistics => ({
+export const statisticsOf = (observation: RequestOutcome): OwnStatistics => ({
   count: 1,
   successes: Number(observation.success),
   latency: summariseValue(observation.latency_s),

@@ -1,7 +1,15 @@
-export { indexPriors, rank, type RankAnswer, type RankRequest, rankRequestSchema } from './rank';
+export {
+  indexPriors,
+  type ParsedRankRequest,
+  rank,
+  type RankAnswer,
+  type RankRequest,
+  rankRequestSchema,
+} from './rank';
 export { type KeyEvidence, priorOf } from './combine';
-export { type Prior, type PriorOptions, priorOptionsSchema } from './prior';
-export { addStatistics, noOwnStatistics, type OwnStatistics, statisticsOf } from './evidence';
+export { type Estimates, type Prior, type PriorOptions, priorOptionsSchema } from './prior';
+export { addStatistics, noOwnStatistics, type OwnStatistics, type RequestOutcome, statisticsOf } from './evidence';
+export { type PublishedPriors } from './trial/published-priors';
 export { type Exported, type PriorsPack, type TaskMapping, toLitellm, toSemanticRouter } from './pack';
 
 // @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.

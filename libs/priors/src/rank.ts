@@ -100,7 +100,9 @@ const UNKNOWN = {
   cost_usd_per_token: null,
 } as const;
 type Known = Pick<Prior, 'state' | 'success' | 'draw' | 'quality' | 'latency_s' | 'cost_usd_per_token'>;
-type Checked = z.output<typeof rankRequestSchema>;
+
+/** A request that `rankRequestSchema` has validated and completed with its defaults. */
+export type ParsedRankRequest = z.output<typeof rankRequestSchema>;
 
 /**
  * Scores the candidates for a task and sorts them, best first.
@@ -116,7 +118,7 @@ type Checked = z.output<typeof rankRequestSchema>;
  */
 export function rank(
   priors: { get(key: string): Estimates | undefined },
-  request: Checked,
+  request: ParsedRankRequest,
   random: Random,
 ): RankAnswer {
   const { task, candidates, weights, worth } = request;
@@ -148,12 +150,17 @@ export function rank(
   return { ranking, best, ...(request.taken === undefined ? {} : { agrees: request.taken === best }) };
 }
 
-function exploreRate(draw: Beta, moments: Moments, { exploration, deviations }: Checked, random: Random): number {
+function exploreRate(
+  draw: Beta,
+  moments: Moments,
+  { exploration, deviations }: ParsedRankRequest,
+  random: Random,
+): number {
   if (exploration === 'thompson') return sampleBeta(draw.alpha, draw.beta, random);
   return moments.mean + (exploration === 'upper_bound' ? deviations : 0) * moments.standard_deviation;
 }
 
-function getScoreInputs(model: string, prior: Known, request: Checked, random: Random) {
+function getScoreInputs(model: string, prior: Known, request: ParsedRankRequest, random: Random) {
   const { exploration, deviations } = request;
   const optimism = exploration === 'upper_bound' ? deviations : 0;
   const positive = (of: Known['latency_s']): number | null => {

@@ -9,7 +9,8 @@ export {
   parseRouterKeys,
   type RouterKeys,
 } from './local/party-keys';
-export { type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
+export { type LocalSignal, type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
+export type { SignalDeclarations, SignalReport, SignalWarning, WithheldField } from '@secagg/schema/internal';
 export {
   type AggregationOutcome,
   type CollectOutcome,
@@ -18,7 +19,7 @@ export {
 } from './local/aggregator-coordinator';
 export { type EncryptedRewardContribution } from './local/contribution-json';
 export { type CoordinatorConnection } from './local/coordinator-link';
-export { type AggregationMetrics, type FailureMetrics } from './local/metrics';
+export { type AggregationMetrics, type BudgetGauges, type FailureMetrics, type NodeMetrics } from './local/metrics';
 export { type SaveKeys } from './local/json';
 export { type PublishedResult } from './core/result/published-result';
 export { LocalVectorFleet, type LocalVectorFleetOptions, type LocalVectorResult } from './local/local-vector-fleet';

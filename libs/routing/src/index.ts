@@ -1,5 +1,7 @@
-export { type RoutingOptions, RoutingPipeline } from './pipeline';
+export { type Decision, type RoutingOptions, RoutingPipeline } from './pipeline';
+export { type Draw } from './decide/exploration';
 export {
+  type FleetAdvice,
   type RouteAnswer,
   type RouteRequest,
   routeRequestSchema,
@@ -9,7 +11,8 @@ export {
 export { type RoutingContext } from './decide/snapshot';
 export { type CallOutcome, type Silence } from './health/outcomes';
 export { type AnsweredTurn, type KeyedHash } from './conversation/affinity';
-export { UsageLedger } from './report/usage-ledger';
+export { type RoutedAnswer, UsageLedger } from './report/usage-ledger';
+export { type CandidateEstimate } from './report/usage-totals';
 export { type UsagePeriod, type UsageReport } from './report/usage-schemas';
 
 // @internal Earlier releases exported the names below, so they stay importable. Add new ones to internal.ts instead.

@@ -1,5 +1,6 @@
 /** The routing pipeline: take a snapshot of the state, apply the rules to it, and commit the decision. */
-import { drawTrial, type PublishedPriors, SCORED_SHARE } from '@secagg/priors/internal';
+import { type PublishedPriors } from '@secagg/priors';
+import { drawTrial, SCORED_SHARE } from '@secagg/priors/internal';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './conversation/affinity';
 import { SpendingCeiling } from './cost/ceiling';
 import { matchCandidateNames } from './decide/candidate-names';

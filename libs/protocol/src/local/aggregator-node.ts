@@ -50,7 +50,7 @@ export interface RoundSource {
 }
 
 /** A router's own signal. Only `reward_signals` is required. */
-type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
+export type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
 
 /** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
 const SEND_DELAY_MS = 250;

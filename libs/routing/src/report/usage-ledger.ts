@@ -35,7 +35,7 @@ export interface StoredUsage {
 }
 
 /** The parts of a routing answer that the ledger reads. */
-interface RoutedAnswer {
+export interface RoutedAnswer {
   /** The chosen model is first. */
   readonly ranking: readonly CandidateEstimate[];
   readonly score_requested?: boolean | undefined;

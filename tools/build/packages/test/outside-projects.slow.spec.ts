@@ -5,6 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ModuleKind, ScriptTarget, transpile } from 'typescript';
 import { readExample, wrapInFunction, libraries, workspace } from './examples';
+import { listHiddenTypes } from './hidden-types';
+
+const { listPublicExports } = jest.requireActual<{ listPublicExports: (file: string) => string[] }>(
+  '../../site/public-api.cjs',
+);
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-packages-'));
 const tarballs = join(directory, 'tarballs');
@@ -67,6 +72,12 @@ it.each([
 
 it('installs the secagg command', () => {
   expect(run(directory, 'npx', '--no', '--', 'secagg', '--help')).toContain('Usage: secagg');
+});
+
+it.each(libraries)('exports the types that the documented API of %s names', (library) => {
+  const declarations = join(directory, 'node_modules/@secagg', library, 'index.d.ts');
+  const documented = listPublicExports(join(workspace, 'libs', library, 'src/index.ts'));
+  expect(listHiddenTypes(declarations, documented)).toEqual([]);
 });
 
 it('compiles every example under strict TypeScript as ESM and CommonJS', () => {
