@@ -18,6 +18,7 @@ process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
 module.exports = {
   // The workspace is one Jest project, because each project would transform and resolve the shared libraries again.
   preset: './jest.preset.cjs',
+  globalSetup: '<rootDir>/tools/testing/global-setup.cjs',
   roots: ['<rootDir>/apps', '<rootDir>/e2e', '<rootDir>/libs', '<rootDir>/tools'],
   // The timeout is meant to catch hangs, so it is long enough for slow tests on a busy machine.
   testTimeout: 300_000,
