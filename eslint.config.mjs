@@ -3,6 +3,7 @@ import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { libraries as publishedLibraries } from './tools/build/published-libraries.mjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
 const featureLibraries = [
@@ -63,6 +64,7 @@ const boundaries = [
     sourceTag: 'lib:node-regressions',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:regressions'],
   },
+  { sourceTag: 'type:lib', onlyDependOnLibsWithTags: ['type:lib'] },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   {
     sourceTag: 'type:tool',
@@ -84,7 +86,7 @@ const testBoundaries = boundaries.map(({ sourceTag, onlyDependOnLibsWithTags }) 
   onlyDependOnLibsWithTags: [
     ...onlyDependOnLibsWithTags,
     'type:test-support',
-    ...(sourceTag.startsWith('lib:') ? [] : ['type:sandbox', 'type:testbed']),
+    ...(sourceTag.startsWith('lib:') || sourceTag === 'type:lib' ? [] : ['type:sandbox', 'type:testbed']),
   ],
 }));
 const moduleBoundaries = (depConstraints, allow = []) => [
@@ -335,7 +337,7 @@ export default tseslint.config(
   },
   {
     // A released export can never be removed, so entry points name each one.
-    files: ['{apps,libs,libs/internal}/*/src/{index,internal}.ts', 'libs/internal/journal/src/sqlite/index.ts'],
+    files: ['apps/library/src/index.ts', ...publishedLibraries.map((name) => `libs/${name}/src/{index,internal}.ts`)],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
       'max-lines': 'off',
