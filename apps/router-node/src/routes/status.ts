@@ -80,7 +80,7 @@ async function buildStatus({ router, participant, readiness, member, features }:
       ...router.reports.status(router.values.describeMissingCosts()),
       unverified_marks: held.unverifiedMarks,
       later_attempts: held.laterAttempts,
-      unknown_finish_reasons: held.unknownFinishReasons,
+      ...held.unknownNames,
     },
     values: router.values.status(),
     receipts_not_honoured: store.evidence.list().map(({ roundKey, receipt, hasMessage }) => ({

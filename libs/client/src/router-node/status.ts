@@ -221,6 +221,10 @@ export const routerNodeStatusSchema = z.looseObject({
       later_attempts: z.int().min(0).optional(),
       /** The calls with each finish reason that the node does not know. Reasons after the first 20 count as `(other)`. */
       unknown_finish_reasons: z.record(z.string(), z.int().min(0)).optional(),
+      /** Failed calls by the type of an error that the node could not classify. */
+      unknown_error_types: z.record(z.string(), z.int().min(0)).optional(),
+      /** Skipped calls that have a model and output tokens, by their unknown operation. */
+      unknown_operations: z.record(z.string(), z.int().min(0)).optional(),
       /** Human-readable notes on problems that an operator should check. */
       notes: z.array(z.string()),
     })

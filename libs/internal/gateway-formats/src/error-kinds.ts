@@ -2,8 +2,20 @@
  * Classifies the error of a failed call, for all ingest formats. The result depends only on that call's report. The
  * error message is only matched, never stored.
  */
+import {
+  CLIENT_GONE,
+  describesProviderFailure,
+  describesTimeout,
+  findRaisedReason,
+  findStatedCode,
+  findWordedStatus,
+  RATE_LIMIT,
+  unwrapMessage,
+} from './error-messages';
+import { asText } from './json-values';
 import { findErrorStatus } from './provider-codes';
 import { type SkipReason } from './rows';
+import { toIdentifier } from './unknown-names';
 
 type FailureCause = 'error' | 'rate_limit' | 'account' | 'not_found' | 'request';
 
@@ -19,42 +31,39 @@ export interface ErrorKind {
   readonly skip?: Extract<SkipReason, 'caller_failure' | 'client_gone' | 'rate_limit'> | undefined;
   /** How the call counts for the circuit breaker. Undefined if the error reveals nothing about the model. */
   readonly cause?: FailureCause;
+  /** The name under which the status shows the error. Present if it counts as a failure only because it is unknown. */
+  readonly unknownType?: string;
 }
 
 /** Providers put the reason first. The rest of a message may be a stack trace or a copy of the request. */
 const MAX_MESSAGE_LENGTH = 1000;
 
-const RATE_LIMIT = 429;
-/** The status that proxies log if the client closed the connection. */
-const CLIENT_GONE = 499;
+const TIMEOUT = 408;
 
 /** Maps the error names that provider-codes.ts lacks, such as those of gateways, to statuses. */
 const NAMED: readonly (readonly [RegExp, number])[] = [
   [/ratelimit|toomanyrequests|resourceexhausted|insufficientquota/, RATE_LIMIT],
-  [/clientdisconnect|clientclosed|cancell?ed|aborterror|generatorexit|keyboardinterrupt/, CLIENT_GONE],
+  [/clientdisconnect|clientclosed|cancell?(?:ed|ation)|aborterror|generatorexit|keyboardinterrupt/, CLIENT_GONE],
   [/contentpolicy|contentfilter|budgetexceeded|guardrail|blockedpii|invalidprompt|invalidimage/, 400],
   [/badrequest|invalidrequest|invalidargument|unsupportedparam|unprocessableentity|(?:payload|request)toolarge/, 400],
-  [/notfound/, 404],
+  [/requestrejected|schematoocomplex|featureunsupported/, 400],
+  [/modelquotaexceeded/, 402],
+  // `ENOTFOUND` is a failed DNS lookup.
+  [/(?<!^e)notfound/, 404],
   [/authenticationerror|unauthenticated|unauthorized|invalidapikey|permission(?:denied|error)|forbidden/, 401],
 ];
 
-/** OpenAI's and Anthropic's SDKs start a message with the status: `400 ...` in JavaScript, `Error code: 400` in Python. */
-const LEADING_STATUS = /^(?:[\w.]*Error: )?(?:Error code: )?([45]\d\d)(?: |$)/;
+/** The types of timeouts, broken connections and server errors. OpenAI's SDK for .NET reports no response as `0`. */
+const PROVIDER_FAILURE_TYPES: readonly RegExp[] = [
+  /time_?out|timed_?out|deadline_?exceeded/i,
+  /connect(?:ion)?(?:error|exception|reset|refused|closed|aborted)|serverdisconnected|prematureclose|socket/i,
+  /(?:remoteprotocol|protocol|read|write|network|brokenpipe|chunkedencoding|responsestreaming|net\.op)error/i,
+  /(?:io|httprequest|resourceaccess|webclientrequest)exception|incompleteread|^E(?:CONN|PIPE|NOTFOUND)|^0$/i,
+  /server_?error|internalserver|unavailable|overloaded|badgateway/i,
+];
 
-/** botocore has no class for an error in a stream, or for one that the service model omits. Its message names them. */
-const AWS_ERROR_NAME = /An error occurred \((\w+)\)/;
 /** Bedrock reports a failure of the model with the status 424. Other providers use it for the caller's own tools. */
 const BEDROCK_MODEL_ERROR = /BedrockException|Model(?:Stream)?ErrorException/i;
-
-/** Maps the error messages of SDKs and providers to statuses, for instrumentations that record only the message. */
-const WORDINGS: readonly (readonly [RegExp, number])[] = [
-  [/(?:request|operation) was aborted(?! due to timeout)|user aborted/i, CLIENT_GONE],
-  [/^rate limit|^too many requests|exceed\w* (?:the|your)\b.*\b(?:rate limit|quota)/i, RATE_LIMIT],
-  [/content management policy/i, 400],
-  [/^bad request|^(?:invalid|unsupported|unknown|missing required) (?:value|type|parameter|schema|request|')/i, 400],
-  [/^unauthorized|^forbidden|^(?:incorrect|invalid) (?:api key|x-api-key)/i, 401],
-  [/^not found|^the model .* does not exist/i, 404],
-];
 
 /** The prompt does not fit the model. A gateway may wrap this error in any status if it arrives inside a stream. */
 const OVERFLOW_ERRORS: readonly RegExp[] = [
@@ -76,22 +85,53 @@ const GOOGLE_RATE_LIMIT = /resource_?exhausted|gemini-api\/docs\/rate-limits/i;
 const RETIRED_MODEL_ERROR = /notfound|model_not_found|model_decommissioned|has been (decommissioned|deprecated)/i;
 
 export function classifyError(
-  { codes, message }: ReportedError,
+  error: ReportedError,
   { countRateLimits }: { readonly countRateLimits: boolean },
 ): ErrorKind {
-  const start = typeof message === 'string' ? message.trim().slice(0, MAX_MESSAGE_LENGTH) : '';
-  const names = codes.flatMap((code) => (typeof code === 'string' ? code.slice(0, MAX_MESSAGE_LENGTH) : []));
+  const { names, start } = readTexts(error);
   const text = [...names, start].join(' ');
-  const status = codes.map(parseStatus).find((found) => found !== undefined) ?? findStatusInMessage(start);
+  const message = unwrapMessage(start);
+  const status = findStatus(error.codes, names, message);
   if (status === CLIENT_GONE) return { skip: 'client_gone' };
   if (OVERFLOW_ERRORS.some((pattern) => pattern.test(text))) return { skip: 'caller_failure' };
   // The status is missing from some spans, and a gateway may replace it if the error arrives inside a stream.
   if (isAccountError(text) && !POLICY_ERROR.test(text)) return { skip: 'caller_failure', cause: 'account' };
+  if (status === undefined) return classifyWithoutStatus(names, message);
   // Timeouts and conflicts are the provider's failures.
-  if (status === undefined || status >= 500 || status === 408 || status === 409) return { cause: 'error' };
+  if (status >= 500 || status === TIMEOUT || status === 409) return { cause: 'error' };
   if (status === 424 && BEDROCK_MODEL_ERROR.test(text)) return { cause: 'error' };
   const skip = status !== RATE_LIMIT ? 'caller_failure' : countRateLimits ? undefined : 'rate_limit';
   return POLICY_ERROR.test(text) ? { skip } : { skip, cause: findRejectionCause(status, text) };
+}
+
+/** Returns the finish reason for which an SDK raised this error after a complete response. */
+export function findRaisedFinishReason(error: ReportedError): string | undefined {
+  const { names, start } = readTexts(error);
+  return findRaisedReason(unwrapMessage(start), names);
+}
+
+function readTexts({ codes, message }: ReportedError): { names: string[]; start: string } {
+  return {
+    names: codes.flatMap((code) => asText(code)?.slice(0, MAX_MESSAGE_LENGTH) ?? []),
+    start: typeof message === 'string' ? message.trim().slice(0, MAX_MESSAGE_LENGTH) : '',
+  };
+}
+
+function findStatus(codes: readonly unknown[], names: readonly string[], message: string): number | undefined {
+  const code = codes.find((candidate) => parseStatus(candidate) !== undefined);
+  const status = parseStatus(code);
+  // In .NET and JavaScript, a timeout can have the type of a cancellation.
+  const mayBeTimeout = status === undefined || (status === CLIENT_GONE && readHttpStatus(code) !== CLIENT_GONE);
+  if (mayBeTimeout && describesTimeout(message)) return TIMEOUT;
+  return status ?? parseStatus(findStatedCode(message, names)) ?? findWordedStatus(message);
+}
+
+function classifyWithoutStatus(names: readonly string[], message: string): ErrorKind {
+  const hasKnownType = PROVIDER_FAILURE_TYPES.some((pattern) => names.some((name) => pattern.test(name)));
+  if (hasKnownType || describesProviderFailure(message)) return { cause: 'error' };
+  // The class comes last among the codes.
+  const type = names.findLast((name) => Number.isNaN(readHttpStatus(name)));
+  return { cause: 'error', unknownType: toIdentifier(type) };
 }
 
 function isAccountError(text: string): boolean {
@@ -105,23 +145,17 @@ function findRejectionCause(status: number, text: string): FailureCause {
   return status === RATE_LIMIT ? 'rate_limit' : 'request';
 }
 
-/** Returns the error status that a code or a name stands for. A stream's status of 200 does not describe its error. */
 /** Reads a status that may include its reason phrase, such as `503 Service Unavailable`. */
 export function readHttpStatus(value: unknown): number {
   if (typeof value !== 'string') return typeof value === 'number' ? value : NaN;
   return Number(/^\s*(\d{3}) /.exec(value)?.[1] ?? value);
 }
 
+/** Returns the error status that a code or a name stands for. A stream's status of 200 does not describe its error. */
 function parseStatus(value: unknown): number | undefined {
   const number = readHttpStatus(value);
   if (number >= 400 && number < 600) return number;
   if (typeof value !== 'string') return undefined;
   const name = value.toLowerCase().replace(/[^a-z]/g, '');
   return findErrorStatus(value) ?? NAMED.find(([pattern]) => pattern.test(name))?.[1];
-}
-
-function findStatusInMessage(message: string): number | undefined {
-  const start = message.slice(0, 300);
-  const code = LEADING_STATUS.exec(start)?.[1] ?? AWS_ERROR_NAME.exec(start)?.[1];
-  return parseStatus(code) ?? WORDINGS.find(([pattern]) => pattern.test(start))?.[1];
 }

@@ -1,6 +1,6 @@
 /** Detects responses that no application could use, although the provider reported a success. */
 import { checkJsonStructure } from '@secagg/schema';
-import { asList, asObject, asText, type JsonObject } from './fields';
+import { asList, asNumber, asObject, asText, type JsonObject } from './fields';
 import { checkSyntax } from './json/json-syntax';
 import { type FinishVerdict, judgeFinishReasons } from './provider-codes';
 
@@ -39,6 +39,13 @@ export const setsOutputLimit = (parameters: JsonObject): boolean =>
   [parameters, ...Object.values(parameters)]
     .flatMap((fields) => Object.entries(asObject(fields) ?? {}))
     .some(([name, value]) => /^max.*tokens|^num_predict$/i.test(name) && value !== null);
+
+/** Recognises OpenAI's `n` and Gemini's candidate count. */
+export const setsSeveralChoices = (parameters: JsonObject | undefined): boolean =>
+  (asNumber(parameters?.n ?? parameters?.candidate_count ?? parameters?.candidateCount) ?? 1) > 1;
+
+/** A provider responds to a background call with such a status, before the outcome is known. */
+export const isUnfinished = (status: unknown): boolean => status === 'queued' || status === 'in_progress';
 
 /**
  * Returns true if no application could use the response, which is a failure despite the status 200.
@@ -83,6 +90,8 @@ function parseAnswers(response: unknown): Answer[] | undefined {
   const answers = Array.isArray(response) ? response : choices;
   // An empty list is inconclusive, because the logger may have omitted the answers.
   if (Array.isArray(answers)) return answers.length === 0 ? undefined : answers.map(parseAnswer);
+  // The steps of a Gemini interaction are absent from the log of a stream, so only its status is judged.
+  if (asObject(response)?.object === 'interaction') return [{ parts: [{}], finishReasons: [status] }];
   const parts = [output, content].find(Array.isArray) as unknown[] | undefined;
   return parts && [{ parts: parts.flatMap(parseParts), finishReasons: [stop, status, asObject(details)?.reason] }];
 }

@@ -101,7 +101,10 @@ it.each<[string, Record<string, unknown>, Record<string, unknown>]>([
     { success: false, cost_usd: undefined },
   ],
 ])('accepts %s', (_, change, expected) =>
-  expect(map(change)).toEqual({ ...map(), observation: { ...observation, ...expected } }),
+  expect({ ...map(change), unknownErrorType: undefined }).toEqual({
+    ...map(),
+    observation: { ...observation, ...expected },
+  }),
 );
 
 it.each<[string, Record<string, unknown>, string[]]>([

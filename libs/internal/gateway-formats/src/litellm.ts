@@ -1,7 +1,14 @@
 /** Maps LiteLLM's StandardLoggingPayload, or the reduced row that deploy/litellm sends, to an observation. */
 import { SecaggError } from '@secagg/schema';
 import { classifyError, type ReportedError } from './error-kinds';
-import { isUseless, listFinishReasons, type RequestExpectations, setsOutputLimit } from './failures';
+import {
+  isUnfinished,
+  isUseless,
+  listFinishReasons,
+  type RequestExpectations,
+  setsOutputLimit,
+  setsSeveralChoices,
+} from './failures';
 import {
   asList,
   asNumber,
@@ -15,12 +22,13 @@ import {
 } from './fields';
 import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
+import { isCallType, isPassThrough, nameUnknownOperation } from './operations';
 import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, type Row } from './rows';
 import { type FormatSettings } from './settings';
 import { epochSeconds } from './timestamps';
 import { readPayloadCost } from './token-usage';
-import { listUnknownReasons } from './unknown-reasons';
+import { listUnknownReasons } from './unknown-names';
 
 interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnMark'> {
   readonly names: Names;
@@ -36,15 +44,17 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnMark 
   const internal = findInternalCall(payload);
   if (internal) return { kind: 'skip', reason: internal };
   if (isTrue(payload.cache_hit)) return { kind: 'skip', reason: 'cache_hit' };
-  if (!isTextCall(payload) || isUnfinished(payload)) return { kind: 'skip', reason: 'call_type' };
+  if (!isTextCall(payload))
+    return { kind: 'skip', reason: 'call_type', unknownOperation: findUnknownCallType(payload) };
+  if (isUnfinished(asObject(payload.response)?.status)) return { kind: 'skip', reason: 'call_type' };
 
   const metadata = asObject(payload.metadata);
   const hook = asObject(payload.secagg);
   const isAnswered = readSuccess(payload.status);
   if (!isAnswered && isNeverSent(payload)) return { kind: 'skip', reason: 'never_sent' };
   const error = readError(payload);
-  const reason = error && classifyError(error, { countRateLimits }).skip;
-  if (reason) return { kind: 'skip', reason };
+  const errorKind = error && classifyError(error, { countRateLimits });
+  if (errorKind?.skip) return { kind: 'skip', reason: errorKind.skip };
   const success =
     !error && !FAILED_OUTCOMES.has(hook?.outcome) && !isUseless(payload.response, readExpectations(payload));
   const tokens = readTokens(payload);
@@ -62,7 +72,8 @@ export function mapPayload(value: unknown, { names, countRateLimits, hasOwnMark 
     ids: id === undefined ? undefined : idsOfLitellm(id, times, callId, readReturnedIds(hook)),
   });
   const attempt = callId === undefined ? undefined : { callId, ...times };
-  return { ...row, keyHash, attempt, unknownReasons: listUnknownReasons(listFinishReasons(payload.response)) };
+  const unknownReasons = listUnknownReasons(listFinishReasons(payload.response));
+  return { ...row, keyHash, attempt, unknownReasons, unknownErrorType: errorKind?.unknownType };
 }
 
 /** Returns the model and the task under which a call counts. */
@@ -97,9 +108,17 @@ function isTextCall(payload: JsonObject): boolean {
   return isPassThrough(type) && model !== 'unknown' && hasAnswered;
 }
 
-/** Background calls are logged when they are accepted, before their outcome is known. */
-const isUnfinished = ({ response }: JsonObject): boolean =>
-  ['queued', 'in_progress'].includes(asObject(response)?.status as string);
+/** Returns the unknown call type of a skipped row that has a model and output tokens. */
+function findUnknownCallType(payload: JsonObject): string | undefined {
+  const type = asText(payload.call_type);
+  const hasOutput = (asNumber(payload.completion_tokens) ?? 0) > 0;
+  const hasModel = (asText(payload.model_group) ?? asText(payload.model)) !== undefined;
+  return type !== undefined && hasOutput && hasModel ? nameUnknownOperation(type) : undefined;
+}
+
+/** Returns true if the call's output tokens are the sum of several choices, which the log of a stream merges. */
+export const hasSeveralAnswers = ({ response, model_parameters: parameters }: JsonObject): boolean =>
+  asList(asObject(response)?.choices).length > 1 || setsSeveralChoices(asObject(parameters));
 
 function readSuccess(status: unknown): boolean {
   if (status !== 'success' && status !== 'failure') throw invalid('status', 'must be success or failure');
@@ -185,25 +204,3 @@ function readTimes({ startTime, endTime }: JsonObject): CallTimes {
   if (end < start) throw invalid('endTime', 'is before startTime');
   return { start, end };
 }
-
-/** LiteLLM's call types that generate text. The asynchronous variants have the prefix `a`. */
-const TEXT_CALLS: ReadonlySet<string> = new Set([
-  'completion',
-  'text_completion',
-  'anthropic_messages',
-  'responses',
-  'generate_content',
-  'generate_content_stream',
-]);
-
-/** The call types of requests that the proxy forwards unchanged, which can be of any kind. */
-const PASS_THROUGH_CALLS: ReadonlySet<string> = new Set(['pass_through_endpoint', 'llm_passthrough_route']);
-
-const isOneOf = (types: ReadonlySet<string>) => (value: string) => {
-  // Older versions use a prefix, as in `litellm.completion`.
-  const type = value.toLowerCase().replace(/^litellm\./, '');
-  return types.has(type) || (type.startsWith('a') && types.has(type.slice(1)));
-};
-
-export const isCallType = isOneOf(TEXT_CALLS);
-export const isPassThrough = isOneOf(PASS_THROUGH_CALLS);

@@ -8,7 +8,7 @@ import { createNames } from './names';
 import { Evaluations } from './otlp/evaluations';
 import { mapSpan } from './otlp/gen-ai';
 import { type Row } from './rows';
-import { listUnknownReasons, UnknownReasonCounts } from './unknown-reasons';
+import { listUnknownReasons, UnknownNames } from './unknown-names';
 
 const settings = {
   names: createNames(createAliases(NO_ALIASES), { defaultTask: 'general', foundTasks: [] }, () => true),
@@ -144,10 +144,10 @@ it("skips a cache hit in LiteLLM's second span format", () => {
 
 describe('the counts of unknown finish reasons', () => {
   it('combine all reasons after the first twenty', () => {
-    const unknown = new UnknownReasonCounts();
-    for (let i = 0; i < 30; i++) unknown.add(listUnknownReasons([`reason-${i}`, 'reason-0', 'stop']));
-    expect(Object.keys(unknown.counts)).toHaveLength(21);
-    expect(unknown.counts).toMatchObject({ 'reason-0': 30, 'reason-19': 1, '(other)': 10 });
+    const unknown = new UnknownNames();
+    for (let i = 0; i < 30; i++) unknown.add(toSpanRow({ [REASONS]: `["reason-${i}", "reason-0", "stop"]` }));
+    expect(Object.keys(unknown.counts.unknown_finish_reasons)).toHaveLength(21);
+    expect(unknown.counts.unknown_finish_reasons).toMatchObject({ 'reason-0': 30, 'reason-19': 1, '(other)': 10 });
   });
 
   it('have short, printable names for any input', () => {

@@ -148,6 +148,11 @@ const PROVIDER_CODES: Readonly<Record<string, ProviderCodes>> = {
       unexpected_tool_call: 'failed',
       too_many_tool_calls: 'failed',
       no_image: 'failed',
+      // The statuses of an interaction that OpenAI's Responses API lacks.
+      requires_action: 'neutral',
+      idle: 'neutral',
+      budget_exceeded: 'limit',
+      requires_continuation: 'limit',
       missing_thought_signature: 400,
       // Google has limited or disabled the account.
       pup_limited_disabled: 403,
@@ -206,6 +211,11 @@ const PROVIDER_CODES: Readonly<Record<string, ProviderCodes>> = {
   // OpenTelemetry's conventions and the Vercel AI SDK translate the providers' reasons, and add these.
   conventions: {
     finishReasons: { tool_call: 'neutral', unknown: 'neutral', error: 'failed', interrupted: 'failed' },
+    errors: {},
+  },
+  // The SDKs for .NET export the names of their enumerations, and Semantic Kernel has a placeholder.
+  dotnet: {
+    finishReasons: { toolcalls: 'neutral', functioncall: 'neutral', contentfilter: 'cut', 'n/a': 'neutral' },
     errors: {},
   },
 };

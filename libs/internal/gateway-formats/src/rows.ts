@@ -37,11 +37,21 @@ export interface ObservationRow {
   readonly dropped?: readonly OptionalValue[];
   /** The finish reasons that the node does not know. Only the status uses them. */
   readonly unknownReasons?: readonly string[] | undefined;
+  /** The type of an error that the node could not classify. Only the status uses it. */
+  readonly unknownErrorType?: string | undefined;
   readonly taskOrigin?: TaskOrigin;
   /** True if only the mark of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
   readonly hasUnverifiedMark?: boolean;
-  /** The login that made the call, and its token counts, which are 0 if unknown. Rounds use only the output tokens. */
-  readonly call?: { readonly caller?: string | undefined; readonly usage?: TokenUsage | undefined };
+  readonly call?: ReportedUsage;
+}
+
+export interface ReportedUsage {
+  /** The login that made the call. */
+  readonly caller?: string | undefined;
+  /** The counts are 0 if unknown. Rounds use only the output tokens. */
+  readonly usage?: TokenUsage | undefined;
+  /** True if the output is the sum of several answers, which the model generated in parallel. */
+  readonly hasSeveralChoices?: boolean;
 }
 
 /** A quality score that was reported separately from its request. */
@@ -82,6 +92,8 @@ export interface SkippedRow {
   readonly reason: SkipReason;
   /** Present if the reason also applies to the call's earlier attempts, which were reported without a cause. */
   readonly withdraws?: CallAttempt;
+  /** The operation of a call that has a model and output tokens, if the node does not know it. */
+  readonly unknownOperation?: string | undefined;
 }
 
 export type Row = IncomingRow | SkippedRow;

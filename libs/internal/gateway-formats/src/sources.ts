@@ -1,14 +1,14 @@
 /** Selects how a streamed body is split into reports, and how each report becomes rows. */
 import { readPayloadCaller, readSpanCaller } from './caller';
-import { asList, type JsonObject } from './fields';
+import { asObject, type JsonObject } from './fields';
 import { jsonReader, type NextTurn, type RowReader } from './json/json-rows';
 import { buildInFull } from './json/value-limit';
-import { mapPayload } from './litellm';
+import { hasSeveralAnswers, mapPayload } from './litellm';
 import { type Names } from './names';
-import { readSpanUsage } from './otlp/conventions';
-import { LOGS, readAttributes, type Signal, TRACES } from './otlp/format';
+import { type Attributes, LOGS, readAttributes, type Signal, TRACES } from './otlp/format';
 import { type GenAiSettings, mapLogRecord, mapSpan } from './otlp/gen-ai';
 import { withSpanContext } from './otlp/span-context';
+import { hasSeveralChoices, readSpanUsage } from './otlp/span-usage';
 import { addPayloadRankingId, addSpanRankingId } from './reported-ranking';
 import { mapScore, type Row } from './rows';
 import { readServedModel, readSpanModels } from './served-model';
@@ -25,8 +25,11 @@ export interface BodyFormat {
 /** A mapper throws a SecaggError if its report is invalid. */
 export const MAPPERS: Record<ReportSource, (value: unknown, settings: GenAiSettings) => Row | readonly Row[]> = {
   litellm: (value, settings) => completePayloadRow(mapPayload(value, settings), value as JsonObject, settings.names),
-  traces: (value, settings) =>
-    mapSpan(value, settings).map((row) => completeSpanRow(row, value as JsonObject, settings.names)),
+  traces: (value, settings) => {
+    const attributes = readAttributes(asObject(value)?.attributes);
+    const rows = mapSpan(value, settings, attributes);
+    return rows.map((row) => completeSpanRow(row, value as JsonObject, attributes, settings.names));
+  },
   logs: mapLogRecord,
   scores: mapScore,
 };
@@ -35,14 +38,21 @@ function completePayloadRow(row: Row, payload: JsonObject, { aliases }: Names): 
   if (row.kind !== 'observation') return row;
   // Comparisons read the request only after a random draw, which must not decide whether the row is rejected.
   for (const part of [payload.messages, payload.model_parameters]) buildInFull(part);
-  const call = { caller: readPayloadCaller(payload), usage: readPayloadUsage(payload) };
+  const call = {
+    caller: readPayloadCaller(payload),
+    usage: readPayloadUsage(payload),
+    hasSeveralChoices: hasSeveralAnswers(payload),
+  };
   return addPayloadRankingId({ ...row, call, servedModel: readServedModel(payload, aliases) }, payload);
 }
 
-function completeSpanRow(row: Row, span: JsonObject, { aliases }: Names): Row {
+function completeSpanRow(row: Row, span: JsonObject, attributes: Attributes, { aliases }: Names): Row {
   if (row.kind !== 'observation') return row;
-  const attributes = readAttributes(asList(span.attributes));
-  const call = { caller: readSpanCaller(span), usage: readSpanUsage(attributes) };
+  const call = {
+    caller: readSpanCaller(span),
+    usage: readSpanUsage(attributes),
+    hasSeveralChoices: hasSeveralChoices(attributes),
+  };
   return addSpanRankingId({ ...row, call, ...readSpanModels(attributes, aliases) }, span);
 }
 

@@ -1,5 +1,5 @@
 import { uniform } from '@secagg/test-support/random';
-import { readSpanUsage } from './otlp/conventions';
+import { readSpanUsage } from './otlp/span-usage';
 import { readObservationUsage, readPayloadUsage, toTokenUsage } from './token-usage';
 
 /** The call also has 20 tokens of reasoning. */
@@ -41,7 +41,12 @@ it.each([
   ['does not add the cache for other providers', 'openai.chat', 700, 700],
   ['reports no usage if the counts contradict the convention', 'other', 200, 0],
 ])('%s', (_, provider, reported, input) => {
-  const span = { 'ai.model.provider': provider, 'ai.usage.inputTokens': reported, 'ai.usage.cachedInputTokens': 300 };
+  const span = {
+    'ai.operationId': 'ai.generateText.doGenerate',
+    'ai.model.provider': provider,
+    'ai.usage.inputTokens': reported,
+    'ai.usage.cachedInputTokens': 300,
+  };
   expect(readSpanUsage(new Map(Object.entries(span))).input).toBe(input);
 });
 

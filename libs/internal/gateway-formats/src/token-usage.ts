@@ -3,6 +3,7 @@ import { type TokenUsage } from '@secagg/priors/internal';
 import { type RewardObservation } from '@secagg/schema';
 import { countOutputTokens } from '@secagg/schema/internal';
 import { asNumber, asObject, type JsonObject } from './json-values';
+import { type ReportedUsage } from './rows';
 
 type ReportedTokens = Partial<Record<keyof TokenUsage | 'reasoning' | 'total', unknown>>;
 
@@ -80,8 +81,14 @@ export function readObservationUsage(observation: RewardObservation): TokenUsage
   return toTokenUsage({ input: tokens - output, output, cacheRead, cacheWrite });
 }
 
+/** Returns the number of tokens in a call's answer, or undefined if the call has several answers. */
+export const readAnswerLength = (call: ReportedUsage | undefined): number | undefined =>
+  call?.hasSeveralChoices ? undefined : call?.usage?.output;
+
 /** Adds the length of the answer, from which a round derives the speed. A plain observation states its own. */
-export const addOutputTokens = (observation: RewardObservation, usage: TokenUsage | undefined): RewardObservation =>
-  usage?.output && observation.output_tokens === undefined
-    ? { ...observation, output_tokens: Math.round(usage.output) }
+export function addOutputTokens(observation: RewardObservation, call: ReportedUsage | undefined): RewardObservation {
+  const length = readAnswerLength(call);
+  return length && observation.output_tokens === undefined
+    ? { ...observation, output_tokens: Math.round(length) }
     : observation;
+}

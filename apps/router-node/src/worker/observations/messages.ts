@@ -3,6 +3,7 @@ import { type IngestAnswer, type NameReport } from '@secagg/client';
 import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { type BodyFormat } from '@secagg/gateway-formats/sources';
+import { type UnknownNameCounts } from '@secagg/gateway-formats/unknown-names';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { type SerializedError } from '@secagg/host';
 import { type Condition } from '@secagg/conditions';
@@ -50,8 +51,8 @@ export interface StoreStatus {
   readonly unverifiedMarks: number;
   /** The number of retries and fallbacks that have stayed out of rounds since startup. */
   readonly laterAttempts: number;
-  /** The calls since start-up that had each unknown finish reason. */
-  readonly unknownFinishReasons: Record<string, number>;
+  /** The calls since start-up that had each unknown finish reason, error type or operation. */
+  readonly unknownNames: UnknownNameCounts;
   /** The number of observations that expired before a round used them, counted from startup. */
   readonly expired: number;
   /** The part of `expired` whose model–task pairs were not in the catalogue. */

@@ -97,7 +97,10 @@ export class ObservationService {
       {
         acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)),
         withdraw: (attempts) => this.flush(this.intake.withdraw(attempts)),
-        readReport: (report) => tables.pairDraws.read(report),
+        readReport: (report) => {
+          if (report.row.kind === 'skip') this.intake.rows.unknownNames.add(report.row);
+          tables.pairDraws.read(report);
+        },
       },
       tables.features,
     );
@@ -299,7 +302,7 @@ export class ObservationService {
         unlistedSkipped: this.intake.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
         unverifiedMarks: this.intake.rows.unverifiedMarks,
         laterAttempts: this.intake.rows.laterAttempts,
-        unknownFinishReasons: this.intake.rows.unknownReasons.counts,
+        unknownNames: this.intake.rows.unknownNames.counts,
         expired: this.expired + this.tables.periods.expiredSinceStart,
         unlistedExpired: this.unlistedExpired + this.tables.periods.unlistedSinceStart,
         expiry: this.tables.periods.describeExpiry(),

@@ -10,8 +10,8 @@ import {
   type ObservationRow as ReportedRow,
   type RowOutcome,
 } from '@secagg/gateway-formats/rows';
-import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
-import { UnknownReasonCounts } from '@secagg/gateway-formats/unknown-reasons';
+import { addOutputTokens, readAnswerLength } from '@secagg/gateway-formats/token-usage';
+import { UnknownNames } from '@secagg/gateway-formats/unknown-names';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
@@ -45,7 +45,7 @@ export class RowAdder {
   unlistedSkipped = 0;
   unverifiedMarks = 0;
   laterAttempts = 0;
-  readonly unknownReasons = new UnknownReasonCounts();
+  readonly unknownNames = new UnknownNames();
   readonly misnamed = new MisnamedModels();
   /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
   private cachedCounts: { listed: number; unlisted: number } | undefined;
@@ -106,12 +106,12 @@ export class RowAdder {
       }
       const key = signalKey(row.observation.model, row.observation.task);
       if (isWatchKey(key)) return 'reserved_name';
-      this.unknownReasons.add(row.unknownReasons);
+      this.unknownNames.add(row);
       this.misnamed.note(row, this.tables.buckets.matcher, nowMs);
       const earlyScore = ids && requests.takeScore(ids);
       const observation = earlyScore === undefined ? row.observation : { quality: earlyScore, ...row.observation };
       const caller = hashCaller(row.call?.caller ?? observation.requester);
-      added.push({ id: ids && id, key, caller, observation, outputTokens: row.call?.usage?.output });
+      added.push({ id: ids && id, key, caller, observation, outputTokens: readAnswerLength(row.call) });
 
       const isRouted = observation.ranking_id !== undefined;
       const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
@@ -132,7 +132,7 @@ export class RowAdder {
         ? reservoir.admits(servedKey ?? key, draw)
         : waiting.unlisted < this.limits.maxUnlistedObservations;
       if (isStored) {
-        const stored = { ...observations.rowOf(addOutputTokens(observation, row.call?.usage), draw), ...served };
+        const stored = { ...observations.rowOf(addOutputTokens(observation, row.call), draw), ...served };
         unwritten.push(ids ? { ...stored, caller } : stored);
         if (isListed) sampled.push(stored);
         else waiting.unlisted += 1;
@@ -187,10 +187,7 @@ export class RowAdder {
     const draw = isCompared || periods.isStale(endedAtMs, this.now()) ? undefined : this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
     if (!earlier) return;
-    const row = observations.rowOf(
-      { ...addOutputTokens(observation, report.call?.usage), quality: earlier.before },
-      draw,
-    );
+    const row = observations.rowOf({ ...addOutputTokens(observation, report.call), quality: earlier.before }, draw);
     requests.move(
       id,
       observations.add([{ ...row, ...readServedColumns(report), caller: earlier.caller }], earlier.receivedAtMs),

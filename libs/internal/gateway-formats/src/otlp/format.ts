@@ -1,4 +1,5 @@
 /** Describes the structure of OTLP export requests and reads the attributes of their items. */
+import { hash } from 'node:crypto';
 import { parseEmbeddedJson } from '../json/embedded-json';
 import { defer, isDeferred, ValueBudget } from '../json/value-limit';
 import { asList, asObject, asText, createObject } from '../json-values';
@@ -115,10 +116,18 @@ export function parseStructure(attributes: Attributes, value: unknown, name: str
   return parseEmbeddedJson(value, `the attribute ${name}`, getBudget(attributes));
 }
 
-/** Returns the id in lower-case hexadecimal, or undefined if it is missing or all zeros. */
+const HEX_ID = /^[0-9a-f]{16}([0-9a-f]{16})?$/i;
+const BASE64_ID = /^(?:[\w+/-]{11}=?|[\w+/-]{22}(?:==)?)$/;
+/** A shorter value is a placeholder such as `None`. */
+const MIN_ID_LENGTH = 8;
+
+/**
+ * Returns the id in lower-case hexadecimal, or undefined if it is missing or all zeros. Some exporters violate OTLP
+ * with Base64 or another form. Their ids are still needed to recognise a span that is sent again.
+ */
 export function hexId(value: unknown): string | undefined {
   const text = value instanceof Uint8Array ? Buffer.from(value).toString('hex') : value;
-  return typeof text === 'string' && /^[0-9a-f]{16}([0-9a-f]{16})?$/i.test(text) && !/^0+$/.test(text)
-    ? text.toLowerCase()
-    : undefined;
+  if (typeof text !== 'string' || text.length < MIN_ID_LENGTH || /^[0-]+$/.test(text)) return undefined;
+  if (HEX_ID.test(text)) return text.toLowerCase();
+  return BASE64_ID.test(text) ? hexId(Buffer.from(text, 'base64')) : hash('sha256', text).slice(0, 32);
 }

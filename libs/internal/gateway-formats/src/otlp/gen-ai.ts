@@ -4,12 +4,15 @@ import { type Names } from '../names';
 import { type CallTimes, idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId } from '../rows';
 import { readRequestedModel } from '../served-model';
 import { type FormatSettings } from '../settings';
-import { isFromAi7, isModelCall, NAMES, readUsage, withMetadataPrefixes } from './conventions';
+import { NAMES, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
 import { type Attributes, findScalar, hexId, readAttributes } from './format';
-import { readAttempt } from './span-attempt';
+import { findSpanRules } from './instrumentations';
 import { readPrompt } from './span-content';
-import { judgeSpan, readFailure } from './span-outcome';
+import { readFailure } from './span-ending';
+import { findUnknownOperation, isModelCall } from './span-operation';
+import { judgeSpan } from './span-outcome';
+import { readUsage } from './span-usage';
 
 export interface GenAiSettings extends Pick<
   FormatSettings,
@@ -21,21 +24,25 @@ export interface GenAiSettings extends Pick<
 
 /**
  * Maps a span and the scores in its events.
+ * @param attributes the span's attributes, if the caller has already read them
  * @throws SecaggError `invalid` if a model call lacks a required field, or `too_large` if it is nested too deeply
  */
-export function mapSpan(value: unknown, settings: GenAiSettings): Row[] {
+export function mapSpan(
+  value: unknown,
+  settings: GenAiSettings,
+  attributes: Attributes = readAttributes(asObject(value)?.attributes),
+): Row[] {
   const span = asObject(value);
   if (!span) throw invalid('', 'must be an object');
   const { evaluations } = settings;
-  const attributes = readAttributes(span.attributes);
   const scores = asList(span.events)
     .filter((event) => asObject(event)?.name === EVALUATION)
     .map((event) => readAttributes(asObject(event)?.attributes));
-  if (!isModelCall(attributes)) {
+  if (!isModelCall(span, attributes)) {
     // An evaluation's span is a child of the span that it scores.
     const of = toSpanId(span.traceId, span.parentSpanId);
     return scores.length === 0
-      ? [{ kind: 'skip', reason: 'no_model_call' }]
+      ? [{ kind: 'skip', reason: 'no_model_call', unknownOperation: findUnknownOperation(attributes) }]
       : scores.map((score) => scoreRow(score, of, evaluations));
   }
   return [observationRow(span, attributes, evaluations.readLast(scores), settings)];
@@ -65,13 +72,15 @@ function observationRow(
   const usage = readUsage(attributes);
   const outcome = judgeSpan(span, attributes, usage, settings);
   if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
-  const { success, unknownReasons } = outcome;
+  const { success, unknownReasons, unknownErrorType } = outcome;
   const { tokens, costUsd: cost } = usage;
   const model = asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes) ?? null;
   const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
   const id = toSpanId(span.traceId, span.spanId);
   const response = asText(attributes.get('gen_ai.response.id'));
   const times = readTimes(span);
+  const rules = findSpanRules(attributes);
+  const parent = rules.isEarlierAttempt?.(attributes) ? undefined : hexId(span.parentSpanId);
   const row = callRow({
     name: names.of(model, task, { messages: readPrompt(attributes) }),
     success,
@@ -79,16 +88,16 @@ function observationRow(
     requester: readRequester(attributes, settings),
     // Exporters report a cost of 0 if they do not know the price.
     given: { quality, cost_usd: cost === 0 && tokens ? undefined : cost, tokens },
-    ids: id && idsOfSpan({ trace: id[0], span: id[1], parent: hexId(span.parentSpanId), response }, times),
+    ids: id && idsOfSpan({ trace: id[0], span: id[1], parent, response }, times),
   });
-  return { ...row, unknownReasons, attempt: readAttempt(span, attributes, times) };
+  return { ...row, unknownReasons, unknownErrorType, attempt: rules.readAttempt?.(span, attributes, times) };
 }
 
-/** `ai` 7 records the cause of an error only on a call's last attempt. */
 function skipSpan(span: JsonObject, attributes: Attributes, reason: SkipReason): SkippedRow {
-  if (!isFromAi7(attributes) || (reason !== 'caller_failure' && reason !== 'rate_limit'))
+  const rules = findSpanRules(attributes);
+  if (!rules.recordsOnlyLastCause || (reason !== 'caller_failure' && reason !== 'rate_limit'))
     return { kind: 'skip', reason };
-  return { kind: 'skip', reason, withdraws: readAttempt(span, attributes, readTimes(span)) };
+  return { kind: 'skip', reason, withdraws: rules.readAttempt?.(span, attributes, readTimes(span)) };
 }
 
 function readRequester(attributes: Attributes, { requesterAttribute }: GenAiSettings): string | undefined {

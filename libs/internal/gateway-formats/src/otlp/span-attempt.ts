@@ -1,27 +1,29 @@
-/**
- * Identifies the spans that the Vercel AI SDK exports for the attempts of one step.
- *
- * A shared parent span is not enough to link attempts, because in `ai` 6 the siblings include all steps of a tool loop.
- */
+/** The ways in which instrumentations connect the spans of one call's retries and fallbacks. */
 import { hash } from 'node:crypto';
 import { type JsonObject } from '../fields';
 import { type CallAttempt, type CallTimes } from '../rows';
-import { isFromAi7 } from './conventions';
 import { type Attributes, hexId, readStructure } from './format';
-import { hasError } from './span-outcome';
+import { hasError } from './span-ending';
 
-const PROMPT = 'ai.prompt.messages';
+/** Links the children of one span. */
+export const linkByParent = (span: JsonObject, times: CallTimes): CallAttempt | undefined =>
+  toAttempt(span.traceId, span.parentSpanId, times);
 
-/** Returns undefined for other instrumentations, because their sibling spans are separate calls. */
-export function readAttempt(span: JsonObject, attributes: Attributes, times: CallTimes): CallAttempt | undefined {
-  const hasStepSpan = isFromAi7(attributes);
-  if (!hasStepSpan && !attributes.has('ai.operationId')) return undefined;
-  const [trace, parent] = [hexId(span.traceId), hexId(span.parentSpanId)];
-  if (trace === undefined || parent === undefined) return undefined;
-  const callId = `${trace}/${parent}`;
-  if (hasStepSpan) return { callId, ...times };
-  // Before `ai` 7, all steps have the same parent. Their prompts differ, unless they were omitted or truncated.
-  const prompt = readStructure(attributes, PROMPT);
-  if (!Array.isArray(prompt)) return { callId, ...times, sequence: hasError(span, attributes) ? 'error' : 'answer' };
-  return { callId: `${callId}/${hash('sha256', JSON.stringify(prompt))}`, ...times };
+/** Links a span to those of its children that use {@link linkByParent}. */
+export const linkToOwnChildren = (span: JsonObject, times: CallTimes): CallAttempt | undefined =>
+  toAttempt(span.traceId, span.spanId, times);
+
+/** Before `ai` 7, all steps of a tool loop have the same parent. Their prompts differ, unless omitted or truncated. */
+export function linkByPrompt(span: JsonObject, attributes: Attributes, times: CallTimes): CallAttempt | undefined {
+  const attempt = linkByParent(span, times);
+  if (!attempt) return undefined;
+  const prompt = readStructure(attributes, 'ai.prompt.messages');
+  if (!Array.isArray(prompt)) return { ...attempt, sequence: hasError(span, attributes) ? 'error' : 'answer' };
+  return { ...attempt, callId: `${attempt.callId}/${hash('sha256', JSON.stringify(prompt))}` };
+}
+
+function toAttempt(traceId: unknown, spanId: unknown, times: CallTimes): CallAttempt | undefined {
+  const trace = hexId(traceId);
+  const span = hexId(spanId);
+  return trace === undefined || span === undefined ? undefined : { callId: `${trace}/${span}`, ...times };
 }

@@ -1,6 +1,6 @@
 /** Reads the prompt, the offered tools and the answer of a span, if the exporter is configured to send them. */
-import { type RequestExpectations, setsOutputLimit } from '../failures';
-import { asList, asObject, asText, type JsonObject } from '../fields';
+import { type RequestExpectations, setsOutputLimit, setsSeveralChoices } from '../failures';
+import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { readFlattenedList } from './flattened-lists';
 import { type Attributes, parseStructure, readStructure } from './format';
 
@@ -26,11 +26,20 @@ export function readAnswer(attributes: Attributes): unknown {
   );
 }
 
-export function readRequestExpectations(attributes: Attributes): RequestExpectations {
-  const parameters = asObject(
+/** Returns the request's parameters as OpenInference and Langfuse record them. */
+const readParameters = (attributes: Attributes): JsonObject | undefined =>
+  asObject(
     readStructure(attributes, 'llm.invocation_parameters') ??
       readStructure(attributes, 'langfuse.observation.model.parameters'),
   );
+
+export const requestsBackground = (attributes: Attributes): boolean => isTrue(readParameters(attributes)?.background);
+
+export const requestsSeveralChoices = (attributes: Attributes): boolean =>
+  (asNumber(attributes.get('gen_ai.request.choice.count')) ?? 1) > 1 || setsSeveralChoices(readParameters(attributes));
+
+export function readRequestExpectations(attributes: Attributes): RequestExpectations {
+  const parameters = readParameters(attributes);
   const format = asText(asObject(parameters?.response_format)?.type);
   const toolLists = [
     readFlattenedList(attributes, 'llm.tools.').map(({ tool }) =>

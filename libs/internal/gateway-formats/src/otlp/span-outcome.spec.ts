@@ -1,6 +1,6 @@
-import { readUsage } from './conventions';
 import { readAttributes } from './format';
 import { judgeSpan } from './span-outcome';
+import { readUsage } from './span-usage';
 
 const toKeyValues = (values: object): object[] =>
   Object.entries(values).map(([key, value]) => ({ key, value: toAnyValue(value) }));

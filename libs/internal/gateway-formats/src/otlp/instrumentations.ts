@@ -1,0 +1,164 @@
+/**
+ * Declares how the spans of each instrumentation differ from the conventions. To add one, see docs/design/changes.md,
+ * "Add a source of spans". Every rule reads only one span, so that no request changes how another is counted.
+ */
+import { asObject, asText, type JsonObject } from '../fields';
+import { type CallAttempt, type CallTimes } from '../rows';
+import { AI_SDK_SCOPE, NAMES, readReasoningTokens, SCOPE_ATTRIBUTE, type Usage } from './conventions';
+import { type Attributes, findScalar } from './format';
+import { linkByParent, linkByPrompt, linkToOwnChildren } from './span-attempt';
+import { readErrorType, readFinishReasons } from './span-ending';
+
+export interface CallSpan {
+  readonly span: JsonObject;
+  readonly attributes: Attributes;
+  readonly usage: Usage;
+}
+
+export interface Instrumentation {
+  /** The names of its tracers. If absent, `matches` alone identifies its spans. */
+  readonly scopes?: readonly string[];
+  readonly matches?: (attributes: Attributes) => boolean;
+  /** Its own names for operations that generate text. They are accepted from any tracer. */
+  readonly operations?: readonly string[];
+  /** Returns true for a span that looks like a model call, but is not one. */
+  readonly isAuxiliary?: (span: JsonObject, attributes: Attributes) => boolean;
+  /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */
+  readonly isStopped?: (call: CallSpan) => boolean;
+  /** Returns true if such a call was not stopped, but accepted for the background. */
+  readonly isQueued?: (call: CallSpan) => boolean;
+  /** Returns true if a call without an error broke off. */
+  readonly isBroken?: (call: CallSpan, finishReasons: readonly unknown[]) => boolean;
+  /** Returns true if the token counts show an empty answer. */
+  readonly isEmpty?: (call: CallSpan) => boolean;
+  /** Returns true if the input count omits cached tokens. The counts themselves cannot show this. */
+  readonly excludesCache?: (attributes: Attributes) => boolean;
+  /** True if the output count omits reasoning tokens. */
+  readonly excludesReasoning?: boolean;
+  /** True if it records the number of choices, so that several finish reasons can belong to the steps of one answer. */
+  readonly recordsChoiceCount?: boolean;
+  /** Links the spans of a call's retries and fallbacks. Otherwise, sibling spans are separate calls. */
+  readonly readAttempt?: (span: JsonObject, attributes: Attributes, times: CallTimes) => CallAttempt | undefined;
+  /** Returns true for an attempt whose parent span describes a later attempt, and not the same one. */
+  readonly isEarlierAttempt?: (attributes: Attributes) => boolean;
+  /** True if only a call's last attempt has the cause of its error. */
+  readonly recordsOnlyLastCause?: boolean;
+}
+
+const STATUS_OK: readonly unknown[] = [1, 'STATUS_CODE_OK'];
+const GEMINI_SCOPE = 'opentelemetry.instrumentation.google_genai';
+const INTERACTION = 'interactions.create';
+const PYDANTIC_ATTEMPT = 'pydantic_ai.model_request.attempt';
+
+const isStream = ({ attributes }: CallSpan): boolean => attributes.get('gen_ai.request.stream') === true;
+const lacksOutput = ({ usage }: CallSpan): boolean => usage.output === undefined;
+const lacksUsage = ({ usage }: CallSpan): boolean => !usage.input && !usage.output;
+
+/** The first entry that matches a span applies. */
+const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
+  // `LegacyOpenTelemetry` in `ai` 7 also exports these spans, whatever its tracer is called.
+  'Vercel AI SDK 5 and 6': {
+    matches: (attributes) => attributes.has('ai.operationId'),
+    // The reason `other` is also used for any unknown reason, but then the span has usage.
+    isBroken: (call, finishReasons) =>
+      finishReasons.includes('other') &&
+      asText(call.attributes.get('ai.operationId'))?.endsWith('.doStream') === true &&
+      lacksOutput(call),
+    // Version 5 copies Anthropic's counts. Later versions have `inputTokenDetails`.
+    excludesCache: (attributes) =>
+      attributes.has('ai.usage.cachedInputTokens') &&
+      !attributes.has('ai.usage.inputTokenDetails.cacheReadTokens') &&
+      asText(attributes.get('ai.model.provider'))?.startsWith('anthropic') === true,
+    readAttempt: linkByPrompt,
+  },
+  'Vercel AI SDK 7': {
+    scopes: [AI_SDK_SCOPE],
+    // An application may give its own tracer the same name.
+    matches: (attributes) => attributes.has('gen_ai.provider.name'),
+    isStopped: lacksOutput,
+    readAttempt: (span, _, times) => linkByParent(span, times),
+    recordsOnlyLastCause: true,
+  },
+  "OpenTelemetry's instrumentations for OpenAI, Anthropic and Bedrock": {
+    scopes: ['openai', 'anthropic', 'bedrock'].map((provider) => `opentelemetry.instrumentation.genai.${provider}`),
+    // Usage is no evidence of a complete stream, because Anthropic sends some in the first event.
+    isStopped: isStream,
+    isQueued: (call) => call.attributes.get('openai.api.type') === 'responses' && lacksUsage(call),
+    recordsChoiceCount: true,
+  },
+  // These spans never have a finish reason, and have usage only if the interaction has ended.
+  "OpenTelemetry's instrumentation for Gemini's Interactions API": {
+    scopes: [GEMINI_SCOPE],
+    matches: (attributes) => attributes.get('gen_ai.operation.name') === INTERACTION,
+    operations: [INTERACTION],
+    isStopped: (call) => isStream(call) && lacksUsage(call),
+    isQueued: lacksUsage,
+    excludesReasoning: true,
+  },
+  "OpenTelemetry's instrumentation for Gemini": {
+    scopes: [GEMINI_SCOPE],
+    isStopped: isStream,
+    // Gemini omits a count of 0, and the instrumentation adds the reasoning tokens to the output.
+    isEmpty: ({ attributes, usage }) => (usage.output ?? 0) === readReasoningTokens(attributes),
+    recordsChoiceCount: true,
+  },
+  "OpenTelemetry's instrumentation for botocore": {
+    scopes: ['opentelemetry.instrumentation.botocore.bedrock-runtime'],
+    // It omits a count of 0.
+    isEmpty: ({ usage }) => !usage.output && Boolean(usage.input),
+  },
+  "Anthropic's SDK for Python": {
+    scopes: ['com.anthropic.sdk.python'],
+    isStopped: (call) => lacksOutput(call) && !STATUS_OK.includes(asObject(call.span.status)?.code),
+  },
+  // The Python version adds the cached tokens, under the same attribute names.
+  'OpenLLMetry for Anthropic in JavaScript': {
+    scopes: ['@traceloop/instrumentation-anthropic'],
+    excludesCache: () => true,
+  },
+  // A request's span describes its last attempt, and has a child span for each attempt that failed.
+  'Pydantic AI': {
+    scopes: ['pydantic-ai'],
+    // If every model fails, the children describe all attempts.
+    isAuxiliary: (span, attributes) =>
+      asText(readErrorType(span, attributes))?.endsWith('FallbackExceptionGroup') === true,
+    readAttempt: (span, attributes, times) =>
+      attributes.has(PYDANTIC_ATTEMPT) ? linkByParent(span, times) : linkToOwnChildren(span, times),
+    isEarlierAttempt: (attributes) => attributes.has(PYDANTIC_ATTEMPT),
+  },
+  'Semantic Kernel': {
+    scopes: ['Microsoft.SemanticKernel.Diagnostics'],
+    operations: ['chat.completions', 'text.completions'],
+  },
+  OpenRouter: {
+    scopes: ['openrouter'],
+    // The phases of a call are child spans that name the operation, but no model.
+    isAuxiliary: (_, attributes) => findScalar(attributes, NAMES.model) === undefined,
+  },
+  'Envoy AI Gateway': {
+    scopes: ['envoyproxy/ai-gateway'],
+    // Requests that only count tokens, such as `CountTokens` and `Tokenize`, have the kind `LLM`.
+    isAuxiliary: ({ name }) => /^\w*Token/.test(asText(name) ?? ''),
+  },
+};
+
+/** The rules for a span of any other source, and for whatever an entry leaves undefined. */
+const DEFAULTS = {
+  // Some instrumentations never record a finish reason, so only an empty list of reasons is evidence.
+  isStopped: (call) => lacksOutput(call) && readFinishReasons(call.attributes) !== undefined,
+  // Many sources report 0 for both counts if the usage is unknown.
+  isEmpty: ({ usage }) => usage.output === 0 && Boolean(usage.input),
+} as const satisfies Instrumentation;
+
+export type SpanRules = Instrumentation & Required<Pick<Instrumentation, keyof typeof DEFAULTS>>;
+
+const RULES: readonly SpanRules[] = Object.values(INSTRUMENTATIONS).map((entry) => ({ ...DEFAULTS, ...entry }));
+
+export const DECLARED_OPERATIONS: readonly string[] = RULES.flatMap(({ operations = [] }) => operations);
+
+export function findSpanRules(attributes: Attributes): SpanRules {
+  const scope = attributes.get(SCOPE_ATTRIBUTE) as string;
+  const applies = ({ scopes, matches }: SpanRules): boolean =>
+    (scopes?.includes(scope) ?? true) && (matches?.(attributes) ?? true);
+  return RULES.find(applies) ?? DEFAULTS;
+}

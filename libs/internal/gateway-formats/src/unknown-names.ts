@@ -1,0 +1,62 @@
+/**
+ * Counts the finish reasons, error types and operations that the node does not know. They are the sender's text, so
+ * only the status shows them.
+ */
+import { asText } from './json-values';
+import { findFinishVerdict } from './provider-codes';
+import { type Row } from './rows';
+
+const MAX_NAMES = 20;
+const MAX_REASON_LENGTH = 40;
+/** Matches qualified names such as `openai.APIError` and `*url.Error`, but no sentence, URL or hyphenated API key. */
+const IDENTIFIER = /^[A-Za-z_*][\w.$+/]{0,99}$/;
+/** No reported name is one of these, because names never contain parentheses. */
+const OTHER = '(other)';
+const NONE = '(none)';
+
+/** Returns a call's distinct unknown reasons, shortened and safe to print, or undefined if it has none. */
+export function listUnknownReasons(reasons: readonly unknown[]): string[] | undefined {
+  const unknown = reasons
+    .flatMap((reason) => asText(reason) ?? [])
+    .filter((reason) => findFinishVerdict(reason) === undefined)
+    .map((reason) => reason.slice(0, MAX_REASON_LENGTH).replace(/[^\w .:-]/g, '?'));
+  return unknown.length === 0 ? undefined : [...new Set(unknown)].slice(0, MAX_NAMES);
+}
+
+/** Returns the name under which an error type or an operation is counted. */
+export function toIdentifier(name: string | undefined): string {
+  if (name === undefined) return NONE;
+  return IDENTIFIER.test(name) ? name : OTHER;
+}
+
+export type UnknownNameCounts = Record<
+  'unknown_finish_reasons' | 'unknown_error_types' | 'unknown_operations',
+  Record<string, number>
+>;
+
+export class UnknownNames {
+  private readonly finishReasons = new Map<string, number>();
+  private readonly errorTypes = new Map<string, number>();
+  private readonly operations = new Map<string, number>();
+
+  add(row: Row): void {
+    if (row.kind === 'skip') countName(this.operations, row.unknownOperation);
+    if (row.kind !== 'observation') return;
+    countName(this.errorTypes, row.unknownErrorType);
+    for (const reason of row.unknownReasons ?? []) countName(this.finishReasons, reason);
+  }
+
+  get counts(): UnknownNameCounts {
+    return {
+      unknown_finish_reasons: Object.fromEntries(this.finishReasons),
+      unknown_error_types: Object.fromEntries(this.errorTypes),
+      unknown_operations: Object.fromEntries(this.operations),
+    };
+  }
+}
+
+function countName(calls: Map<string, number>, name: string | undefined): void {
+  if (name === undefined) return;
+  const key = calls.has(name) || calls.size < MAX_NAMES ? name : OTHER;
+  calls.set(key, (calls.get(key) ?? 0) + 1);
+}
