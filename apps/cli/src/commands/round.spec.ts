@@ -97,3 +97,51 @@ describe('round status', () => {
     }
   });
 });
+
+describe('with --wait-s and a round that has not started', () => {
+  const cluster = 'ab'.repeat(32) as ClusterHash;
+  /** The latest round at each poll. The last number repeats. */
+  let latest: number[];
+  const server = createServer(({ url = '' }, response) => {
+    const round = Number(/rounds\/(\d+)/.exec(url)?.[1]) as RoundNumber;
+    if (url.endsWith('/rounds/latest')) {
+      if (latest.length > 1) latest.shift();
+      response.end(JSON.stringify({ cluster, round: latest[0], phase: 'published' }));
+    } else if (round === latest[0]) {
+      response.end(roundStatusMessage.encode({ cluster, round, phase: 'published', contributions: 3 }));
+    } else {
+      const problem = { code: 'no_round', detail: `cluster has no round ${round}` };
+      response.writeHead(404, { 'content-type': 'application/problem+json' }).end(JSON.stringify(problem));
+    }
+  });
+  const directory = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
+  let url: string;
+  beforeAll(async () => {
+    url = await listen(server);
+    await json('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', directory);
+  });
+  afterAll(() => {
+    server.close();
+    rmSync(directory, { recursive: true });
+  });
+  const wait = (command: string, seconds: string, ...options: string[]) =>
+    secagg('round', command, url, '--cluster', cluster, '--round', '8', '--wait-s', seconds, ...options);
+
+  it('returns the round once it has finished', async () => {
+    latest = [7, 7, 8];
+    expect(JSON.parse((await wait('status', '600')).out)).toMatchObject({ round: 8, phase: 'published' });
+  });
+
+  it('fails only when the time is up', async () => {
+    latest = [7];
+    const startMs = performance.now();
+    const { status, err } = await wait('result', '1', '--authority', join(directory, 'authority.pub'));
+    expect([status, err]).toEqual([1, 'secagg: no_round: round 8 has not started after 1 s']);
+    expect(performance.now() - startMs).toBeGreaterThanOrEqual(1000);
+  });
+
+  it('does not wait for a number that the coordinator has skipped', async () => {
+    latest = [9];
+    expect((await wait('status', '600')).err).toContain('has no round 8');
+  });
+});

@@ -17,7 +17,7 @@ import { tokenFile, withCoordinator } from '../services';
 import { signRequest } from '../authority/signing/operator';
 import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
-import { resolveRound, waitForRound, waitForFinalStatus } from '../rounds/waiting';
+import { resolveRound, waitForRound } from '../rounds/waiting';
 import { checkResultFormat, showResult } from '../rounds/show-result';
 
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
@@ -79,20 +79,21 @@ export const roundCommand = () =>
       .argument(...urlArgument)
       .option(...clusterOption)
       .option(...numberOption)
-      .option('--wait-s <n>', 'wait up to this many seconds for the round to finish', positiveCount)
+      .option('--wait-s <n>', 'wait up to this many seconds for the round to start and finish', positiveCount)
       .addOption(tokenFile())
       .action((url, { cluster = onlyCluster(), round, waitS, ...credentials }) =>
         withCoordinator(url, credentials, async (client) => {
-          const number = await resolveRound(client, cluster, round);
-          const wait = waitS === undefined ? undefined : waitForFinalStatus(client, cluster, number, waitS);
-          const found = await (wait ?? client.roundStatus(cluster, number));
+          const found =
+            waitS === undefined
+              ? await client.roundStatus(cluster, await resolveRound(client, cluster, round))
+              : await waitForRound(client, cluster, round, waitS);
           if (!found) throw new CommandError('the coordinator returned no status');
           const { phase, contributions, decision } = found;
           const body = decision && voteBodyMessage.decode(decision.body);
           const reason = body?.kind === 'abort' ? body.reason : undefined;
           const next = round === undefined ? (await client.latestRound(cluster))?.next : undefined;
           const planned = next && { at: new Date(next.at_ms).toISOString(), put_off: next.put_off };
-          return { cluster, round: number, phase, contributions, reason, next: planned };
+          return { cluster, round: found.round, phase, contributions, reason, next: planned };
         }),
       ),
     command('result', 'print the aggregated signal, recomputed from the published transcript')
@@ -115,9 +116,9 @@ export const roundCommand = () =>
               output.err(`round ${number}: verified with a former authority key, from before a hand-over`);
             return key;
           };
-          if (waitS !== undefined) await waitForRound(client, cluster, round, waitS);
+          const awaited = waitS === undefined ? undefined : await waitForRound(client, cluster, round, waitS);
           const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
-          return showResult(source, await resolveRound(client, cluster, round), {
+          return showResult(source, await resolveRound(client, cluster, round ?? awaited?.round), {
             ...format,
             isReadable: output.isReadable,
           });

@@ -1,9 +1,11 @@
 /** Finds a round and waits for it to finish. */
 import { type CoordinatorClient, pause } from '@secagg/client';
-import { type ClusterHash, SecaggError } from '@secagg/schema';
+import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
 import { CommandError } from '../output';
 
 const FINAL = ['published', 'aborted', 'undecided'];
+const POLL_INTERVAL_MS = 1000;
+const MAX_LONG_POLL_MS = 25_000;
 
 /**
  * Returns the given round number, or the latest.
@@ -16,30 +18,34 @@ export async function resolveRound(client: CoordinatorClient, cluster: ClusterHa
   return latest.round;
 }
 
+/**
+ * Waits for a round to start and to finish, and returns its status.
+ * @param round defaults to the latest round, or to the first if none has started
+ * @throws SecaggError `no_round` if the round has not started in time
+ * @throws CommandError if the round has not finished in time
+ */
 export async function waitForRound(
   client: CoordinatorClient,
   cluster: ClusterHash,
   round: number | undefined,
   waitS: number,
-) {
-  const endMs = Date.now() + waitS * 1000;
-  while (round === undefined && Date.now() < endMs && !(await client.latestRound(cluster))) await pause(1000);
-  await waitForFinalStatus(client, cluster, await resolveRound(client, cluster, round), (endMs - Date.now()) / 1000);
-}
-
-export async function waitForFinalStatus(
-  client: CoordinatorClient,
-  cluster: ClusterHash,
-  round: number,
-  waitS: number,
-) {
-  const deadline = Date.now() + waitS * 1000;
+): Promise<RoundStatus> {
+  const endMs = performance.now() + waitS * 1000;
+  const getRemainingMs = (): number => Math.max(0, Math.ceil(endMs - performance.now()));
+  let latest = await client.latestRound(cluster);
+  while (!latest || latest.round < (round ?? 0)) {
+    if (getRemainingMs() === 0) {
+      const subject = round === undefined ? 'the first round' : `round ${round}`;
+      throw new SecaggError('no_round', `${subject} has not started after ${waitS} s`);
+    }
+    await pause(Math.min(POLL_INTERVAL_MS, getRemainingMs()));
+    latest = await client.latestRound(cluster);
+  }
+  const number = round ?? latest.round;
   for (;;) {
-    const found = await client.roundStatus(cluster, round, {
-      waitMs: Math.max(0, Math.min(25_000, deadline - Date.now())),
-    });
+    const found = await client.roundStatus(cluster, number, { waitMs: Math.min(MAX_LONG_POLL_MS, getRemainingMs()) });
     if (found && FINAL.includes(found.phase)) return found;
-    if (Date.now() >= deadline)
-      throw new CommandError(`round ${round} has not finished after ${waitS} s${found ? `: ${found.phase}` : ''}`);
+    if (getRemainingMs() === 0)
+      throw new CommandError(`round ${number} has not finished after ${waitS} s${found ? `: ${found.phase}` : ''}`);
   }
 }
