@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { json, secagg } from '../../test/support/secagg';
+import { STANDALONE_DIRECTORY, writeNodeSettings } from '../node/node-directory';
 
 const readSource = (path: string) => readFileSync(join(__dirname, '../../../..', path), 'utf8');
 const hook = readSource('deploy/litellm/secagg_router.py');
@@ -22,6 +23,32 @@ describe('secagg litellm init', () => {
     expect(readFileSync(path, 'utf8')).toBe(hook);
     const [, documented] = /```yaml\n([^`]+)```/.exec(readSource('deploy/litellm/README.md')) ?? [];
     expect(parse(out.split('\n\n')[1])).toEqual(parse(documented));
+  });
+
+  describe('next to a node', () => {
+    const home = process.cwd();
+    const member = { id: 'berlin', cluster: 'ab'.repeat(16), dataDir: 'data', port: 8512 };
+    beforeEach(() => process.chdir(directory));
+    afterEach(() => process.chdir(home));
+
+    it('connects a joined node without rerouting', async () => {
+      writeNodeSettings('berlin', member);
+      const { out } = await secagg('litellm', 'init');
+      expect(parse(out.split('\n\n')[1])).toEqual({ litellm_settings: { callbacks: [expect.any(String)] } });
+      expect(out).toMatch(/ROUTER_NODE_URL\W+http:\/\/127\.0\.0\.1:8512/);
+      expect(out).not.toMatch(/secagg start|best/);
+    });
+
+    it('sets up routing for a standalone node', async () => {
+      writeNodeSettings(STANDALONE_DIRECTORY, { standalone: true, dataDir: 'data' });
+      expect((await secagg('litellm', 'init')).out).toContain('model_group_alias');
+    });
+
+    it('mentions gateway.txt if it cannot identify the node', async () => {
+      writeNodeSettings('berlin', member);
+      writeNodeSettings('lagos', { ...member, id: 'lagos' });
+      expect(await secagg('litellm', 'init')).toMatchObject({ status: 0, out: expect.stringContaining('gateway.txt') });
+    });
   });
 
   it('succeeds if the hook is already up to date', async () => {

@@ -1,15 +1,54 @@
 /** `secagg litellm init` installs the hook that connects a LiteLLM proxy to its node. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { ConfigError, formatSetVariable } from '@secagg/host';
 import { command, group } from '../command';
 import { replaceFile } from '../files';
 import { HOOK_PATH } from '../litellm-hook';
+import { findLocalNode } from '../node/local-node';
 import { CommandResult, CommandError } from '../output';
+import { getServiceUrl, type SetUp } from '../service-set-up';
+import { getExecutable } from '../terminal/suggestions';
 
-const CONFIG = `litellm_settings:
-  callbacks: ["secagg_router.secagg_router"]
+const REPORTING_CONFIG = `litellm_settings:
+  callbacks: ["secagg_router.secagg_router"]`;
+const ROUTING_CONFIG = `${REPORTING_CONFIG}
 router_settings:
   model_group_alias: { best: gpt-4o-mini } # your default model`;
+
+const ROUTING_STEPS = [
+  'Set ROUTER_NODE_URL if the node is not at http://127.0.0.1:8500, and ROUTER_NODE_TOKEN if it has a token.',
+  'To move traffic, the node needs scores: set ROUTER_NODE_JUDGE to a model that grades some of the answers.',
+  'Then start a node with `npx secagg start`, unless you have one. Restart the proxy and request the model "best".',
+  '',
+  'To contribute to a fleet without rerouting any calls, omit router_settings and follow the gateway.txt of your node.',
+];
+
+function listMemberSteps(node: SetUp): string[] {
+  if (node.socketPath !== undefined)
+    return [`The hook cannot use a socket. Remove socketPath from the node ${node.id}, and repeat this command.`];
+  const url = getServiceUrl(node);
+  return [
+    `Then restart the proxy in an environment that names your node, ${node.id}:`,
+    `  ${formatSetVariable('ROUTER_NODE_URL', url)}`,
+    ...(node.tokenFile === undefined ? [] : [`Also set ROUTER_NODE_TOKEN to the token in ${node.tokenFile}.`]),
+    'The hook then reports every call, and reroutes none. To check that the calls count:',
+    `  ${getExecutable()} names`,
+    '',
+    'A fleet with sampled rounds counts only the calls that the node routes; see docs/guide/route-requests.md.',
+  ];
+}
+
+/** Returns the local node if it has joined a fleet. The hook is useful even if no single node can be identified. */
+function findJoinedNode(): SetUp | undefined {
+  try {
+    const node = findLocalNode();
+    return node?.standalone ? undefined : node;
+  } catch (error) {
+    if (error instanceof CommandError || error instanceof ConfigError) return undefined;
+    throw error;
+  }
+}
 
 const initCommand = () =>
   command('init', 'write the hook secagg_router.py and print the settings that enable it')
@@ -17,17 +56,17 @@ const initCommand = () =>
     .option('--force', 'replace an existing secagg_router.py that has different contents')
     .action((directory, { force }) => {
       const { path, written } = installHook(directory ?? '.', force === true);
+      const node = findJoinedNode();
+      const config = node ? REPORTING_CONFIG : ROUTING_CONFIG;
       const text = [
         written ? `Wrote ${path}.` : `${path} is already up to date.`,
         "Merge these settings into the proxy's config.yaml:",
         '',
-        CONFIG,
+        config,
         '',
-        'Set ROUTER_NODE_URL if the node is not at http://127.0.0.1:8500, and ROUTER_NODE_TOKEN if it has a token.',
-        'To move traffic, the node needs scores: set ROUTER_NODE_JUDGE to a model that grades some of the answers.',
-        'Then start a node with `npx secagg start`, unless you have one. Restart the proxy and request the model "best".',
+        ...(node ? listMemberSteps(node) : ROUTING_STEPS),
       ];
-      return new CommandResult({ path, written, config: CONFIG }, text.join('\n'));
+      return new CommandResult({ path, written, config }, text.join('\n'));
     });
 
 function installHook(directory: string, force: boolean): { path: string; written: boolean } {
