@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import {
   chmodSync,
+  copyFileSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -12,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
 import { invitationText, parseInvitation } from '@secagg/protocol';
@@ -287,8 +288,30 @@ it.each([
   expect((await json(...init.split(' '))).warnings ?? []).toEqual(expected);
 });
 
-it('prints short invitations that join accepts on a terminal', async () => {
-  const { out } = await onTerminal('routers', 'invite', 'b', ...fleet);
-  const [, invitation] = /^npx secagg join http:\S+ (\S{1,320}) --start$/m.exec(out) ?? [];
-  expect(await json('join', coordinatorUrl, invitation, '--dir', join(cwd, 'b'))).toMatchObject({ id: 'b' });
+describe('routers invite on a terminal', () => {
+  /** Runs the printed command in the directory that has the file, without starting the node. */
+  function runPrintedJoin(out: string, directory: string) {
+    const [, before, after] = /^ {2}npx secagg (join \S+ \S+) --start(.*)$/m.exec(out) ?? [];
+    const home = process.cwd();
+    process.chdir(directory);
+    const args = `${before}${after}`.replaceAll("'", '').split(' ');
+    return json(...args).finally(() => process.chdir(home));
+  }
+
+  it('prints a short invitation, and a command that reads it from a file', async () => {
+    const { out } = await onTerminal('routers', 'invite', 'b', ...fleet);
+    const [, file, invitation] = /save this line as (\S+)\n {2}(\S{1,320})$/m.exec(out) ?? [];
+    const directory = mkdtempSync(join(cwd, 'owner-'));
+    writeFileSync(join(directory, file), invitation);
+    expect(await runPrintedJoin(out, directory)).toMatchObject({ id: 'b' });
+  });
+
+  it('prints no secret if the invitation is already in a file', async () => {
+    const { out } = await onTerminal('routers', 'invite', 'preapproved', '--preapprove', ...fleet);
+    const [, path] = /^preapproved: send (.+)$/m.exec(out) ?? [];
+    const directory = mkdtempSync(join(cwd, 'owner-'));
+    copyFileSync(path, join(directory, basename(path)));
+    expect(out).not.toMatch(/secagg[12]-/);
+    expect(await runPrintedJoin(out, directory)).toMatchObject({ id: 'preapproved' });
+  });
 });

@@ -26,8 +26,8 @@ const createCommand = () =>
     .argument('<url>', 'URL of the coordinator', serviceUrl)
     .argument(
       '<invitation>',
-      'invitation from `secagg routers invite`, - to read it from standard input, or @FILE to select it from a ' +
-        'file by the node in --dir, SECAGG_ID, the name of --dir or the host name',
+      'invitation from `secagg routers invite`, - to read it from standard input, or @FILE (recommended); in a ' +
+        'shared file, the node in --dir, SECAGG_ID, the name of --dir or the host name selects it',
       (text: string) => text,
     )
     .option(

@@ -1,9 +1,13 @@
 /** The `routers` commands, which invite, approve and revoke parties by name. */
+import { basename } from 'node:path';
+import { shellQuote } from '@secagg/host';
+import { type InvitationToken } from '@secagg/schema';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { signNextRoster } from '../authority/signing/documents';
 import { command, group } from '../command';
 import { approve } from '../authority/membership/approval-steps';
-import { INVITATION_FILE } from '../invitation-format/invitation-file';
-import { DEFAULT_INVITATION_HOURS } from '../authority/membership/invitations';
+import { getInvitedId, INVITATION_FILE } from '../invitation-format/invitation-file';
+import { DEFAULT_INVITATION_HOURS, locateInvitations } from '../authority/membership/invitations';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
 import { cluster, coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
@@ -54,7 +58,7 @@ export const routersCommand = () =>
 
 /** Creates invitations. Each is a secret that entitles one party to one certificate. */
 const inviteCommand = () =>
-  command('invite', 'invite routers and print the join command for each; keep these commands secret')
+  command('invite', 'invite routers and print the join command for each; keep the invitations secret')
     .argument('<names...>', 'a-z 0-9 . _ -')
     .option('--cluster <name>', "cluster that the routers will join (default: the fleet's only cluster)", cluster)
     .option(
@@ -72,16 +76,30 @@ const inviteCommand = () =>
     .option(...coordinatorOption)
     .addOption(fleetDir())
     .action(async (names, options, output) => {
-      const { result, invited, expires, join, file, warnings } = await inviteRouters(names, options);
+      const { result, invited, expires, join, warnings } = await inviteRouters(names, options);
       const coordinator = repeatLocation(options.coordinator).flatMap((shown) => ['--coordinator', shown]);
       const paragraphs = [
-        `Send each operator their command, as you would send a password. The invitations expire at ${expires}.`,
-        ...invited.map(({ id, token }) => `${id}:\nnpx ${join} ${formatShortInvitation(token)} --start`),
-        file
-          ? `The invitations are also in ${file}, and secagg fleet maintain admits the routers.`
+        `Send each node's owner the invitation file, as you would send a password. It expires at ${expires}.`,
+        ...invited.map(({ token }) => describeInvitation(token, join, options.preapprove && options.dir)),
+        options.preapprove
+          ? 'secagg fleet maintain admits the routers.'
           : `When they have run it, admit them with: ${suggest({ args: [], options }, 'routers approve --all', ...coordinator)}`,
         ...warnings.map((warning) => `Warning: ${warning}.`),
       ];
       // Scripts read the JSON without passing --json, so only a terminal gets the text.
       return output.isReadable ? new CommandResult(result, paragraphs.join('\n\n')) : result;
     });
+
+/**
+ * Advises a file, because an argument would appear in the process list and in npm's log.
+ * @param directory the fleet directory, if it has the invitation in a file
+ */
+function describeInvitation(token: InvitationToken, join: string, directory: FleetDirectory | undefined): string {
+  const id = getInvitedId(token);
+  const path = directory && locateInvitations(directory, id);
+  const file = path ? basename(path) : `${id}.txt`;
+  const source = path ? `send ${path}` : `save this line as ${file}\n  ${formatShortInvitation(token)}`;
+  // The name of the directory selects a line of the shared file.
+  const selection = file === INVITATION_FILE ? ` --dir ${id}` : '';
+  return `${id}: ${source}\nNext to the file, its owner runs:\n  npx ${join} ${shellQuote(`@${file}`)} --start${selection}`;
+}

@@ -7,9 +7,11 @@ import { expandHome } from '@secagg/host';
 import { sameDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
 import { CommandError, UsageError } from '../output';
-import { getInvitedId, readInvitationFile } from '../invitation-format/invitation-file';
+import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../invitation-format/invitation-file';
 import { isStandalone, NEW_NODE_SETTINGS, readNodeSettings, STANDALONE_DIRECTORY } from '../node/node-directory';
 import { parseAnyInvitation } from '../invitation-format/short-invitation';
+
+const MAX_NAMES_SHOWN = 10;
 
 interface NodeLocation {
   readonly dir?: string;
@@ -52,11 +54,26 @@ function findInFile(file: string, location: NodeLocation, warn: (text: string) =
   const tokens = readInvitationFile(file);
   const token = names.map((name) => tokens.get(name)).find((found) => found !== undefined);
   if (token) return { token };
+  // A browser or a mail program may have renamed a node's own file. A shared file can also have a single line.
+  if (tokens.size === 1 && !readChosenId() && !basename(file).startsWith(basename(INVITATION_FILE, '.txt'))) {
+    const [[id, only]] = tokens;
+    const directory = chooseDirectory(id, location);
+    return { token: only, ...(readMemberId(directory) === id && { joined: directory }) };
+  }
   throw new CommandError(
-    `${file} has ${names.map((name) => `no invitation for ${name}`).join(' and ')}; set SECAGG_ID to this node's ` +
-      'name, or add the node with secagg routers invite NAME --preapprove',
+    `${file} has ${names.map((name) => `no invitation for ${name}`).join(' and ')}${listInvitees(tokens)}; set ` +
+      "SECAGG_ID to this node's name, or ask the fleet's operator to run secagg routers invite NAME --preapprove",
   );
 }
+
+function listInvitees(tokens: ReadonlyMap<string, InvitationToken>): string {
+  if (tokens.size === 0) return '';
+  const shown = [...tokens.keys()].slice(0, MAX_NAMES_SHOWN);
+  const rest = tokens.size > shown.length ? ` and ${tokens.size - shown.length} more` : '';
+  return `, only for ${shown.join(', ')}${rest}`;
+}
+
+const readChosenId = (): string | undefined => process.env.SECAGG_ID?.trim();
 
 function isOwnInvitation(file: string, name: string, location: NodeLocation): boolean {
   try {
@@ -72,7 +89,7 @@ function isOwnInvitation(file: string, name: string, location: NodeLocation): bo
 
 function listPossibleNames(location: NodeLocation, file: string): string[] {
   const { dir } = location;
-  const id = process.env.SECAGG_ID?.trim();
+  const id = readChosenId();
   if (id) return [id];
   // With several owners, each node receives the file NAME.txt.
   const own = basename(file, '.txt');

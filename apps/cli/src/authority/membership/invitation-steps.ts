@@ -61,5 +61,5 @@ export async function inviteRouters(names: readonly string[], options: InviteOpt
   }));
   const warnings = [...warnAboutCertified(directory, ids), ...warnAboutMembership(directory)];
   const result = addWarnings({ ends_at: expires, invitations, file }, warnings);
-  return { result, invited, expires, join, file, warnings };
+  return { result, invited, expires, join, warnings };
 }
