@@ -1,3 +1,4 @@
+import { readGuideCommands } from '@secagg/testbed/guide';
 import { secagg } from '../test/support/secagg';
 
 it('groups the commands in its help, with one line for each', async () => {
@@ -5,4 +6,51 @@ it('groups the commands in its help, with one line for each', async () => {
   expect(status).toBe(0);
   expect(out.match(/^\w+(?=:$)/gm)).toEqual(['Options', 'Start', 'Operate', 'Verify', 'Maintain', 'Services']);
   expect(out).not.toMatch(/^ {3}/m);
+});
+
+describe('fleet init --help', () => {
+  let groups: string[];
+  const listOptions = (group: string | undefined) => group?.match(/(?<=^ {2}(?:-\w, )?)--[\w-]+/gm);
+  beforeAll(async () => {
+    groups = (await secagg('fleet', 'init', '--help')).out.split('\n\n').filter(listOptions);
+  });
+
+  it('starts with the options of the recommended fleet', () =>
+    expect(listOptions(groups[0])).toEqual(['--owners', '--coordinator', '--nodes', '--models']));
+
+  it('leaves only the common options without a group', () =>
+    expect(listOptions(groups.at(-1))).toEqual(['--json', '--help']));
+});
+
+describe('examples', () => {
+  // e2e/manual/fleet-page.spec.ts and tools/build/packages/test/litellm-guide.ts run these sections.
+  const SECTIONS = [
+    ['fleet', 'README', 'Start a fleet'],
+    ['fleet up', 'README', 'Start a fleet'],
+    ['fleet init', 'run-a-fleet', 'Choose the policy'],
+    ['join', 'join-a-fleet', 'Start the node'],
+    ['round', 'README', 'Start a fleet'],
+    ['round start', 'README', 'Start a fleet'],
+    ['start', 'route-requests', 'Quick start'],
+    ['compare', 'find-a-cheaper-model', 'Compare a file of prompts'],
+  ];
+  /** Removes what differs between shells and installations. */
+  const getArguments = (line: string): string => line.replace(/^.*?secagg( --)? | &$|['"]/g, '');
+
+  it.each(SECTIONS)('shows a command that CI runs for %s', async (command, page, heading) => {
+    const { out } = await secagg(...command.split(' '), '--help');
+    const [, example] = out.split('\nExample:\n');
+    expect(readGuideCommands(page, heading).map(getArguments)).toContain(getArguments(example));
+  });
+
+  it('covers every command under Start', async () => {
+    const { out } = await secagg('--help');
+    const names = out
+      .split('Start:')[1]
+      .split('\n\n')[0]
+      .match(/(?<=^ {2})\w+/gm);
+    const covered = SECTIONS.map(([command]) => command);
+    // The demo is a separate program, with its own help.
+    expect(names?.filter((name) => !covered.includes(name))).toEqual(['demo', 'help']);
+  });
 });

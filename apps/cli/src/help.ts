@@ -1,5 +1,8 @@
-/** The overview in `secagg --help`. Each command's own `--help` has its full description. */
+/** The overview in `secagg --help`, and the examples in each command's own `--help`. */
+import { shellQuote } from '@secagg/host';
 import { type Command } from 'commander';
+import { getFullName } from './command';
+import { getExecutable } from './terminal/suggestions';
 
 /** The one-line summary of every top-level command, by heading and in the order of the overview. */
 const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -47,6 +50,33 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
+const FLEET_UP = 'secagg fleet up trial --local --models small,large,reasoning';
+const ROUND_START = 'secagg round start --wait';
+
+/** Each example is a command of the manual that CI runs, which help.spec.ts checks. The demo has its own help. */
+const EXAMPLES: Readonly<Record<string, string | undefined>> = {
+  fleet: FLEET_UP,
+  'fleet up': FLEET_UP,
+  'fleet init':
+    'secagg fleet init acme --owners several --coordinator https://secagg.example --models gpt-4o,gpt-4o-mini ' +
+    '--nodes berlin,lagos,lima,osaka,oslo,perth,pune,quito,seoul',
+  join: 'secagg join https://secagg.example @berlin.txt --start',
+  round: ROUND_START,
+  'round start': ROUND_START,
+  start: 'secagg start',
+  compare:
+    'secagg compare prompts.csv --gateway http://localhost:4000 --default claude-3-haiku ' +
+    '--candidates gpt-4o-mini,gemini-flash --judge gpt-4o --max-usd 10',
+};
+
+function addExamples(command: Command): void {
+  const example = EXAMPLES[getFullName(command)];
+  // PowerShell needs quotes around a list and an argument that starts with @.
+  const words = example?.split(' ').slice(1).map(shellQuote);
+  if (words) command.addHelpText('after', `\nExample:\n  ${getExecutable()} ${words.join(' ')}`);
+  for (const child of command.commands) addExamples(child);
+}
+
 /**
  * Adds the commands to the program, under their headings.
  * @throws Error if a command has no summary
@@ -59,6 +89,7 @@ export function addGroupedCommands(program: Command, commands: readonly Command[
     }
   const missing = commands.find((command) => command.parent === null);
   if (missing) throw new Error(`the command ${missing.name()} has no summary; add it to apps/cli/src/help.ts`);
+  addExamples(program);
   program.commandsGroup('Start:').helpCommand('help [command]', "show a command's arguments and options");
   program.configureHelp({ subcommandTerm: (command) => command.name() });
 }

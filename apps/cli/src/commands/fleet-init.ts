@@ -1,9 +1,11 @@
 /** The `fleet init` command, which creates a fleet directory. */
+import { type Command } from 'commander';
 import { command } from '../command';
+import { groupInitOptions } from '../authority/init/init-help';
 import { addInitOptions } from '../authority/init/init-options';
 import { initFleet } from '../authority/init/init-fleet';
 
-export const fleetInitCommand = () =>
-  addInitOptions(command('init', 'create a fleet authority and sign its first policy')).action((name, options) =>
-    initFleet(name, options, options.nodes !== undefined),
-  );
+export function fleetInitCommand(): Command {
+  const init = addInitOptions(command('init', 'create a fleet authority and sign its first policy'));
+  return groupInitOptions(init.action((name, options) => initFleet(name, options, options.nodes !== undefined)));
+}

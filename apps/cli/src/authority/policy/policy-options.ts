@@ -36,7 +36,9 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     .option('--dry-run', 'print the fault tolerance and collusion assumptions without signing anything')
     .option(
       '--cluster <id>',
-      'cluster that the following options, up to --quarantine-rounds, apply to; a new id adds a cluster',
+      signs === 'first'
+        ? 'id of the first cluster (default with --nodes: default)'
+        : 'cluster that the following options, up to --quarantine-rounds, apply to; a new id adds a cluster',
     )
     .option('--salt <text>', 'salt that hides the cluster id in its hash (16 random bytes by default)')
     .option(
