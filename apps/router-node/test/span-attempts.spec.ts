@@ -1,4 +1,4 @@
-/** Covers the batches and settings of the AI SDK's spans that outcome-table.spec.ts does not produce. */
+/** Covers the batches and settings of spans that outcome-table.spec.ts and the recordings do not produce. */
 import { useTestNode } from './support/running-node';
 import { readWaitingOutcomes } from './support/waiting-outcomes';
 
@@ -101,12 +101,55 @@ it('notes missing costs until a successful call has one', async () => {
   expect(await readStatus()).not.toContain('has a cost');
 });
 
-it('counts an unknown finish reason once, and shows it only in the status', async () => {
-  const span = createSpan(0, undefined, { 'gen_ai.response.finish_reasons': 'new_reason' });
+describe('a fallback of Pydantic AI', () => {
+  const createFallback = (error: string, answerS: number): object[] => [
+    createSpan(0, error, { 'pydantic_ai.model_request.attempt': '0' }),
+    {
+      ...createSpan(0, undefined),
+      spanId: 'b'.repeat(16),
+      parentSpanId: 'c'.repeat(16),
+      endTimeUnixNano: (START_MS + 1000 * answerS) * 1e6,
+    },
+  ];
+
+  it.each([
+    ['a fast answer', [createFallback('Overloaded', 0.6)]],
+    ['a slow answer', [createFallback('Overloaded', 30)]],
+    ['an answer that arrives first', separately(createFallback('Overloaded', 0.6).reverse())],
+  ])('counts only the failed attempt before %s', async (_, batches) => {
+    await send('pydantic-ai', batches);
+    expect(await readOutcomes()).toEqual(['failure']);
+  });
+
+  it('counts the answer if the first attempt is skipped', async () => {
+    await send('pydantic-ai', [createFallback('status_code: 400, model_name: m', 30)]);
+    expect(await readOutcomes()).toEqual(['success']);
+  });
+});
+
+it.each([
+  ['Base64', 'CvdlGRbNQ92ESOshHIAxnA==', 't61rcWkgMzE='],
+  ['the form of a UUID', '0af76519-16cd-43dd-8448-eb211c80319c', 'b7ad6b71-6920-3331'],
+])('counts a resent span once if its ids have %s', async (_, traceId, spanId) => {
+  const span = { ...createSpan(0, undefined), traceId, spanId };
   await send('other', [[span], [span]]);
-  const { json: status } = await node.call('GET', '/v1/status');
-  expect(status).toHaveProperty('reports.unknown_finish_reasons', { new_reason: 1 });
-  expect(status?.due).toContainEqual(expect.objectContaining({ reason: 'unknown_finish_reasons', severity: 'note' }));
-  expect((await node.call('GET', '/metrics')).text).not.toContain('new_reason');
   expect(await readOutcomes()).toEqual(['success']);
+});
+
+describe.each([
+  ['unknown_finish_reasons', { 'gen_ai.response.finish_reasons': 'new_name' }, ['success']],
+  ['unknown_error_types', { 'error.type': 'new_name' }, ['failure']],
+  ['unknown_operations', { 'gen_ai.operation.name': 'new_name', 'gen_ai.usage.output_tokens': '9' }, []],
+])('a name in %s', (field, attributes, outcomes) => {
+  it('appears only in the status', async () => {
+    const span = createSpan(0, undefined, attributes);
+    // The node cannot recognise a skipped span that is sent again.
+    await send('other', outcomes.length === 0 ? [[span]] : [[span], [span]]);
+    const { json: status } = await node.call('GET', '/v1/status');
+    expect(status).toHaveProperty(`reports.${field}`, { new_name: 1 });
+    expect(status?.due).toContainEqual(expect.objectContaining({ reason: field, severity: 'note' }));
+    expect((await node.call('GET', '/metrics')).text).not.toContain('new_name');
+    expect(node.logged()).not.toContain('new_name');
+    expect(await readOutcomes()).toEqual(outcomes);
+  });
 });

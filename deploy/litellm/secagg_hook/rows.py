@@ -68,11 +68,17 @@ def build_row(payload: Json, call_id: Any, attempt: Attempt | None) -> Json:
     requested = parameters.get("response_format") or as_object(parameters.get("text")).get("format")
     format_type = as_object(requested).get("type")
     row["model_parameters"] = {"response_format": {"type": format_type}, "tools": name_tools(parameters.get("tools"))}
+    if isinstance(parameters.get("n"), int):
+        # The log of a stream merges its choices.
+        row["model_parameters"]["n"] = parameters["n"]
     row["response"] = summarise_response(payload.get("response"), keep_text=str(format_type).startswith("json"))
     row["secagg"] = _describe_choice(choice, payload, row["model_group"]) if choice else {}
     if attempt:
         row["secagg"]["request_id"] = attempt.request_id
         row["secagg"]["has_output_limit"] = has_output_limit(attempt.data)
+    if str(row["call_type"]).endswith("create_interaction"):
+        # Versions of LiteLLM without this field log an interaction only if it fails.
+        row["secagg"]["logs_interactions"] = "request_model_access_groups" in payload
     if COOLDOWN_MESSAGE.search(str(error.get("error_message"))):
         row["secagg"]["outcome"] = "cooldown"
     return row

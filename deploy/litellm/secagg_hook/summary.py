@@ -42,6 +42,8 @@ def summarise_response(response: Any, keep_text: bool) -> Json | None:
             elif item.get("type") != "reasoning":
                 output.append({name: item.get(name) for name in ("type", "name", "arguments")})
         return {**{name: response.get(name) for name in ("id", "status", "incomplete_details")}, "output": output}
+    if response.get("object") == "interaction":
+        return {name: response.get(name) for name in ("id", "object", "status")}
     return None
 
 

@@ -1,4 +1,4 @@
-from secagg_hook.rows import describe_error
+from secagg_hook.rows import build_row, describe_error
 
 
 def test_omits_the_message_of_an_authentication_error():
@@ -7,3 +7,18 @@ def test_omits_the_message_of_an_authentication_error():
 
 def test_passes_on_the_message_of_other_errors():
     assert describe_error(400, "BadRequestError", "too long")["error_message"] == "too long"
+
+
+def test_reports_the_number_of_choices():
+    assert build_row({"model_parameters": {"n": 8}}, "call", None)["model_parameters"]["n"] == 8
+
+
+def test_reports_the_status_of_an_interaction_without_its_steps():
+    response = {"id": "v1", "object": "interaction", "status": "in_progress"}
+    assert build_row({"response": {**response, "steps": ["secret"]}}, "call", None)["response"] == response
+
+
+def test_reports_whether_litellm_logs_successful_interactions():
+    earlier = {"call_type": "acreate_interaction"}
+    rows = [build_row(payload, "call", None) for payload in (earlier, {**earlier, "request_model_access_groups": ()})]
+    assert [row["secagg"]["logs_interactions"] for row in rows] == [False, True]

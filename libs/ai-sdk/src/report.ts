@@ -60,6 +60,7 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
     model_parameters: {
       response_format: { type: isJson ? 'json_object' : 'text' },
       tools: call.tools?.map(({ name }) => ({ function: { name } })),
+      n: readChoiceCount(call),
     },
     response: summariseResponse(result, isJson),
     secagg: {
@@ -99,6 +100,12 @@ const setsOutputLimit = ({ maxOutputTokens, providerOptions = {} }: Attempt['pla
   Object.values(providerOptions).some((options) =>
     Object.keys(options ?? {}).some((name) => /^max.*tokens/i.test(name)),
   );
+
+/** OpenAI-compatible providers pass this option on. The SDK returns one choice, but the usage covers them all. */
+const readChoiceCount = ({ providerOptions = {} }: Attempt['plan']['call']): unknown =>
+  Object.values(providerOptions)
+    .map((options) => options?.n)
+    .find((count) => typeof count === 'number');
 
 const joinText = (parts: readonly Part[]): string =>
   parts.map(({ type, text }) => (type === 'text' ? text : '')).join('');

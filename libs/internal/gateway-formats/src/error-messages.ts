@@ -71,6 +71,8 @@ const PROVIDER_FAILURES: readonly RegExp[] = [
   /^Retry failed after \d+ tries/,
   // Go and Spring.
   /^(?:dial|read|write) tcp\b|^(?:unexpected )?EOF$|^I\/O error on POST request/,
+  // OpenAI's SDK for Java, for a failed connection and for an error in a stream.
+  /^Request failed$|^200: /,
   // `@secagg/ai-sdk`.
   /^the model did not finish its answer/,
 ];

@@ -22,7 +22,7 @@ import {
 } from './fields';
 import { findInternalCall } from './internal-calls';
 import { type Names } from './names';
-import { isCallType, isPassThrough, nameUnknownOperation } from './operations';
+import { isCallType, isInteraction, isPassThrough, nameUnknownOperation } from './operations';
 import { findFinishStatus } from './provider-codes';
 import { type CallTimes, idsOfLitellm, type Row } from './rows';
 import { type FormatSettings } from './settings';
@@ -104,8 +104,20 @@ function isTextCall(payload: JsonObject): boolean {
   const { call_type: value, model, model_group: group, status, completion_tokens: written } = payload;
   const type = asText(value);
   if (type === undefined || isCallType(type)) return true;
+  if (isInteraction(type)) return logsAllInteractions(payload);
   const hasAnswered = status === 'failure' ? asText(group) !== undefined : Number(written) > 0;
   return isPassThrough(type) && model !== 'unknown' && hasAnswered;
+}
+
+/**
+ * Before version 1.100, LiteLLM logs a call to Gemini's Interactions API only if it fails, so none may count. The same
+ * version added `request_model_access_groups` to the payload.
+ */
+function logsAllInteractions(payload: JsonObject): boolean {
+  const hook = asObject(payload.secagg);
+  if (hook) return hook.logs_interactions === true;
+  const isLoggedByLitellm = 'status_fields' in payload;
+  return !isLoggedByLitellm || 'request_model_access_groups' in payload;
 }
 
 /** Returns the unknown call type of a skipped row that has a model and output tokens. */

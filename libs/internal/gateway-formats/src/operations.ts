@@ -9,7 +9,6 @@ const TEXT_CALLS: ReadonlySet<string> = new Set([
   'responses',
   'generate_content',
   'generate_content_stream',
-  'create_interaction',
 ]);
 
 /** The call types of requests that the proxy forwards unchanged, which can be of any kind. */
@@ -29,6 +28,7 @@ const isOneOf = (types: ReadonlySet<string>) => (value: string) => {
 };
 
 export const isCallType = isOneOf(TEXT_CALLS);
+export const isInteraction = isOneOf(new Set(['create_interaction']));
 export const isPassThrough = isOneOf(PASS_THROUGH_CALLS);
 
 /** Returns the name under which the status shows a skipped operation, or undefined if the node knows the operation. */

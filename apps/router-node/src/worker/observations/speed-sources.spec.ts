@@ -53,6 +53,7 @@ function mapSpan(usage: Record<string, number>, prefix = 'gen_ai.usage.') {
 }
 
 const directory = useTestFolder();
+const CHOICE = { finish_reason: 'stop', message: { content: 'Hello' } };
 const EXPECTED_KNOTS = KNOTS.speed.map((knot) => (knot === 64 ? 9600 : 0));
 
 function contribute(rows: unknown): number[] {
@@ -83,6 +84,15 @@ it.each([
     mapSpan({ inputTokens: 50, outputTokens: 200, reasoningTokens: 56, totalTokens: 306 }, 'ai.usage.'),
   ],
 ])('contributes 64 tokens per second from %s', (_, rows) => expect(contribute(rows)).toEqual(EXPECTED_KNOTS));
+
+it.each([
+  [
+    'a payload with several choices',
+    mapPayload({ completion_tokens: 256, response: { choices: [CHOICE, CHOICE] } }, 0),
+  ],
+  ['a payload that merges them', mapPayload({ completion_tokens: 256, model_parameters: { n: 2 } }, 0)],
+  ['a span with several choices', mapSpan({ 'usage.output_tokens': 256, 'request.choice.count': 2 }, 'gen_ai.')],
+])('contributes no speed from %s', (_, rows) => expect(contribute(rows)).toEqual(KNOTS.speed.map(() => 0)));
 
 describe('with the AI SDK', () => {
   const usage = { prompt_tokens: 50, completion_tokens: 256, completion_tokens_details: { reasoning_tokens: 200 } };
@@ -121,5 +131,19 @@ describe('with the AI SDK', () => {
     const row = MAPPERS.litellm(JSON.parse(JSON.stringify(reports[0])), settings) as ObservationRow;
     // A cost per token would be too high if it counted only the output.
     expect([contribute(row), row.observation.tokens]).toEqual([EXPECTED_KNOTS, hasInput ? 306 : undefined]);
+  });
+
+  it('reports that a call requested several choices', async () => {
+    const provider = createOpenAI({ apiKey: 'none', fetch: async () => new Response(answer) }).chat('m');
+    const reports: object[] = [];
+    const node = {
+      rank: async () => ({ best: 'm', ranking: [] }),
+      reportLitellm: async (rows: object[]) => reports.push(...rows),
+      score: async () => ({}),
+    };
+    const model = createRoutedModel({ node, models: { m: provider }, timeoutMs: 60_000 });
+    await generateText({ model, prompt: 'Hi', providerOptions: { compatible: { n: 2 } } });
+    await model.flush(60_000);
+    expect(MAPPERS.litellm(reports[0], settings)).toHaveProperty('call.hasSeveralChoices', true);
   });
 });

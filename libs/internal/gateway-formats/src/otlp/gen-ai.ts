@@ -112,7 +112,7 @@ export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
     model: asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes),
     requester: readRequester(attributes, settings),
     error: readFailure(span, attributes),
-    hasResponded: attributes.has('gen_ai.response.time_to_first_chunk'),
+    hasResponded: findSpanRules(attributes).mayHaveResponded(attributes),
   };
 }
 

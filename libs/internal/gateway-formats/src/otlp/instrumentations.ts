@@ -2,10 +2,11 @@
  * Declares how the spans of each instrumentation differ from the conventions. To add one, see docs/design/changes.md,
  * "Add a source of spans". Every rule reads only one span, so that no request changes how another is counted.
  */
-import { asObject, asText, type JsonObject } from '../fields';
+import { listFinishReasons } from '../failures';
+import { asObject, asText, isTrue, type JsonObject } from '../fields';
 import { type CallAttempt, type CallTimes } from '../rows';
 import { AI_SDK_SCOPE, NAMES, readReasoningTokens, SCOPE_ATTRIBUTE, type Usage } from './conventions';
-import { type Attributes, findScalar } from './format';
+import { type Attributes, findScalar, readStructure } from './format';
 import { linkByParent, linkByPrompt, linkToOwnChildren } from './span-attempt';
 import { readErrorType, readFinishReasons } from './span-ending';
 
@@ -23,10 +24,16 @@ export interface Instrumentation {
   readonly operations?: readonly string[];
   /** Returns true for a span that looks like a model call, but is not one. */
   readonly isAuxiliary?: (span: JsonObject, attributes: Attributes) => boolean;
+  /** Returns true if the span's error is the caller's cancellation, although it is not named so. */
+  readonly isCancelled?: (attributes: Attributes) => boolean;
   /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */
   readonly isStopped?: (call: CallSpan) => boolean;
   /** Returns true if such a call was not stopped, but accepted for the background. */
   readonly isQueued?: (call: CallSpan) => boolean;
+  /** Returns the finish reason of a complete call, if the instrumentation never records one. */
+  readonly inferFinishReason?: (attributes: Attributes) => string;
+  /** Returns true if the model may have begun to answer a stopped call, which is then no sign of a silent model. */
+  readonly mayHaveResponded?: (attributes: Attributes) => boolean;
   /** Returns true if a call without an error broke off. */
   readonly isBroken?: (call: CallSpan, finishReasons: readonly unknown[]) => boolean;
   /** Returns true if the token counts show an empty answer. */
@@ -50,9 +57,21 @@ const GEMINI_SCOPE = 'opentelemetry.instrumentation.google_genai';
 const INTERACTION = 'interactions.create';
 const PYDANTIC_ATTEMPT = 'pydantic_ai.model_request.attempt';
 
-const isStream = ({ attributes }: CallSpan): boolean => attributes.get('gen_ai.request.stream') === true;
+const isStream = ({ attributes }: CallSpan): boolean => isTrue(attributes.get('gen_ai.request.stream'));
+const hasFirstChunk = (attributes: Attributes): boolean => attributes.has('gen_ai.response.time_to_first_chunk');
+const hasStatusOk = ({ span }: CallSpan): boolean => STATUS_OK.includes(asObject(span.status)?.code);
 const lacksOutput = ({ usage }: CallSpan): boolean => usage.output === undefined;
 const lacksUsage = ({ usage }: CallSpan): boolean => !usage.input && !usage.output;
+
+/** Returns true if OpenInference has assembled a chat stream in which no choice has a finish reason. */
+function isUnfinishedChatStream({ attributes }: CallSpan): boolean {
+  const response = readStructure(attributes, 'output.value');
+  return asObject(response)?.object === 'chat.completion.chunk' && !listFinishReasons(response).some(Boolean);
+}
+
+/** Gemini omits a count of 0. The output includes reasoning. */
+const hasOnlyReasoned = ({ attributes, usage }: CallSpan): boolean =>
+  (usage.output ?? 0) === readReasoningTokens(attributes);
 
 /** The first entry that matches a span applies. */
 const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
@@ -93,23 +112,27 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     operations: [INTERACTION],
     isStopped: (call) => isStream(call) && lacksUsage(call),
     isQueued: lacksUsage,
+    inferFinishReason: (attributes) => (attributes.has('gen_ai.request.max_tokens') ? 'length' : 'stop'),
+    isEmpty: hasOnlyReasoned,
     excludesReasoning: true,
   },
   "OpenTelemetry's instrumentation for Gemini": {
     scopes: [GEMINI_SCOPE],
     isStopped: isStream,
-    // Gemini omits a count of 0, and the instrumentation adds the reasoning tokens to the output.
-    isEmpty: ({ attributes, usage }) => (usage.output ?? 0) === readReasoningTokens(attributes),
+    isEmpty: hasOnlyReasoned,
     recordsChoiceCount: true,
   },
   "OpenTelemetry's instrumentation for botocore": {
     scopes: ['opentelemetry.instrumentation.botocore.bedrock-runtime'],
+    // The spans of `InvokeModel` lack a finish reason for every model whose format it cannot parse.
+    isStopped: ({ attributes }) => attributes.get('rpc.method') === 'ConverseStream',
+    mayHaveResponded: () => true,
     // It omits a count of 0.
     isEmpty: ({ usage }) => !usage.output && Boolean(usage.input),
   },
   "Anthropic's SDK for Python": {
     scopes: ['com.anthropic.sdk.python'],
-    isStopped: (call) => lacksOutput(call) && !STATUS_OK.includes(asObject(call.span.status)?.code),
+    isStopped: (call) => lacksOutput(call) && !hasStatusOk(call),
   },
   // The Python version adds the cached tokens, under the same attribute names.
   'OpenLLMetry for Anthropic in JavaScript': {
@@ -122,9 +145,31 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     // If every model fails, the children describe all attempts.
     isAuxiliary: (span, attributes) =>
       asText(readErrorType(span, attributes))?.endsWith('FallbackExceptionGroup') === true,
+    isStopped: (call) => lacksOutput(call) || hasFirstChunk(call.attributes),
+    mayHaveResponded: (attributes) => hasFirstChunk(attributes) || attributes.has('gen_ai.response.id'),
     readAttempt: (span, attributes, times) =>
       attributes.has(PYDANTIC_ATTEMPT) ? linkByParent(span, times) : linkToOwnChildren(span, times),
     isEarlierAttempt: (attributes) => attributes.has(PYDANTIC_ATTEMPT),
+  },
+  'OpenInference for OpenAI in Python': {
+    scopes: ['openinference.instrumentation.openai'],
+    // It sets the status only if the caller reads the stream to its end.
+    isStopped: (call) => !hasStatusOk(call) && isUnfinishedChatStream(call),
+    isBroken: (call, finishReasons) => finishReasons.length === 0 && isUnfinishedChatStream(call),
+    mayHaveResponded: (attributes) => attributes.has('output.value'),
+  },
+  Langfuse: {
+    scopes: ['langfuse-sdk'],
+    // It records only an error's message, which is empty for Python's `CancelledError` and `GeneratorExit`.
+    isCancelled: (attributes) => attributes.get('langfuse.observation.status_message') === '',
+    mayHaveResponded: (attributes) => attributes.has('langfuse.observation.completion_start_time'),
+  },
+  'Spring AI': {
+    scopes: ['org.springframework.boot'],
+    // It records the response, including its usage, only when the call ends.
+    isStopped: (call) => lacksOutput(call) && call.attributes.get('gen_ai.response.model') === 'none',
+    isBroken: (call, finishReasons) => finishReasons.length === 0 && isStream(call) && lacksUsage(call),
+    mayHaveResponded: () => true,
   },
   'Semantic Kernel': {
     scopes: ['Microsoft.SemanticKernel.Diagnostics'],
@@ -134,6 +179,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     scopes: ['openrouter'],
     // The phases of a call are child spans that name the operation, but no model.
     isAuxiliary: (_, attributes) => findScalar(attributes, NAMES.model) === undefined,
+    mayHaveResponded: () => true,
   },
   'Envoy AI Gateway': {
     scopes: ['envoyproxy/ai-gateway'],
@@ -148,6 +194,7 @@ const DEFAULTS = {
   isStopped: (call) => lacksOutput(call) && readFinishReasons(call.attributes) !== undefined,
   // Many sources report 0 for both counts if the usage is unknown.
   isEmpty: ({ usage }) => usage.output === 0 && Boolean(usage.input),
+  mayHaveResponded: hasFirstChunk,
 } as const satisfies Instrumentation;
 
 export type SpanRules = Instrumentation & Required<Pick<Instrumentation, keyof typeof DEFAULTS>>;

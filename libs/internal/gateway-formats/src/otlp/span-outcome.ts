@@ -32,12 +32,20 @@ export function judgeSpan(
   const internal = classifyLogin(attributes.get('llm.request.type'), (name) => attributes.get(`metadata.${name}`));
   if (internal) return { skip: internal };
   if (isCacheHit(attributes)) return { skip: 'cache_hit' };
-  if (hasError(span, attributes)) return judgeError(readFailure(span, attributes), attributes, settings);
-  const call = { span, attributes, usage };
   const rules = findSpanRules(attributes);
-  const reasons = readFinishReasons(attributes) ?? [];
-  if (reasons.length === 0 && rules.isStopped(call)) return { skip: 'client_gone' };
-  if (reasons.length === 0 && isQueued(call, rules)) return { skip: 'call_type' };
+  if (!hasError(span, attributes)) return judgeResponse({ span, attributes, usage }, rules, settings);
+  if (rules.isCancelled?.(attributes)) return { skip: 'client_gone' };
+  return judgeError(readFailure(span, attributes), attributes, settings);
+}
+
+function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettings): SpanOutcome {
+  const { attributes } = call;
+  let reasons = readFinishReasons(attributes) ?? [];
+  if (reasons.length === 0) {
+    if (rules.isStopped(call)) return { skip: 'client_gone' };
+    if (isQueued(call, rules)) return { skip: 'call_type' };
+    if (rules.inferFinishReason) reasons = [rules.inferFinishReason(attributes)];
+  }
   const answer = readAnswer(attributes);
   // Some instrumentations record the finish reason only inside the answer.
   const recorded = reasons.length > 0 ? reasons : listFinishReasons(answer);
