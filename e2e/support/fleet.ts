@@ -12,10 +12,11 @@
  * const { signal } = await fleet.readResult(await fleet.runRound());
  * ```
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { removeDirectory } from '@secagg/test-support/platform';
 import { CoordinatorClient, type IngestAnswer, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
@@ -268,7 +269,7 @@ export class Fleet {
     this.installedClock?.uninstall();
     this.installedClock = undefined;
     process.chdir(home);
-    rmSync(this.root, { recursive: true, force: true });
+    removeDirectory(this.root);
   }
 
   protected findNodeConfig(id: string): string | undefined {

@@ -1,5 +1,6 @@
 /** Tests what all commands share: the version, JSON output, error codes, exit statuses and completion. */
 import { spawnSync } from 'node:child_process';
+import { needsPosix } from '@secagg/test-support/platform';
 import { secagg } from '../test/support/secagg';
 
 it('prints its version', async () =>
@@ -16,7 +17,7 @@ it.each([
   expect({ status: asJson.status, ...JSON.parse(asJson.err) }).toEqual({ status, code, message: expect.any(String) });
 });
 
-it.each([
+needsPosix(it, 'bash').each([
   ['secagg fl', 'fleet'],
   ['secagg fleet is', 'issue'],
   ['secagg fleet issue x --ro', '--roles'],

@@ -2,6 +2,7 @@
 import { chownSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expectMode } from '@secagg/test-support/platform';
 import { readLogins } from '@secagg/host';
 import { type PartyId } from '@secagg/schema';
 import { lockedBy } from '@secagg/test-support/lock';
@@ -19,7 +20,7 @@ it('replaces a file even if a temporary file was left behind', () => {
   writeFileSync(`${path}.new`, 'half', { mode: 0o644 });
   replaceSecret(path, Buffer.from('new'));
   expect(readFileSync(path, 'utf8')).toBe('new');
-  expect(statSync(path).mode & 0o777).toBe(0o600);
+  expectMode(path, 0o600);
   expect(readdirSync(folder)).toEqual(['router-node.json']);
 });
 

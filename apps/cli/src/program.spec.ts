@@ -1,7 +1,8 @@
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expectMode, needsPosix } from '@secagg/test-support/platform';
 import { signDocument, verifyFleet } from '@secagg/protocol';
 import { policyMessage, signedMessage } from '@secagg/schema';
 import { listen, getPort } from '@secagg/test-support/ports';
@@ -70,11 +71,11 @@ describe('fleet', () => {
     expect([...fleetOf().revoked]).toEqual([1]);
   });
 
-  it('makes private keys readable only by their owner', async () => {
+  needsPosix(it, 'file modes')('makes private keys readable only by their owner', async () => {
     await json('fleet', 'init', 'trial', '--cluster', 'eu', ...dir());
     await json('fleet', 'issue', 'router-0', '--roles', 'router', ...dir());
     for (const path of [at('authority.key'), at('parties', 'router-0', 'identity.key')]) {
-      expect(statSync(path).mode & 0o777).toBe(0o600);
+      expectMode(path, 0o600);
       expect(readFileSync(path)).toHaveLength(32);
     }
     writeFileSync(join(folder, 'open.key'), new Uint8Array(32).fill(1), { mode: 0o644 });
@@ -96,7 +97,7 @@ describe('fleet', () => {
       sealed: true,
     });
     expect(readFileSync(key).includes(clear)).toBe(false);
-    expect(statSync(key).mode & 0o777).toBe(0o600);
+    expectMode(key, 0o600);
     expect(await json('identity', 'show', key, '--id', 'router-1', '--store-key', storeKey)).toEqual({
       public_key: made.public_key,
       sealed: true,
@@ -112,7 +113,7 @@ describe('fleet', () => {
     expect((await change()).status).toBe(0);
     expect(readFileSync(`${storeKey}.previous`)).toEqual(Buffer.alloc(32, 1));
     expect(readFileSync(storeKey)).not.toEqual(Buffer.alloc(32, 1));
-    expect(statSync(storeKey).mode & 0o777).toBe(0o600);
+    expectMode(storeKey, 0o600);
     expect((await change()).err).toContain('delete the previous key when its log reports that this is safe');
     await json('identity', 'seal', key, '--id', 'router-1', '--store-key', storeKey);
     rmSync(`${storeKey}.previous`);

@@ -1,10 +1,11 @@
 /** Tests how the parent handles a malicious coordinator, or an attacker between the two. */
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeDirectory } from '@secagg/test-support/platform';
 import { CoordinatorClient } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { type Database } from '@secagg/journal/sqlite';
@@ -35,7 +36,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   store.close();
-  rmSync(directory, { recursive: true });
+  removeDirectory(directory);
 });
 
 /** Follows a cohort until a condition is met. Returns the cohort's problem and the codes of any rejections. */

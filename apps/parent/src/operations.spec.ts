@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeDirectory } from '@secagg/test-support/platform';
 import { hashToken, systemRandom } from '@secagg/host';
 import { type Call, Logins } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
@@ -26,7 +27,7 @@ const directory = mkdtempSync(join(tmpdir(), 'secagg-parent-'));
 const store = ParentStore.open(directory, false);
 afterAll(() => {
   store.close();
-  rmSync(directory, { recursive: true });
+  removeDirectory(directory);
 });
 
 it('reports an unwritable store in the metrics until it recovers', async () => {

@@ -2,10 +2,11 @@
  * Tests the freshness commands: signing statements with documents, renewing them with an online key, and publishing
  * them.
  */
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expectMode } from '@secagg/test-support/platform';
 import { freshnessOf, takeFreshness, type VerifiedFreshness, verifyFleet, verifyFreshness } from '@secagg/protocol';
 import { freshnessProofMessage, signedMessage } from '@secagg/schema';
 import { listen } from '@secagg/test-support/ports';
@@ -84,7 +85,7 @@ describe('an online key', () => {
     await json('fleet', 'roster', ...dir());
     const lent = await json('fleet', 'freshness', 'lend', '--days', '2', '--max-hours', '12', ...dir());
     expect(lent).toMatchObject({ serial: 1, max_hours: 12 });
-    expect(statSync(at('freshness.key')).mode & 0o777).toBe(0o600);
+    expectMode(at('freshness.key'), 0o600);
     carry(lent.carry);
     expect(existsSync(join(online(), 'authority.key'))).toBe(false);
     const renewed = await json('fleet', 'freshness', 'renew', '--dir', online());

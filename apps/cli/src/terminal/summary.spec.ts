@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { formatWithVariable } from '@secagg/host';
 import { type Command } from 'commander';
 import { json, onTerminal, secagg } from '../../test/support/secagg';
 import { getFullName } from '../command';
@@ -51,7 +52,7 @@ it('prints only the error of a failed calculation', async () => {
 it('quotes the fleet directory in the next step', async () => {
   const path = join(directory, 'my fleet');
   const { out } = await onTerminal('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', path);
-  expect(out).toContain(`\n  SECAGG_FLEET_DIR='${path}' `);
+  expect(out).toContain(`\n  ${formatWithVariable('SECAGG_FLEET_DIR', path, '')}`);
 });
 
 it('retains the advice that a new fleet is too small', async () => {
@@ -78,7 +79,7 @@ it('names the options that a sealed key needs', async () => {
 });
 
 it.each([
-  [[], /copy only \S+\sto\sa\sserver[^]*fleet\smaintain[^]*coordinator\.json.* coordinator$/],
+  [[], /copy\s+only\s[^]+\sto\s+a\s+server[^]*fleet\s+maintain[^]*coordinator\.json.* coordinator$/],
   [['--dev'], /secagg fleet up acme$/],
 ])('suggests how to start a fleet that was created with %j', async (flags, step) => {
   const init = 'fleet init acme --owners one --models m --nodes a,b,c --dir'.split(' ');

@@ -1,5 +1,6 @@
 import { renameSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { needsPosix } from '@secagg/test-support/platform';
 import { SecaggError, signedMessage } from '@secagg/schema';
 import { pino } from 'pino';
 import { useTestFolder } from '../../test/support/test-directory';
@@ -35,21 +36,24 @@ it('offers invalid documents only once', () => {
   expect(takes()).toBe(1);
 });
 
-it('warns once about an unreadable directory and recovers afterwards', () => {
-  const { documents, takes, warnings } = offered();
-  const away = `${directory()}-away`;
-  renameSync(directory(), away);
-  // A symlink loop is unreadable even for root.
-  symlinkSync(directory(), directory());
-  for (let check = 0; check < 4; check++) documents.check();
-  expect(takes()).toBe(0);
-  expect(warnings.map((line) => (JSON.parse(line) as { file: string }).file)).toEqual([
-    'policy.cbor',
-    'roster.cbor',
-    'freshness.cbor',
-  ]);
-  unlinkSync(directory());
-  renameSync(away, directory());
-  documents.check();
-  expect(takes()).toBe(1);
-});
+needsPosix(it, 'unprivileged symbolic links')(
+  'warns once about an unreadable directory and recovers afterwards',
+  () => {
+    const { documents, takes, warnings } = offered();
+    const away = `${directory()}-away`;
+    renameSync(directory(), away);
+    // A symlink loop is unreadable even for root.
+    symlinkSync(directory(), directory());
+    for (let check = 0; check < 4; check++) documents.check();
+    expect(takes()).toBe(0);
+    expect(warnings.map((line) => (JSON.parse(line) as { file: string }).file)).toEqual([
+      'policy.cbor',
+      'roster.cbor',
+      'freshness.cbor',
+    ]);
+    unlinkSync(directory());
+    renameSync(away, directory());
+    documents.check();
+    expect(takes()).toBe(1);
+  },
+);

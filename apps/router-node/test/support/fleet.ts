@@ -1,7 +1,8 @@
 /** Creates a fleet's files on disk for real router-node processes. */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeDirectory } from '@secagg/test-support/platform';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
 import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
@@ -114,6 +115,6 @@ export class TestFleet extends TrialFleetDirectory {
   }
 
   remove(): void {
-    rmSync(this.folder, { recursive: true, force: true });
+    removeDirectory(this.folder);
   }
 }

@@ -1,7 +1,8 @@
 /** Returns an epoch's sealed secrets. It reads a copy of the database, because opening the original would modify it. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeDirectory } from '@secagg/test-support/platform';
 import Libsql from 'libsql';
 
 export function storedSecret(dataDir: string, epoch: number): Buffer {
@@ -15,6 +16,6 @@ export function storedSecret(dataDir: string, epoch: number): Buffer {
     return Buffer.from(sealed);
   } finally {
     database.close();
-    rmSync(copy, { recursive: true, force: true });
+    removeDirectory(copy);
   }
 }

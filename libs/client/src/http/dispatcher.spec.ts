@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, request as forward, type Server } from 'node:http';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createSocketDirectory, needsPosix } from '@secagg/test-support/platform';
 import { getPort } from '@secagg/test-support/ports';
 import { type Dispatcher } from 'undici';
 import { parseServiceUrl } from './service-url';
@@ -110,8 +110,8 @@ it('rejects an invalid proxy URL without revealing it', () => {
   expect(act).not.toThrow('secret');
 });
 
-it('sends a bearer token over a Unix socket', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'secagg-client-'));
+needsPosix(it, 'Unix sockets')('sends a bearer token over a Unix socket', async () => {
+  const directory = createSocketDirectory();
   const path = join(directory, 'node.sock');
   const server = createServer((incoming, outgoing) =>
     outgoing.end(`${incoming.url} ${incoming.headers.host} ${incoming.headers.authorization}`),

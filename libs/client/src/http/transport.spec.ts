@@ -4,6 +4,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { needsPosix } from '@secagg/test-support/platform';
 import { SecaggError } from '@secagg/schema';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { type Request, Transport, type TransportOptions } from './transport';
@@ -77,7 +78,7 @@ describe('transport', () => {
     await here.close();
   });
 
-  it('switches to new CA certificates without interrupting pending requests', async () => {
+  needsPosix(it, 'openssl')('switches to new CA certificates without interrupting pending requests', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'secagg-client-'));
     const [first, second] = ['first', 'second'].map((name) => {
       const [cert, key] = [join(directory, `${name}.pem`), join(directory, `${name}.key`)];

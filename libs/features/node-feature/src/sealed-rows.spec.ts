@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeDirectory } from '@secagg/test-support/platform';
 import { Database } from '@secagg/journal/sqlite';
 import { nextId } from './sealed-rows';
 
@@ -21,7 +22,7 @@ describe('nextId', () => {
 
   afterEach(() => {
     database.close();
-    rmSync(directory, { recursive: true });
+    removeDirectory(directory);
   });
 
   it('starts at 1 in each table', () => {

@@ -1,7 +1,8 @@
 /** Connects both parts of the feature in one thread, with a real database and the real detection rule. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { removeDirectory } from '@secagg/test-support/platform';
 import { type RouterNodeStatus } from '@secagg/client';
 import { Database } from '@secagg/journal/sqlite';
 import { createMetrics } from '@secagg/metrics';
@@ -74,7 +75,7 @@ beforeEach(() => {
 
 afterEach(() => {
   database.close();
-  rmSync(directory, { recursive: true });
+  removeDirectory(directory);
 });
 
 describe("when a model's success rate has dropped", () => {

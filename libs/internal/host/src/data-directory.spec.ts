@@ -1,6 +1,7 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expectMode } from '@secagg/test-support/platform';
 import { createDataDirectory } from './key-file';
 
 describe('the data directory', () => {
@@ -13,7 +14,7 @@ describe('the data directory', () => {
   it('is created with its parents and with mode 0700', () => {
     const folder = join(root, 'a/b/c');
     createDataDirectory('dataDir', folder);
-    expect(statSync(folder).mode & 0o777).toBe(0o700);
+    expectMode(folder, 0o700);
     createDataDirectory('dataDir', folder);
   });
 
@@ -23,7 +24,7 @@ describe('the data directory', () => {
     chmodSync(root, 0o311);
     createDataDirectory('dataDir', folder);
     chmodSync(root, 0o700);
-    expect(statSync(folder).mode & 0o777).toBe(0o750);
+    expectMode(folder, 0o750);
   });
 
   it('is rejected if the path cannot be a directory', () => {

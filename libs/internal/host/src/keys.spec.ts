@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import fs, { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { needsPosix } from '@secagg/test-support/platform';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
 import { type PartyId } from '@secagg/schema';
 import {
@@ -51,7 +52,7 @@ describe('the store key', () => {
     expect(takeStoreKey({}, 'S', undefined)).toBeUndefined();
   });
 
-  it('is rejected without being shown if ambiguous, invalid or exposed', () => {
+  it('is rejected without being shown if ambiguous or invalid', () => {
     const key = hex(random(32));
     expect(() => takeStoreKey({ SECAGG_STORE_KEY: key }, 'S', file(key))).toThrow(fault(78, 'both'));
     expect(() => takeStoreKey({ SECAGG_STORE_KEY: key.slice(1) }, 'S', undefined)).toThrow(
@@ -59,8 +60,6 @@ describe('the store key', () => {
     );
     expect(() => takeStoreKey({}, 'S', file(random(31)))).toThrow(fault(78, '32 bytes'));
     expect(() => takeStoreKey({}, 'S', join(folder, 'none'))).toThrow(fault(78, 'ENOENT'));
-    for (const mode of [0o640, 0o604, 0o700, 0o660])
-      expect(() => takeStoreKey({}, 'S', file(key, mode))).toThrow(fault(77, 'chmod 600'));
     expect(() => takeStoreKey({}, 'S', folder)).toThrow(fault(78, 'EISDIR'));
     try {
       takeStoreKey({ SECAGG_STORE_KEY: `${key}0` }, 'S', undefined);
@@ -68,9 +67,13 @@ describe('the store key', () => {
       expect(String(error)).not.toContain(key.slice(0, 8));
     }
   });
+
+  needsPosix(it, 'file modes').each([0o640, 0o604, 0o700, 0o660])('is rejected in a file with mode %i', (mode) => {
+    expect(() => takeStoreKey({}, 'S', file(hex(random(32)), mode))).toThrow(fault(77, 'chmod 600'));
+  });
 });
 
-describe('a key file with group access enabled', () => {
+needsPosix(describe, 'file modes')('a key file with group access enabled', () => {
   it.each([0o440, 0o640])('is read with mode %i, including through a symbolic link', (mode) => {
     const key = random(32);
     const path = file(key, mode);
@@ -147,7 +150,7 @@ describe('after a store key rotation', () => {
   });
 });
 
-describe('a database file', () => {
+needsPosix(describe, 'file modes')('a database file', () => {
   it('is created with mode 0600 regardless of the umask', () => {
     const path = join(folder, 'a.db');
     const before = process.umask(0);

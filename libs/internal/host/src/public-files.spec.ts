@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { needsPosix } from '@secagg/test-support/platform';
 import { readCertificates, readPublicKey, watchedCertificates } from './public-files';
 
 let folder: string;
@@ -47,7 +48,7 @@ describe('public key files', () => {
   });
 });
 
-describe('CA files', () => {
+needsPosix(describe, 'openssl')('CA files', () => {
   const certificate = (): string => {
     const made = join(folder, 'made.pem');
     execFileSync(

@@ -1,5 +1,5 @@
 /** Lets the quick specs run on Linux, macOS and Windows. */
-import { readdirSync, readlinkSync, realpathSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readlinkSync, realpathSync, rmSync, statSync } from 'node:fs';
 
 export const isWindows = process.platform === 'win32';
 
@@ -22,6 +22,15 @@ export const needsPosix = <T extends Declare>(declare: T, feature: string): T =>
 /** Skips tests on macOS and Windows. */
 export const needsLinux = <T extends Declare>(declare: T, feature: string): T =>
   skipIf(process.platform !== 'linux', declare, `only Linux has ${feature}`);
+
+/** Checks a file's permission bits. Windows has none, so there the file only has to exist. */
+export function expectMode(path: string, mode: number): void {
+  const actual = statSync(path).mode & 0o777;
+  if (!isWindows) expect(actual.toString(8)).toBe(mode.toString(8));
+}
+
+/** Creates a directory for Unix sockets. Their paths are limited to about 100 bytes, which `TMPDIR` can exceed. */
+export const createSocketDirectory = (): string => mkdtempSync('/tmp/secagg-socket-');
 
 /**
  * Removes a temporary directory. The SQLite driver holds a closed database open until it is garbage-collected, and

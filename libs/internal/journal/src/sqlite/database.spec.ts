@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import fs, { fstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { expectMode } from '@secagg/test-support/platform';
 import { useTestFolder } from '../../test/support/test-directory';
 import { Database, DatabaseInUse, type Migration } from './database';
 
@@ -61,7 +62,7 @@ describe('Database', () => {
 
   it('restricts the file to its owner and one process', () => {
     const database = Database.open(path(), [one]);
-    expect(statSync(path()).mode & 0o777).toBe(0o600);
+    expectMode(path(), 0o600);
     const script = `const D = require('libsql'); const db = new D(${JSON.stringify(path())}, { timeout: 50 }); try { db.prepare('SELECT * FROM a').all(); } catch (e) { process.stdout.write(e.code); }`;
     const other = spawnSync(process.execPath, ['-e', script], {
       cwd: join(__dirname, '../../../../..'),
