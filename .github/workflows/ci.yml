@@ -65,3 +65,39 @@ jobs:
       - run: .ci/run scheduled --runInBand
       - run: npm run soak
         if: ${{ !cancelled() }}
+
+  # Runs the README's commands as a new user would, without installing anything first.
+  laptop:
+    name: README on ${{ matrix.os }}
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          path: secagg-main (1)
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - run: npm run demo
+        working-directory: secagg-main (1)
+      - run: npm test
+        working-directory: secagg-main (1)
+      - run: npm pack
+        working-directory: secagg-main (1)
+      - name: Install the package, start a fleet and publish a round
+        shell: bash
+        run: |
+          mkdir trial && cd trial
+          npm install ../secagg-main*/secagg-*.tgz
+          npx secagg fleet up trial --local --models small,large,reasoning >up.log 2>&1 &
+          for _ in $(seq 120); do grep -qs 'is up at' up.log && break; sleep 1; done
+          cat up.log
+          node node_modules/secagg/examples/traffic.mjs --local
+          npx secagg round start --wait
+          npx secagg backup fleet/parties/coordinator/data coordinator.backup
