@@ -10,6 +10,7 @@ export interface ProviderCall {
   readonly model: string;
   readonly messages?: readonly { readonly role: string; readonly content: unknown }[];
   readonly stream?: boolean;
+  readonly stream_options?: { readonly include_usage?: boolean };
   readonly tools?: readonly { readonly name?: string; readonly function?: { readonly name: string } }[];
   readonly previous_response_id?: string;
   readonly include?: readonly string[];
@@ -42,6 +43,11 @@ export interface Provider {
   close(): void;
 }
 
+export interface ProviderOptions {
+  /** If true, a chat stream ends with its usage when the request includes `stream_options.include_usage`. */
+  readonly streamsUsage?: boolean;
+}
+
 type StreamEvent = Readonly<Record<string, unknown>>;
 
 /** One response in both of its forms. A fault replaces the `end` events. */
@@ -50,6 +56,8 @@ interface Reply {
   readonly opening: readonly StreamEvent[];
   readonly content: readonly StreamEvent[];
   readonly end: readonly StreamEvent[];
+  /** The optional event that follows the `end` events of a chat stream. */
+  readonly usage?: StreamEvent;
   readonly error: StreamEvent;
   readonly overflow: StreamEvent;
 }
@@ -60,7 +68,10 @@ const OVERFLOW = {
   message: 'Your input exceeds the context window of this model. Please adjust your input and try again.',
 };
 
-export async function startProvider(behave: (call: ProviderCall) => Behaviour | Promise<Behaviour>): Promise<Provider> {
+export async function startProvider(
+  behave: (call: ProviderCall) => Behaviour | Promise<Behaviour>,
+  { streamsUsage }: ProviderOptions = {},
+): Promise<Provider> {
   const calls: ProviderCall[] = [];
   const server = createServer((request, response) => {
     // LiteLLM requests the model list of a self-hosted provider at startup.
@@ -79,7 +90,8 @@ export async function startProvider(behave: (call: ProviderCall) => Behaviour | 
       const path = request.url ?? '';
       const build = path.includes('/responses') ? buildResponse : path.includes('/messages') ? buildMessage : buildChat;
       const reply = build(call, text, fault === 'truncated');
-      if (call.stream) await sendStream(response, reply, typeof behaviour === 'string' ? {} : behaviour);
+      const usage = streamsUsage && call.stream_options?.include_usage ? reply.usage : undefined;
+      if (call.stream) await sendStream(response, { ...reply, usage }, typeof behaviour === 'string' ? {} : behaviour);
       else if (fault === 'disconnect') response.destroy();
       else if (fault !== 'stall') sendJson(response, 200, reply.whole);
     });
@@ -121,6 +133,7 @@ async function sendStream(
   if (fault === 'overflow_event') send(reply.overflow);
   if (fault && fault !== 'truncated') return void response.end();
   reply.end.forEach(send);
+  if (reply.usage) send(reply.usage);
   response.end(reply.end[0].type === undefined ? 'data: [DONE]\n\n' : '');
 }
 
@@ -131,6 +144,7 @@ function buildChat({ model, tools }: ProviderCall, content: string, isTruncated:
   const toolCalls = [{ index: 0, id: `call_${randomUUID()}`, type: 'function', function: { name, arguments: '{}' } }];
   const message = name === undefined ? { role: 'assistant', content } : { role: 'assistant', tool_calls: toolCalls };
   const finish = isTruncated ? 'length' : name === undefined ? 'stop' : 'tool_calls';
+  const usage = { prompt_tokens: 20, completion_tokens: 10, total_tokens: 30 };
   const chunk = (delta: object, reason: string | null, text: string) => ({
     ...head,
     object: 'chat.completion.chunk',
@@ -142,11 +156,12 @@ function buildChat({ model, tools }: ProviderCall, content: string, isTruncated:
       object: 'chat.completion',
       // `text` makes this a valid response of the completions API as well.
       choices: [{ index: 0, message, text: content, finish_reason: finish }],
-      usage: { prompt_tokens: 20, completion_tokens: 10, total_tokens: 30 },
+      usage,
     },
     opening: [chunk({ role: 'assistant', content: '' }, null, '')],
     content: [chunk(message, null, name === undefined ? content : '')],
     end: [chunk({}, finish, '')],
+    usage: { ...head, object: 'chat.completion.chunk', choices: [], usage },
     error: { error: { message: 'Overloaded', type: 'server_error', code: 503 } },
     overflow: { error: OVERFLOW },
   };

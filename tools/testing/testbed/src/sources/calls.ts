@@ -1,6 +1,6 @@
 /** Describes model calls independently of the library that makes them, and serves them from a mock provider. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Behaviour, startProvider } from '@secagg/sandbox/provider';
+import { type Behaviour, type ProviderOptions, startProvider } from '@secagg/sandbox/provider';
 import { type CloudResponse, startCloudProvider } from './cloud-provider';
 
 export interface ScriptedCall {
@@ -56,7 +56,10 @@ export interface ScriptedProviders extends Pick<Script, 'providerUrl' | 'cloudUr
   close(): void;
 }
 
-export async function startScriptedProviders(calls: readonly ScriptedCall[]): Promise<ScriptedProviders> {
+export async function startScriptedProviders(
+  calls: readonly ScriptedCall[],
+  options?: ProviderOptions,
+): Promise<ScriptedProviders> {
   const attempts = calls.map(() => 0);
   const respond = async (body: string): Promise<CloudResponse> => {
     const index = Number(/scripted-call-(\d+)/.exec(body)?.[1]);
@@ -65,7 +68,7 @@ export async function startScriptedProviders(calls: readonly ScriptedCall[]): Pr
     if (delayMs) await pause(delayMs);
     return { behaviour, code };
   };
-  const provider = await startProvider(async (request) => (await respond(JSON.stringify(request))).behaviour);
+  const provider = await startProvider(async (request) => (await respond(JSON.stringify(request))).behaviour, options);
   const cloud = await startCloudProvider(respond);
   const close = (): void => {
     provider.close();

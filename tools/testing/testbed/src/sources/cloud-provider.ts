@@ -1,4 +1,4 @@
-/** A mock provider that speaks Gemini's `generateContent` API and Bedrock's Converse API. */
+/** A mock provider that speaks Gemini's `generateContent` and Interactions APIs, and Bedrock's Converse API. */
 import { randomUUID } from 'node:crypto';
 import { createServer, type ServerResponse } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
@@ -11,7 +11,7 @@ export type CloudApi = 'gemini' | 'bedrock';
 export interface CloudResponse {
   /** The supported faults are `hang`, `stall`, `cut` and `error_event`. */
   readonly behaviour: Behaviour;
-  /** The provider's own finish reason or error type. By default, an answer ends normally. */
+  /** The provider's own finish reason or error type. By default, an answer ends normally. Interactions ignore it. */
   readonly code?: string | undefined;
 }
 
@@ -24,6 +24,11 @@ interface Answer {
   readonly error: string | Buffer;
 }
 
+interface InteractionRequest {
+  readonly model: string;
+  readonly stream?: boolean;
+}
+
 const JSON_TYPE = { 'content-type': 'application/json' };
 
 /** @param respond receives the body of each request */
@@ -32,9 +37,7 @@ export async function startCloudProvider(
 ): Promise<{ readonly url: string; close(): void }> {
   const server = createServer({ keepAliveTimeout: 600_000 }, (request, response) => {
     if (request.method !== 'POST') return void response.writeHead(404).end();
-    void readText(request)
-      .then(respond)
-      .then((scripted) => sendResponse(request.url ?? '', response, scripted));
+    void readText(request).then(async (body) => sendResponse(request.url ?? '', body, response, await respond(body)));
   });
   const close = (): void => {
     server.close();
@@ -43,15 +46,19 @@ export async function startCloudProvider(
   return { url: await listen(server), close };
 }
 
-function sendResponse(path: string, response: ServerResponse, { behaviour, code }: CloudResponse): void {
+function sendResponse(path: string, body: string, response: ServerResponse, { behaviour, code }: CloudResponse): void {
   const api = path.startsWith('/model/') ? 'bedrock' : 'gemini';
-  if (typeof behaviour === 'number') return sendError(api, response, { status: behaviour, message: 'Failed' }, code);
-  if (typeof behaviour === 'object' && 'status' in behaviour) return sendError(api, response, behaviour, code);
+  // Only the Interactions API has the model and the choice of a stream in the body instead of the path.
+  const interaction = /\/interactions\b/.test(path) ? (JSON.parse(body) as InteractionRequest) : undefined;
+  const type = interaction ? undefined : code;
+  if (typeof behaviour === 'number') return sendError(api, response, { status: behaviour, message: 'Failed' }, type);
+  if (typeof behaviour === 'object' && 'status' in behaviour) return sendError(api, response, behaviour, type);
   const [text, fault] = typeof behaviour === 'string' ? [behaviour] : ['The beginning', behaviour.fault];
   if (fault === 'hang') return;
-  const answer = api === 'gemini' ? buildGeminiAnswer(text, code) : buildBedrockAnswer(text, code);
-  if (!/:streamGenerateContent|\/converse-stream$/.test(path))
-    return void response.writeHead(200, JSON_TYPE).end(JSON.stringify(answer.whole));
+  const build = api === 'gemini' ? buildGeminiAnswer : buildBedrockAnswer;
+  const answer = interaction ? buildInteraction(interaction, text) : build(text, code);
+  const isStream = interaction?.stream ?? /:streamGenerateContent|\/converse-stream$/.test(path);
+  if (!isStream) return void response.writeHead(200, JSON_TYPE).end(JSON.stringify(answer.whole));
   response.writeHead(200, { 'content-type': answer.streamType });
   const end = fault === undefined ? answer.end : fault === 'error_event' ? [answer.error] : [];
   for (const event of [...answer.content, ...end]) response.write(event);
@@ -90,6 +97,33 @@ function buildGeminiAnswer(text: string, finishReason = 'STOP'): Answer {
     content: text ? [encode(build({ content }))] : [],
     end: [encode(build({ content: { role: 'model' }, finishReason }))],
     error: encode({ error: { code: 503, message: 'Overloaded', status: 'UNAVAILABLE' } }),
+  };
+}
+
+/** An interaction counts its thoughts separately from its output. */
+function buildInteraction({ model }: InteractionRequest, text: string): Answer {
+  const outputTokens = text ? 6 : 0;
+  const usage = {
+    total_input_tokens: 20,
+    total_output_tokens: outputTokens,
+    total_thought_tokens: 4,
+    total_tokens: 24 + outputTokens,
+  };
+  const head = { id: `v1_${randomUUID()}`, object: 'interaction', model };
+  const completed = { ...head, status: 'completed', usage };
+  const part = { type: 'text', text };
+  const encode = (type: string, event: object): string =>
+    `event: ${type}\ndata: ${JSON.stringify({ event_type: type, ...event })}\n\n`;
+  return {
+    whole: { ...completed, steps: [{ type: 'model_output', content: text ? [part] : [] }] },
+    streamType: 'text/event-stream',
+    content: [
+      encode('interaction.created', { interaction: { ...head, status: 'in_progress' } }),
+      encode('step.start', { index: 0, step: { type: 'model_output' } }),
+      ...(text ? [encode('step.delta', { index: 0, delta: part })] : []),
+    ],
+    end: [encode('step.stop', { index: 0 }), encode('interaction.completed', { interaction: completed })],
+    error: encode('error', { error: { code: 'service_unavailable', message: 'Overloaded' } }),
   };
 }
 
