@@ -1,19 +1,30 @@
-const { chmodSync, existsSync, mkdtempSync, rmSync, statfsSync } = require('node:fs');
+const { chmodSync, existsSync, mkdtempSync, realpathSync, rmSync, statfsSync } = require('node:fs');
 const { tmpdir } = require('node:os');
 const { join } = require('node:path');
 
-// Prefer a RAM disk, because most specs write small databases and would otherwise wait for a sync on every commit.
+// Unless TMPDIR is set, prefer Linux's RAM disk, because most specs write small databases and would otherwise wait for a
+// sync on every commit.
 const memory = '/dev/shm';
 const hasFreeSpace = (directory) =>
   existsSync(directory) && statfsSync(directory).bavail * statfsSync(directory).bsize > 2 ** 30;
+const usesMemory = process.platform === 'linux' && !process.env.TMPDIR && hasFreeSpace(memory);
+// Specs compare paths, and the temporary directory is a symbolic link on macOS and can have a short name on Windows.
+const parent = realpathSync.native(usesMemory ? memory : tmpdir());
 
 // Use one temporary directory that is removed after the run. PostgreSQL runs as another user and needs access to it.
-const directory = mkdtempSync(join(hasFreeSpace(memory) ? memory : tmpdir(), 'secagg-tests-'));
+const directory = mkdtempSync(join(parent, 'secagg-tests-'));
 chmodSync(directory, 0o755);
-process.env.TMPDIR = directory;
+process.env[process.platform === 'win32' ? 'TEMP' : 'TMPDIR'] = directory;
 process.env.TEST_PORT_CLAIMS = mkdtempSync(join(directory, 'ports-'));
 process.env.TEST_TARBALLS = join(directory, 'tarballs');
-process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+process.once('exit', () => {
+  try {
+    rmSync(directory, { recursive: true, force: true });
+  } catch (error) {
+    // On Windows, specs that ran in this process can still hold a database open.
+    console.warn(`cannot remove ${directory}: ${error.code}`);
+  }
+});
 
 module.exports = {
   // The workspace is one Jest project, because each project would transform and resolve the shared libraries again.
