@@ -43,6 +43,9 @@ export const RECORDED_CALLS: readonly RecordedCall[] = [
   ...createRow('Stream times out before it starts', 'failure', [
     { model: 'timeout-stream', responses: [{ fault: 'hang' }], stream: true },
   ]),
+  ...createRow('Stream times out midway', 'failure', [
+    { model: 'stalled-stream', responses: [{ fault: 'stall' }], stream: true },
+  ]),
   ...createRow('Caller cancels the call', 'skipped', [
     { model: 'cancelled', responses: [{ fault: 'hang' }], cancelAfterMs: 1500 },
   ]),
@@ -55,6 +58,10 @@ export const RECORDED_CALLS: readonly RecordedCall[] = [
   ...createRow('Error in the stream', 'failure', [
     { model: 'error-in-stream', responses: [{ fault: 'error_event' }], stream: true },
   ]),
+  ...createRow('Stream disconnects', 'failure', [
+    { model: 'broken-stream', responses: [{ fault: 'disconnect' }], stream: true },
+  ]),
   ...createRow('Stream ends early', 'failure', [{ model: 'cut-stream', responses: [{ fault: 'cut' }], stream: true }]),
   ...createRow('Fallback succeeds', 'failure', [{ model: 'primary', responses: [500, ANSWER], fallback: 'backup' }]),
+  ...createRow('Fallback fails', 'failure', [{ model: 'first', responses: [500, 500], fallback: 'second' }]),
 ];

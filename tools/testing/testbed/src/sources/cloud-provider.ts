@@ -9,7 +9,7 @@ import { listen } from '@secagg/test-support/ports';
 export type CloudApi = 'gemini' | 'bedrock';
 
 export interface CloudResponse {
-  /** The supported faults are `hang`, `stall`, `cut` and `error_event`. */
+  /** The supported faults are `hang`, `stall`, `cut`, `disconnect` and `error_event`. */
   readonly behaviour: Behaviour;
   /** The provider's own finish reason or error type. By default, an answer ends normally. Interactions ignore it. */
   readonly code?: string | undefined;
@@ -62,7 +62,9 @@ function sendResponse(path: string, body: string, response: ServerResponse, { be
   response.writeHead(200, { 'content-type': answer.streamType });
   const end = fault === undefined ? answer.end : fault === 'error_event' ? [answer.error] : [];
   for (const event of [...answer.content, ...end]) response.write(event);
-  if (fault !== 'stall') response.end();
+  // Ending the socket sends the content, but not the final chunk of the HTTP body.
+  if (fault === 'disconnect') setImmediate(() => response.socket?.end());
+  else if (fault !== 'stall') response.end();
 }
 
 function sendError(
