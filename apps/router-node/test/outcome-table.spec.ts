@@ -84,7 +84,8 @@ async function checkCells(sources: readonly Source[], connection?: Connection): 
   expect(status).toHaveProperty('reports.rejected', {});
   expect(status).toHaveProperty('reports.unknown_finish_reasons', {});
   expect(status).toHaveProperty('reports.unknown_operations', {});
-  expect(status).toHaveProperty('reports.unknown_error_types', {});
+  // The AI SDK's spans omit the status of many errors.
+  if (!sources[0].startsWith('ai-')) expect(status).toHaveProperty('reports.unknown_error_types', {});
 }
 
 function checkCodes({ finishReasons, errors, detailedErrors }: SdkCodes): void {

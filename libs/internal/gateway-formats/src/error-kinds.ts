@@ -56,7 +56,7 @@ const NAMED: readonly (readonly [RegExp, number])[] = [
 /** The types of timeouts, broken connections and server errors. OpenAI's SDK for .NET reports no response as `0`. */
 const PROVIDER_FAILURE_TYPES: readonly RegExp[] = [
   /time_?out|timed_?out|deadline_?exceeded/i,
-  /connect(?:ion)?(?:error|exception|reset|refused|closed|aborted)|serverdisconnected|prematureclose|socket/i,
+  /connect(?:ion)?_?(?:error|exception|reset|refused|closed|aborted)|serverdisconnected|prematureclose|socket/i,
   /(?:remoteprotocol|protocol|read|write|network|brokenpipe|chunkedencoding|responsestreaming|net\.op)error/i,
   /(?:io|httprequest|resourceaccess|webclientrequest)exception|incompleteread|^E(?:CONN|PIPE|NOTFOUND)|^0$/i,
   /server_?error|internalserver|unavailable|overloaded|badgateway/i,
