@@ -29,10 +29,10 @@ const boundaries = [
   { sourceTag: 'lib:priors', onlyDependOnLibsWithTags: ['lib:schema'] },
   { sourceTag: 'lib:routing', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors'] },
   { sourceTag: 'lib:tasks', onlyDependOnLibsWithTags: [] },
-  { sourceTag: 'lib:regressions', onlyDependOnLibsWithTags: ['lib:schema'] },
+  { sourceTag: 'lib:regressions', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions'] },
   { sourceTag: 'lib:client', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors', 'lib:routing'] },
   { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
-  { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:crypto'] },
+  { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:host'] },
   // Only types come from the client and the metrics.

@@ -2,8 +2,9 @@
 import { type Fleet } from '../support/fleet';
 import { followAdvice, type Scenario } from './advice-case';
 import { type DeclaredCommand, findCommands, listDeclaredCommands } from './declared-commands';
+import { NODE_SCENARIOS } from './node-scenarios';
 
-const SCENARIOS: readonly Scenario[] = [];
+const SCENARIOS: readonly Scenario[] = [...NODE_SCENARIOS];
 
 jest.setTimeout(300_000);
 

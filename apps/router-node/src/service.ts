@@ -1,6 +1,7 @@
 /** Assembles the node. Its parts start in order and stop in reverse order. */
 import { setFlagsFromString } from 'node:v8';
 import { parseServiceUrl, pause } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { createNames } from '@secagg/gateway-formats/names';
 import { Reports } from '@secagg/gateway-formats/report-counts';
 import {
@@ -16,7 +17,6 @@ import {
   wipeStoreKey,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
-import { type Warning } from '@secagg/node-feature/warning';
 import { authorityKeysOf, certificateProblem } from '@secagg/protocol';
 import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
 import { Committee } from './committee/committee';
@@ -48,10 +48,12 @@ import { findExhaustedBudget } from './rounds/vector-budget';
 import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
 import { createOperations } from './routes';
 import { MAX_PAYLOADS_BYTES } from './routes/ingest';
-import { checkExposure, checkRejection, checkValues } from './monitoring/setup-warnings';
+import { checkExposure, checkRejection, checkValues, INGEST_SOURCES } from './monitoring/setup-warnings';
 import { SignalService } from './ingest/signal-service';
 import { isSignedTask } from './store/observations/periods';
 import { DocumentsDirectory } from './fleet/documents-directory';
+import { logCondition } from './warnings/reader';
+import { budgetExhausted } from './warnings/round-conditions';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
@@ -111,8 +113,8 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
   const values = new ValueLog(metrics, log);
   const trial = new TrialService(node, observations);
   const exposure = checkExposure(config);
-  for (const { code, detail, action } of exposure) log.warn({ code }, `${detail}; ${action}`);
-  let roundWarnings: readonly Warning[] = [];
+  for (const condition of exposure) logCondition(log, condition);
+  let roundWarnings: readonly Condition[] = [];
   node.warnings.watch(() => [...exposure, ...checkValues(values), ...roundWarnings]);
   const prepare: ObservationStore['prepare'] = async (preparation) => {
     const prepared = await observations.prepare(preparation);
@@ -123,8 +125,9 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
     ...node,
     store,
     observations: { ...observations, prepare },
-    onIntake({ isFullOfUnlisted, summaries = {}, failures = [] }) {
+    onIntake({ isFullOfUnlisted, stale, summaries = {}, failures = [] }) {
       metrics.unlistedQuotaFull(isFullOfUnlisted);
+      router.reports.setStaleCount(stale);
       for (const name of failures) log.error(`the ${name} feature failed to read a report; rounds are not affected`);
       for (const name in byName) byName[name].onReports?.(summaries[name]);
     },
@@ -136,7 +139,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
       config,
       (key) => isSignedTask(router.periods.terms ?? router.periods.pairs, key) ?? values.isListed(key),
     ),
-    reports: new Reports(metrics),
+    reports: new Reports(metrics, node.now),
     trial,
     exposure: new Exposure(node),
     periods: new PeriodService(node, store.journal, observations),
@@ -154,7 +157,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
       (report) => findExhaustedBudget(router, report),
     ),
   };
-  node.warnings.watch(() => [router.vectors.findExhaustedBudget() ?? []].flat());
+  node.warnings.watch(() => [router.vectors.findExhaustedBudget() ?? []].flat().map(budgetExhausted));
   const byName = context.withoutFeatures ? {} : startFeatures(router);
   const features = Object.values(byName);
   const member: Member | undefined = seats && { ...node, store: seats, standing };
@@ -209,6 +212,8 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
       largestBodyBytes: Math.max(MAX_PAYLOADS_BYTES, fleetDocumentsMessage.maxBytes),
       onRejected(cause, operation) {
         for (const warning of checkRejection(cause, operation)) node.warnings.raise(warning);
+        const source = INGEST_SOURCES.get(operation);
+        if (source && cause instanceof SecaggError) router.reports.addFailure(source, cause);
       },
     }),
     loops: loops(config.standalone ? ownLoops : [...fleetLoops, ...ownLoops]),

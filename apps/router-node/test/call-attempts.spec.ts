@@ -36,7 +36,7 @@ it.each([
   ['twice', [[success], [failure], [success, failure, retry], [retry, failure]]],
 ])('counts one failure if the attempts arrive %s', async (_, batches) => {
   expect(await count(...batches)).toEqual({ samples: 1, successes: 0 });
-  expect((await store.service.status()).laterAttempts).toBe(2);
+  expect((await store.service.status()).rowCounts.laterAttempts).toBe(2);
 });
 
 it.each([

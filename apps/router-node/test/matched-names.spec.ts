@@ -147,7 +147,7 @@ describe.each([
     expect((await store.service.status()).warnings).toEqual([]);
     await sendSpan({ ...request, [answer]: 'gpt-4o-mini-2024-07-18' });
     expect((await store.service.status()).warnings[0]).toHaveProperty(
-      'action',
+      'remedies.0.text',
       expect.stringContaining('{"models":{"gpt-4o":"gpt-4o-mini"}}'),
     );
     expect(await runRound()).toEqual([0, 3]);
@@ -163,8 +163,8 @@ describe.each([
 
     it('excludes the calls, and suggests no alias', async () => {
       const { warnings } = await store.service.status();
-      expect(warnings).toMatchObject([{ code: 'model_name_ambiguous' }]);
-      expect(warnings[0]).toHaveProperty('action', expect.not.stringContaining('alias'));
+      expect(warnings).toMatchObject([{ reason: 'model_name_ambiguous' }]);
+      expect(warnings[0]).toHaveProperty('remedies.0.text', expect.not.stringContaining('alias'));
       expect(await runRound()).toEqual([0, 0]);
     });
 
@@ -206,11 +206,11 @@ describe.each([
 
   it("warns about a routed group with another model's name", async () => {
     await call('gpt-4o', '', { deployment_model: 'gpt-4o-mini', secagg: { ranking_id: 'private' } });
-    expect((await store.service.status()).warnings).toMatchObject([{ code: 'model_label_differs' }]);
+    expect((await store.service.status()).warnings).toMatchObject([{ reason: 'model_label_differs' }]);
   });
 
   it.each([
-    ['gpt-4o-*', [{ code: 'alias_captures_model' }]],
+    ['gpt-4o-*', [{ reason: 'alias_captures_model' }]],
     ['gpt-4o-20*', []],
   ])('checks whether %s captures a listed model', async (pattern, warnings) => {
     await store.restart(SETTINGS, parseAliases({ models: { [pattern]: 'gpt-4o' } }));

@@ -58,7 +58,7 @@ describe.each([
     const { counts, warnings } = await runRound();
     expect(counts).toEqual([23, 7]);
     expect(warnings).toMatchObject([
-      { code: 'node_limit_reached', detail: expect.stringContaining('out 27 ') as string },
+      { reason: 'node_limit_reached', detail: expect.stringContaining('out 27 ') as string },
     ]);
   });
 
@@ -109,7 +109,7 @@ describe.each([
     };
     await store.service.putSignal({ body: Buffer.from(JSON.stringify(signal)) });
     expect((await runRound()).counts).toEqual([50, 7]);
-    const note = (await store.service.describeSignals())?.notes.find(({ code }) => code === 'signal_scaled_down');
+    const note = (await store.service.describeSignals())?.notes.find(({ reason }) => reason === 'signal_scaled_down');
     expect(note?.detail).toMatch(/907 requests are scaled down to 57.* of "busy:general", but/);
   });
 });

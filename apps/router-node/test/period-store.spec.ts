@@ -128,7 +128,7 @@ describe('a long signal that ended more than a period ago', () => {
     expect(await readExpired()).toMatchObject({ stale: 9 });
     expect(await store.service.describeSignals()).toMatchObject({
       requests: 0,
-      warnings: [{ code: 'signal_expired', action: expect.stringContaining("sender's clock") }],
+      warnings: [{ reason: 'signal_expired', remedies: [{ text: expect.stringContaining("sender's clock") }] }],
     });
   });
 

@@ -3,10 +3,10 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeStatus } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { Database } from '@secagg/journal/sqlite';
 import { createMetrics } from '@secagg/metrics';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { type Warning } from '@secagg/node-feature/warning';
 import { startRegressions } from '@secagg/node-regressions/main';
 import { openRegressions } from '@secagg/node-regressions/worker';
 import { buildRegressionReport, RETAINED_ROUNDS, summariseRound } from '@secagg/regressions';
@@ -59,7 +59,7 @@ function start({ cluster = 'a', missed = [] as number[] } = {}) {
   const { jobs } = openRegressions({ database, listRounds: () => ({ rounds, totals: [] }) });
   const continueUpdate = jest.fn(async (name: string) => jobs.continueUpdate(name));
   const metrics = createMetrics({ app: 'router-node', processMetrics: false });
-  const checks: (() => readonly Warning[])[] = [];
+  const checks: (() => readonly Condition[])[] = [];
   const feature = startRegressions({
     config: { cluster },
     jobs: { continueUpdate },
@@ -77,7 +77,8 @@ function start({ cluster = 'a', missed = [] as number[] } = {}) {
     continueUpdate,
     request,
     listWarnings: () => checks.flatMap((check) => check()),
-    listProblems: () => feature.addProblems?.([], {} as RouterNodeStatus),
+    listProblems: () =>
+      [feature.listAlarms, feature.listConditions].flatMap((list) => list?.({} as RouterNodeStatus) ?? []),
     async verify(numbers: readonly number[], models?: number) {
       for (const round of numbers) {
         rounds = [createRound(round, models), ...rounds].sort((a, b) => b.round - a.round).slice(0, 30);
@@ -138,7 +139,7 @@ it('warns while it cannot store a round, and then recovers', async () => {
   const node = start();
   database.run('PRAGMA query_only = ON');
   await expect(node.verify([1])).rejects.toMatchObject({ code: 'unavailable' });
-  expect(node.listWarnings()).toMatchObject([{ code: 'regressions_outdated' }]);
+  expect(node.listWarnings()).toMatchObject([{ reason: 'regressions_outdated' }]);
   database.run('PRAGMA query_only = OFF');
   const stopping = new AbortController();
   const retrying = node.feature.loops?.[0](stopping.signal);

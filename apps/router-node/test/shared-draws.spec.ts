@@ -235,7 +235,7 @@ describe.each([
   ])('enters no draw or round through %s', async (_source, report) => {
     const { answer, counts } = await report();
     expect([answer.accepted, counts.eligibleToday, await store.runRound()]).toEqual([1, 0, {}]);
-    expect((await store.service.status()).unverifiedMarks).toBe(1);
+    expect((await store.service.status()).rowCounts.unverifiedMarks).toBe(1);
   });
 });
 
@@ -246,13 +246,13 @@ describe.each([IMITATED_MARK, { secagg_judge: true }])('if a caller sets the mar
   ])('counts one excluded call for the reports %s, %s and %s', async (...sources) => {
     call = createPayload(1, 'usual', { spend_logs_metadata: mark });
     for (const source of sources) await (source === 'hook' ? reportByHook() : store.report(call));
-    expect([(await store.service.status()).unverifiedMarks, await store.runRound()]).toEqual([1, {}]);
+    expect([(await store.service.status()).rowCounts.unverifiedMarks, await store.runRound()]).toEqual([1, {}]);
   });
 
   it('does not count a call that the hook routed', async () => {
     const metadata = { spend_logs_metadata: { ...mark, secagg_ranking_id: 'reported-by-hook' } };
     await store.report(createPayload(1, 'usual', metadata));
-    expect((await store.service.status()).unverifiedMarks).toBe(0);
+    expect((await store.service.status()).rowCounts.unverifiedMarks).toBe(0);
   });
 });
 
@@ -291,7 +291,7 @@ describe('if the disk fails', () => {
     failCommit(0);
     expect((await store.report(call)).problem?.message).toBe('disk I/O error');
     await store.report(call);
-    expect((await store.service.status()).unverifiedMarks).toBe(1);
+    expect((await store.service.status()).rowCounts.unverifiedMarks).toBe(1);
   });
 });
 

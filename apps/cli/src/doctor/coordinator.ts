@@ -1,5 +1,6 @@
 /** Checks the coordinator, and this party against the fleet's documents. */
 import { CoordinatorClient, type Overview } from '@secagg/client';
+import { renderCondition } from '@secagg/conditions';
 import { contactProblem, readCertificates, settingName } from '@secagg/host';
 import {
   certificateProblem,
@@ -83,7 +84,7 @@ export async function checkCoordinator(
     ];
   }).catch((error: unknown) => {
     if (!(error instanceof SecaggError)) throw error;
-    return [problemToFinding(contactProblem(error))];
+    return [problemToFinding(renderCondition(contactProblem(error), { actors: ['node_owner'], quote: String }))];
   });
 }
 

@@ -1,7 +1,14 @@
 /** Adds a cluster's regressions, and any lack of history, to the overview. */
 import { type Overview } from '@secagg/client';
+import { renderCondition } from '@secagg/conditions';
+import { shellQuote } from '@secagg/host';
 import { type CoordinatorState } from '@secagg/protocol';
-import { getRegressionStatus, listHistoryProblems, listRegressionProblems, RETAINED_ROUNDS } from '@secagg/regressions';
+import {
+  getRegressionStatus,
+  listHistoryConditions,
+  listRegressionConditions,
+  RETAINED_ROUNDS,
+} from '@secagg/regressions';
 import { DAY_MS } from '../cluster-config';
 import { type Found } from '../rounds/next-round';
 import { withActiveInterval } from '../rounds/sampling';
@@ -36,8 +43,14 @@ export async function describeRegressions(
   return {
     status: getRegressionStatus(report),
     problems: [
-      ...listRegressionProblems(report),
-      ...listHistoryProblems(report.unavailable_rounds, 'no valid transcript remained after the upgrade'),
+      ...[
+        ...listRegressionConditions(report, 'operator'),
+        ...listHistoryConditions(
+          report.unavailable_rounds,
+          'no valid transcript remained after the upgrade',
+          'operator',
+        ),
+      ].map((condition) => renderCondition(condition, { actors: ['operator'], quote: shellQuote })),
       ...(planned ? checkRestore(numbering.skippedTo.get(cluster) ?? numbering.skipped, report.rounds) : []),
       ...checkRetention(config, Math.max(plannedMs, regressions.getIntervalMs(cluster))),
     ],

@@ -1,10 +1,13 @@
 /** Reports requests that do not reach the coordinator although others do, so that the node still appears ready. */
-import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
+import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
+import { contributionUnacknowledged, proxyError } from '../warnings/network-conditions';
+import { logCondition } from '../warnings/reader';
 
 interface ProxyError {
-  readonly warning: Warning;
+  readonly warning: Condition;
   readonly status: number;
   readonly atMs: number;
 }
@@ -28,13 +31,11 @@ export class NetworkWarnings {
       return;
     }
     const status = Number(error.details.status);
-    const code = 'proxy_error';
-    const detail = `a proxy or another server responded to the ${kind} request with HTTP status ${status}`;
-    const action = String(error.details.advice);
-    this.proxyErrors.set(kind, { warning: { code, detail, action }, status, atMs: this.now() });
+    const warning = proxyError({ kind, status, advice: String(error.details.advice) });
+    this.proxyErrors.set(kind, { warning, status, atMs: this.now() });
     if (this.isRecent(this.loggedAtMs.get(status) ?? -Infinity)) return;
     this.loggedAtMs.set(status, this.now());
-    this.log.warn({ code }, `${detail}; ${action}`);
+    logCondition(this.log, warning);
   }
 
   /** Records that a contribution was acknowledged, or the error with which it missed its deadline. */
@@ -42,16 +43,11 @@ export class NetworkWarnings {
     if (round >= this.latestDelivery.round) this.latestDelivery = { round, error };
   }
 
-  list(): Warning[] {
+  list(): Condition[] {
     const recent = [...this.proxyErrors.values()].filter(({ atMs }) => this.isRecent(atMs));
     const warnings = [...new Map(recent.map(({ status, warning }) => [status, warning])).values()];
     const { round, error } = this.latestDelivery;
-    if (error)
-      warnings.push({
-        code: 'contribution_unacknowledged',
-        detail: `the contribution to round ${round} was not acknowledged by its deadline: ${error.message}`,
-        action: 'check that the coordinator was running, and that proxies and firewalls allow large uploads to it',
-      });
+    if (error) warnings.push(contributionUnacknowledged({ round, message: error.message }));
     return warnings;
   }
 

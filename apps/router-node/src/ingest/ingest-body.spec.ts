@@ -8,6 +8,7 @@ import { ValueLog } from './values';
 const progress = (change: Partial<IngestProgress>): IngestProgress => ({
   notes: [],
   isFullOfUnlisted: false,
+  stale: 0,
   ...change,
 });
 const nothing = { accepted: 0, skipped: {}, rejected: [] };

@@ -1,7 +1,7 @@
 /** Accepts precomputed signals on the main thread, and reports their state to the caller, the status and the log. */
 import { type SignalReceipt } from '@secagg/client';
 import { type SignalStatus } from '@secagg/client/internal';
-import { type Warning } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
 import { SecaggError, type ClusterPolicy } from '@secagg/schema';
@@ -10,14 +10,23 @@ import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { type ValueLog } from './values';
 import { type SignalSubmission } from '../store/observations/accepted-signals';
+import { toWarning } from '../warnings/reader';
+import { signalRequesterLimit, signalUnused } from '../warnings/signal-conditions';
+import { type SignalState } from '../worker/signals/describe-signals';
 
 const WRONG_INPUT = 'the fleet has --input requests, so its rounds cannot use a precomputed signal';
 
 const findPolicy = (config: Node['config'], view: FleetView | undefined): ClusterPolicy | undefined =>
   view?.policy.clusters.find(({ cluster }) => cluster === config.cluster);
 
+export const renderSignalState = (state: SignalState): SignalStatus => ({
+  ...state,
+  warnings: state.warnings.map(toWarning),
+  notes: state.notes.map(toWarning),
+});
+
 export class SignalService {
-  private warnings: readonly Warning[] = [];
+  private warnings: readonly Condition[] = [];
 
   constructor(
     private readonly node: Pick<Node, 'config' | 'fleet' | 'log' | 'metrics' | 'warnings'>,
@@ -48,31 +57,25 @@ export class SignalService {
     }
     this.node.metrics.signalReceived(outcome === 'retry' ? 'retry' : 'accepted');
     // After a late retry, the store may have nothing to report.
-    const status = (await this.refresh()) ?? { requests: 0, counted: 0, withheld: [], warnings: [], notes: [] };
-    return { accepted: outcome === 'retry' ? 0 : outcome, ...status };
+    const state = (await this.refresh()) ?? { requests: 0, counted: 0, withheld: [], warnings: [], notes: [] };
+    return { accepted: outcome === 'retry' ? 0 : outcome, ...renderSignalState(state) };
   }
 
   /** Reads the state from the store, and updates the node's warnings. */
-  async refresh(): Promise<SignalStatus | undefined> {
+  async refresh(): Promise<SignalState | undefined> {
     const { config, fleet, log, metrics } = this.node;
     const status = await this.observations.describeSignals(this.values.layout);
     const obstacle = status && findObstacle(config, fleet.known?.view);
     if (obstacle) {
-      const action = 'report each request to POST /v1/observations instead';
-      status.warnings.unshift({ code: 'signal_unused', detail: obstacle, action });
+      status.warnings.unshift(signalUnused(obstacle));
       status.counted = null;
     }
-    if (config.requestsPerRequester !== undefined)
-      status?.warnings.push({
-        code: 'signal_requester_limit',
-        detail: 'requestsPerRequester does not apply to signals, because they do not name requesters',
-        action: "limit each user's requests in the router and remove the setting, or report requests instead",
-      });
-    const logged = new Set(this.warnings.map(({ code }) => code));
+    if (config.requestsPerRequester !== undefined) status?.warnings.push(signalRequesterLimit());
+    const logged = new Set(this.warnings.map(({ reason }) => reason));
     this.warnings = status?.warnings ?? [];
-    metrics.signalWarnings(this.warnings.map(({ code }) => code));
+    metrics.signalWarnings(this.warnings.map(({ reason }) => reason));
     // The details can name unlisted pairs, which must stay out of the log.
-    for (const { code, action } of this.warnings)
+    for (const { code, action } of this.warnings.map(toWarning))
       if (!logged.has(code)) log.warn({ code }, `a signal does not count in full (see secagg status); ${action}`);
     return status;
   }

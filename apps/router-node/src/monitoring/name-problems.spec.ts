@@ -25,12 +25,18 @@ it.each([
   ['its own model just after a round', ['acme-finetune'], 900, 'note', 'expected for your own models'],
   ['no matching request', ['acme-finetune'], 0, 'due', 'no request matches'],
   ['a near match', ['gpt-4o', 'acme', 'acme', 'qwen25'], 900, 'due', "is the fleet's qwen-2.5:general"],
+  [
+    "a host's name",
+    ['gpt-4o', 'groq/qwen-2.5-versatile'],
+    0,
+    'note',
+    '{"models":{"groq/qwen-2.5-versatile":"qwen-2.5"}}',
+  ],
+  ['the tag latest', ['gpt-4o', 'qwen-2.5:latest'], 0, 'note', 'expected for your own models'],
 ])('rates %s', async (_, models, observations, expected, advice) => {
   await report(...models);
-  const [{ severity = 'due', action }] = checkNames(await store.service.status(), [
-    { outcome: 'included', observations },
-  ]);
-  expect([severity, action]).toEqual([expected, expect.stringContaining(advice)]);
+  const [{ severity, remedies }] = checkNames(await store.service.status(), [{ outcome: 'included', observations }]);
+  expect([severity, remedies[0].text]).toEqual([expected, expect.stringContaining(advice)]);
 });
 
 it('separates the unlisted requests that a round discards', async () => {

@@ -5,7 +5,8 @@
  * attacker could silence a node by disrupting a few requests.
  */
 import { pause } from '@secagg/client';
-import { JOINING_MS, ReadinessLog } from '@secagg/host';
+import { type Condition } from '@secagg/conditions';
+import { JOINING_MS, ReadinessLog, toFleetCondition } from '@secagg/host';
 import {
   certificateProblem,
   clusterPolicy,
@@ -14,11 +15,19 @@ import {
   type FleetView,
   nameProblems,
 } from '@secagg/protocol';
-import { type NotReady, type RouterNodeReason } from '@secagg/schema';
+import { type NotReady } from '@secagg/schema';
 import { named } from '../config';
 import { isAwaitingApproval } from '../fleet/enrolment';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
+import { toNotReady } from '../warnings/reader';
+import {
+  fleetUnknown,
+  notAMember,
+  ownLimits,
+  storeKeyMissing,
+  storeUnwritable,
+} from '../warnings/readiness-conditions';
 
 const CHECK_INTERVAL_MS = 1000;
 /** How long to wait for a lock, because another process may hold one briefly. */
@@ -28,8 +37,6 @@ const STORE_CHECK_INTERVAL_MS = 1000;
 const FAILED_STORE_CHECK_INTERVAL_MS = 10_000;
 /** How long the log waits for the outcome of the first poll, before which a node is never ready. */
 const CONNECTING_MS = 10_000;
-
-type Problem = NotReady<RouterNodeReason>;
 
 export class Readiness {
   private readonly log: ReadinessLog;
@@ -71,27 +78,31 @@ export class Readiness {
     this.log.show(this.problems());
   }
 
+  problems(): NotReady[] {
+    return this.listConditions().map(toNotReady);
+  }
+
   /** Returns the known reasons why this node is not ready, without accessing the disk. */
-  problems(): Problem[] {
+  listConditions(): Condition[] {
     const { config, fleet, contact, now } = this.router;
-    const ofStore = this.isWritable ? [] : [unwritable];
+    const ofStore = this.isWritable ? [] : [storeUnwritable()];
     if (config.standalone) return ofStore;
     const { view } = fleet;
     const freshness = fleet.freshness();
     return [
       ...ofStore,
       ...(view && freshness
-        ? [...documentProblems(view, freshness, now()), ...this.findDocumentProblems(view)]
-        : [withoutDocuments]),
+        ? [...documentProblems(view, freshness, now()).map(this.toCondition), ...this.findDocumentProblems(view)]
+        : [fleetUnknown()]),
       ...this.findLimitProblems(),
       ...contact.polls.problems(),
     ];
   }
 
   /** Returns the result of the last store check. Waiting for a new check would reveal how busy this node is. */
-  storeProblems(): Problem[] {
+  storeProblems(): NotReady[] {
     if (performance.now() - this.checkedAtMs > STORE_CHECK_INTERVAL_MS) void this.checkStore();
-    return this.isWritable ? [] : [unwritable];
+    return this.isWritable ? [] : [toNotReady(storeUnwritable())];
   }
 
   private async checkStore(): Promise<void> {
@@ -113,21 +124,12 @@ export class Readiness {
     }
   }
 
-  private findLimitProblems(): Problem[] {
+  private findLimitProblems(): Condition[] {
     const { declined } = this.participant;
-    if (!declined) return [];
-    return [
-      {
-        reason: 'own_limits',
-        detail: `this node's own limits reject the rounds of its cluster: ${declined.problem} (${declined.check})`,
-        action:
-          `plan rounds within these limits, or relax them: ${named('maxRoundRho')}, ${named('minHonestPerGroup')}, ` +
-          `${named('privacyUnit')}, ${named('maxDrawnEpsilon')}`,
-      },
-    ];
+    return declined ? [ownLimits(declined)] : [];
   }
 
-  private findDocumentProblems(view: FleetView): Problem[] {
+  private findDocumentProblems(view: FleetView): Condition[] {
     const { config, context, now } = this.router;
     const { identity } = context;
     const has = (role: 'router' | 'committee') => certificateProblem(view, identity, role, now());
@@ -135,41 +137,20 @@ export class Readiness {
     const asMember = has('committee');
     const { candidates } = view.policy.committee;
     const isCandidate = candidates.includes(identity.id);
-    const found: Problem[] = [];
+    const found: Condition[] = [];
     // A node that only serves on the committee does not need the router role.
-    if (asRouter && (asMember || !isCandidate)) found.push(asRouter);
-    else if (isCandidate && asMember) found.push(asMember);
-    if (isCandidate && !asMember && !this.hasSeats) found.push(withoutStoreKey());
+    if (asRouter && (asMember || !isCandidate)) found.push(this.toCondition(asRouter));
+    else if (isCandidate && asMember) found.push(this.toCondition(asMember));
+    if (isCandidate && !asMember && !this.hasSeats) found.push(storeKeyMissing());
     if (asRouter) return found;
     const cluster = view.policy.clusters.find((entry) => entry.cluster === config.cluster);
-    if (!cluster) return [...found, clusterUnknown(view, config.cluster, named('cluster'))];
+    if (!cluster) return [...found, this.toCondition(clusterUnknown(view, config.cluster, named('cluster')))];
     const { members } = clusterPolicy(view, config.cluster);
     if (members.length > 0 && !members.includes(identity.id))
-      found.push({
-        reason: 'not_a_member',
-        detail: `the policy (version ${view.policy.version}) does not name ${identity.id} as a member of its cluster`,
-        action:
-          `publish a policy that includes this node (secagg fleet policy --members), or set ${named('cluster')} to ` +
-          'the correct cluster',
-      });
-    return [...found, ...nameProblems(view, cluster, now())];
+      found.push(notAMember({ id: identity.id, version: view.policy.version, cluster: config.cluster, members }));
+    return [...found, ...nameProblems(view, cluster, now()).map(this.toCondition)];
   }
+
+  private readonly toCondition = (problem: Parameters<typeof toFleetCondition>[0]): Condition =>
+    toFleetCondition(problem, { id: this.router.config.id, owner: 'node_owner', clusterSetting: named('cluster') });
 }
-
-const unwritable: Problem = {
-  reason: 'store_unwritable',
-  detail: 'the store cannot be written',
-  action: 'free up disk space or check the disk for errors; observations are rejected until then',
-};
-
-const withoutDocuments: Problem = {
-  reason: 'fleet_unknown',
-  detail: 'this node has no fleet documents yet',
-  action: 'connect the node to its coordinator, or supply the documents (secagg fleet publish, or documentsDir)',
-};
-
-const withoutStoreKey = (): Problem => ({
-  reason: 'store_key_missing',
-  detail: 'the policy names this node as a committee candidate, but it cannot take a seat without a store key',
-  action: `set ${named('storeKeyFile')}, or publish a policy that does not name this node`,
-});

@@ -1,59 +1,39 @@
 /** Detects mistakes in the setup of the node and its gateway that would otherwise go unnoticed. */
-import { type Warning } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
+import { type IngestSource } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
-import { type Config, named } from '../config';
+import { type Config } from '../config';
 import { type ValueLog } from '../ingest/values';
+import { noToken, reportsUnauthorized } from '../warnings/network-conditions';
+import { implausibleValues, meanClipped } from '../warnings/report-conditions';
 
 const LOOPBACK = /^(localhost|(::ffff:)?127\.\d+\.\d+\.\d+|[0:]+1)$/i;
-const REPORT_OPERATIONS = [
-  'post-litellm',
-  'post-observations',
-  'post-decisions',
-  'post-scores',
-  'post-traces',
-  'post-logs',
-  'put-signal',
-  'put-vector',
-];
+/** The operations that accept rows, each with its source in the metrics. */
+export const INGEST_SOURCES: ReadonlyMap<string, IngestSource> = new Map([
+  ['post-litellm', 'litellm'],
+  ['post-observations', 'observations'],
+  ['post-scores', 'scores'],
+  ['post-traces', 'traces'],
+  ['post-logs', 'logs'],
+]);
+const REPORT_OPERATIONS = [...INGEST_SOURCES.keys(), 'post-decisions', 'put-signal', 'put-vector'];
 
 /** Returns a warning if other machines can use the node without a token. */
-export function checkExposure(config: Pick<Config, 'host' | 'socketPath' | 'tokenFile'>): Warning[] {
+export function checkExposure(config: Pick<Config, 'host' | 'socketPath' | 'tokenFile'>): Condition[] {
   const { host, socketPath, tokenFile } = config;
   if (tokenFile !== undefined || socketPath !== undefined || LOOPBACK.test(host)) return [];
   const address = host === '::' || host === '0.0.0.0' ? 'all addresses' : host;
-  return [
-    {
-      code: 'no_token',
-      detail:
-        `the node listens on ${address} without a token, ` +
-        'so any client that reaches it can read its data and steer its routing',
-      action: `set ${named('tokenFile')} and give the token to the gateway, or set ${named('host')} to 127.0.0.1`,
-    },
-  ];
+  return [noToken({ address })];
 }
 
-/** Returns a warning if a report had the wrong token. The text is constant, because the sender is unauthenticated. */
-export function checkRejection(cause: unknown, operation: string): Warning[] {
+/** Returns a warning if a report had the wrong token. */
+export function checkRejection(cause: unknown, operation: string): Condition[] {
   if (!(cause instanceof SecaggError) || cause.code !== 'bad_token' || !REPORT_OPERATIONS.includes(operation))
     return [];
-  return [
-    {
-      code: 'reports_unauthorized',
-      detail: 'the node rejected logs or other reports, because their token was wrong or missing',
-      action: `let the gateway send "Authorization: Bearer TOKEN", with the token in ${named('tokenFile')}`,
-    },
-  ];
+  return [reportsUnauthorized()];
 }
 
-export const checkValues = (values: Pick<ValueLog, 'status' | 'describeClippedMeans'>): Warning[] => [
-  ...values.status().warnings.map((detail) => ({
-    code: 'implausible_values',
-    detail,
-    action: 'check the values that the gateway reports, and the prices that it computes costs from',
-  })),
-  ...values.describeClippedMeans().map((detail) => ({
-    code: 'mean_clipped',
-    detail,
-    action: "if the values are correct, ask the fleet's operator to raise the bound",
-  })),
+export const checkValues = (values: Pick<ValueLog, 'status' | 'describeClippedMeans'>): Condition[] => [
+  ...values.status().warnings.map(implausibleValues),
+  ...values.describeClippedMeans().map(meanClipped),
 ];

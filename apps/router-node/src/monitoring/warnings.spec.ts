@@ -1,10 +1,17 @@
+import { type Condition } from '@secagg/conditions';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { ModelsInUse } from '@secagg/node-routing/ranking/models-in-use';
 import { checkExposure } from './setup-warnings';
-import { Warnings } from '../warnings/warning-list';
+import { renderWarning, Warnings } from '../warnings/warning-list';
 
 let nowMs = 0;
-const warning = { code: 'late', detail: 'cause', action: 'fix' };
+const warning: Condition = {
+  reason: 'late',
+  severity: 'due',
+  detail: 'cause',
+  remedies: [{ actor: 'node_owner', text: 'fix' }],
+  supersedes: [],
+};
 const create = (warn = jest.fn()) => new Warnings(() => nowMs, { warn });
 
 describe('a raised warning', () => {
@@ -13,7 +20,9 @@ describe('a raised warning', () => {
     const warnings = create(warn);
     warnings.raise(warning);
     warnings.raise(warning, 4);
-    expect(warnings.list()).toMatchObject([{ ...warning, source: 'node', count: 5 }]);
+    expect(warnings.list().map(renderWarning)).toMatchObject([
+      { code: 'late', detail: 'cause', action: 'fix', source: 'node', count: 5 },
+    ]);
     expect(warn).toHaveBeenCalledTimes(1);
   });
 
@@ -23,23 +32,23 @@ describe('a raised warning', () => {
     nowMs += WARNING_TTL_MS - 1;
     warnings.raise(warning);
     nowMs += WARNING_TTL_MS - 1;
-    expect(warnings.list()).toHaveLength(1);
+    expect(warnings.list().map(renderWarning)).toHaveLength(1);
     nowMs += 1;
-    expect(warnings.list()).toEqual([]);
+    expect(warnings.list().map(renderWarning)).toEqual([]);
   });
 
   it('is one short line without control characters', () => {
     const warnings = create();
     warnings.raise({ ...warning, detail: `\u001b[2J\n${'x'.repeat(5000)}` }, 1, 'litellm');
-    expect(warnings.list()[0].detail).toMatch(/^ \[2J x{394}…$/);
+    expect(warnings.list().map(renderWarning)[0].detail).toMatch(/^ \[2J x{394}…$/);
   });
 
   it('is not displaced by the warnings of clients', () => {
     const warnings = create();
-    for (let i = 0; i < 1000; i++) warnings.raise({ ...warning, code: `code-${i}` }, 1, 'litellm');
+    for (let i = 0; i < 1000; i++) warnings.raise({ ...warning, reason: `code-${i}` }, 1, 'litellm');
     warnings.raise(warning);
-    expect(warnings.list()).toHaveLength(65);
-    expect(warnings.list().at(-1)).toMatchObject({ code: 'late', source: 'node' });
+    expect(warnings.list().map(renderWarning)).toHaveLength(65);
+    expect(warnings.list().map(renderWarning).at(-1)).toMatchObject({ code: 'late', source: 'node' });
   });
 });
 
@@ -53,7 +62,7 @@ it.each([
   [{ host: '::1' }, false],
   [{ host: 'localhost' }, false],
 ])('reports whether %j is exposed without a token', (config, isExposed) => {
-  expect(checkExposure(config).map(({ code }) => code)).toEqual(isExposed ? ['no_token'] : []);
+  expect(checkExposure(config).map(({ reason }) => reason)).toEqual(isExposed ? ['no_token'] : []);
 });
 
 describe('a model that the catalogue lacks', () => {

@@ -11,7 +11,7 @@ import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMark
 import { boundPredecessor } from '@secagg/protocol/internal';
 import { type Node } from '../node';
 import { type BackupMark, type RouterStore } from '../store/router/router-store';
-import { LOST_LEDGER_REMEDY } from '../warnings/problems';
+import { LOST_LEDGER_REMEDY } from '../warnings/round-conditions';
 
 /**
  * If the ledger is lost, returns the mark of a backup that predates all spending.

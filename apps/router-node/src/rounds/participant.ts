@@ -42,6 +42,8 @@ export class Participant {
   /** The keys of rounds that the coordinator reports as finished without an outcome. */
   readonly undecided = new Set<string>();
   lastRejection: Rejection | undefined;
+  /** True if the node rejected that round because it first saw the round too long after its announcement. */
+  wasLate = false;
   /**
    * The last rejection caused by one of this node's own limits, which the next poll reports to the coordinator. It
    * changes only when a round is checked, never during preparation, whose duration depends on the amount of data.
@@ -188,6 +190,7 @@ export class Participant {
     const check = checkOf(error);
     const before = this.lastRejection;
     this.lastRejection = { round, code: error.code, check, problem: error.message };
+    this.wasLate = error.details.isLateStart === true;
     metrics.messageRefused(error.code);
     // Polls return a round repeatedly while it is open, so warn only the first time.
     log[before?.round === round && before.code === error.code ? 'debug' : 'warn'](

@@ -144,7 +144,9 @@ describe('if the fleet lengthens its period to a day', () => {
   beforeEach(() => defer('low_traffic', 24));
 
   it('warns about a retention that is too short', () => {
-    expect(check(24)).toMatchObject([{ reason: 'retention_below_period', action: expect.stringContaining('48') }]);
+    expect(check(24)).toMatchObject([
+      { reason: 'retention_below_period', remedies: [{ text: expect.stringContaining('48') }] },
+    ]);
     expect([check(48), check(168)]).toEqual([[], []]);
   });
 

@@ -3,13 +3,15 @@
  * Only the status and the metrics read it, so the coordinator's unsigned hints never affect a round.
  */
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
-import { type Problem } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
 import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type PeriodService } from './period-service';
 import { type RouterStore } from '../store/router/router-store';
 import { DAY_MS, HOUR_MS } from '../store/retention-limits';
+import { retentionBelowPeriod } from '../warnings/period-conditions';
+import { resultOverdue } from '../warnings/round-conditions';
 
 /** By default, a coordinator waits up to four periods after a failed round. The fifth allows the round to finish. */
 const MAX_WAIT_PERIODS = 4;
@@ -102,20 +104,14 @@ export class ResultSchedule {
   }
 
   /** Warns if the node deletes its requests before a period ends that the coordinator has lengthened to collect them. */
-  checkRetention({ periodMs, verifiedAtMs }: ScheduleFacts, retentionHours: number): Problem[] {
+  checkRetention({ periodMs, verifiedAtMs }: ScheduleFacts, retentionHours: number): Condition[] {
     const { deferral } = this;
     if (periodMs === undefined || verifiedAtMs === undefined) return [];
     if (deferral?.purpose !== TO_COLLECT || deferral.untilMs !== this.nextAtMs) return [];
     const lengthMs = deferral.untilMs - verifiedAtMs;
     // A retention below the signed period has its own problem.
     if (retentionHours * HOUR_MS <= periodMs || retentionHours * HOUR_MS > lengthMs + MIN_ROUND_ALLOWANCE_MS) return [];
-    return [
-      {
-        reason: 'retention_below_period',
-        detail: `the fleet has lengthened its period ${TO_COLLECT}, but this node deletes them after ${retentionHours} h`,
-        action: `set observationRetentionHours to at least ${Math.ceil((2 * lengthMs) / HOUR_MS)}`,
-      },
-    ];
+    return [retentionBelowPeriod({ periodMs: lengthMs, lengthened: { retentionHours } })];
   }
 
   /** A result can arrive before the next poll. The hint then describes the result's own round, which can start early. */
@@ -185,17 +181,6 @@ export function readScheduleFacts({ config, store, periods, now }: Sources): Sch
   };
 }
 
-export function checkResults({ results }: Pick<RouterNodeStatus, 'results'>): Problem[] {
-  if (!results?.is_overdue) return [];
-  return [
-    {
-      reason: 'result_overdue',
-      detail: results.last
-        ? "the fleet's next result is overdue, so its values are outdated and new regressions go unnoticed"
-        : "the fleet's result is overdue, and this node has not verified any since it joined",
-      action:
-        "fix this node's other problems, if it has any; otherwise, ask the fleet's operator to run `secagg status`",
-      severity: 'broken',
-    },
-  ];
+export function checkResults({ results }: Pick<RouterNodeStatus, 'results'>): Condition[] {
+  return results?.is_overdue ? [resultOverdue({ hasResult: results.last !== null })] : [];
 }

@@ -1,16 +1,15 @@
 /** Determines whether the privacy budget prevents further vector rounds, so that a trainer does not wait in vain. */
 import { type ClusterBudget } from '@secagg/client';
 import { availableAt, ledgerBalance, rhoToBudgetUnits } from '@secagg/dp-noise';
-import { named } from '../config';
 import { bindingBudget } from './budget';
 import { getRouterState, type Router } from './router';
-import { type ExhaustedBudget } from './vector-service';
+import { type InsufficientBudget } from '../warnings/round-conditions';
 
 /** A caller keeps waiting if the budget returns this soon. */
 const ACCEPTABLE_WAIT_MS = 3_600_000;
 
 /** @param report the coordinator's latest budget report. It is unverified, so it may only inform the caller. */
-export function findExhaustedBudget(router: Router, report: ClusterBudget | undefined): ExhaustedBudget | undefined {
+export function findExhaustedBudget(router: Router, report: ClusterBudget | undefined): InsufficientBudget | undefined {
   // A round in progress is charged at its worst case, and part of that charge may return within seconds.
   if (!report || report.rho.open > 0 || !router.store.journal.hasBegun) return undefined;
   const nowMs = router.now();
@@ -20,16 +19,7 @@ export function findExhaustedBudget(router: Router, report: ClusterBudget | unde
     ? (clusterAt && Date.parse(clusterAt)) || null
     : findOwnAvailability(router, report.next_round_rho ?? 0, nowMs);
   if (availableAtMs !== null && availableAtMs < nowMs + ACCEPTABLE_WAIT_MS) return undefined;
-  const until = availableAtMs === null ? 'and never refills' : `until ${new Date(availableAtMs).toISOString()}`;
-  return {
-    code: 'budget_exhausted',
-    detail: `the privacy budget of ${isClusterWide ? 'the cluster' : 'this node'} is too small for another round ${until}`,
-    action: isClusterWide
-      ? 'plan cheaper rounds, or sign a policy with a larger --budget-epsilon'
-      : `plan cheaper rounds, or raise ${named('budgetRho')}`,
-    isClusterWide,
-    availableAtMs,
-  };
+  return { isClusterWide, availableAtMs };
 }
 
 function findOwnAvailability(router: Router, roundRho: number, nowMs: number): number | null {

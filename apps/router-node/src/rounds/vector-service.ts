@@ -12,7 +12,6 @@ import {
   type VectorSubmission,
 } from '@secagg/client';
 import { Changes } from '@secagg/http';
-import { type Warning } from '@secagg/node-feature/warning';
 import { roundKey } from '@secagg/protocol';
 import {
   getVectorShape,
@@ -27,6 +26,8 @@ import { checkAfter, checkExampleBound } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { type RouterStore } from '../store/router/router-store';
+import { formatCondition } from '../warnings/reader';
+import { budgetExhausted, type InsufficientBudget } from '../warnings/round-conditions';
 
 /** How long a submission waits for the first responses from the coordinator after the node has started. */
 const START_WAIT_MS = 5000;
@@ -47,13 +48,6 @@ export interface RoundProgress {
   readonly undecided: ReadonlySet<string>;
 }
 
-export interface ExhaustedBudget extends Warning {
-  /** True if the coordinator cannot start any round. Otherwise, only this node cannot take part. */
-  readonly isClusterWide: boolean;
-  /** When enough budget becomes available, or null if it never does. */
-  readonly availableAtMs: number | null;
-}
-
 export class VectorService {
   private readonly changes = new Changes();
   private readonly closing = new AbortController();
@@ -70,7 +64,7 @@ export class VectorService {
     private readonly store: Pick<RouterStore, 'journal' | 'decided' | 'vectorResults'>,
     private readonly observations: Pick<ObservationStore, 'putVector'>,
     private readonly getProgress: () => RoundProgress,
-    private readonly checkBudget: (report: ClusterBudget | undefined) => ExhaustedBudget | undefined,
+    private readonly checkBudget: (report: ClusterBudget | undefined) => InsufficientBudget | undefined,
   ) {}
 
   /** Records the layout of the cluster's plan or, with `round`, of a verified announcement. */
@@ -87,7 +81,7 @@ export class VectorService {
     this.learn(layout);
   }
 
-  findExhaustedBudget(): ExhaustedBudget | undefined {
+  findExhaustedBudget(): InsufficientBudget | undefined {
     return this.checkBudget(this.budgetReport);
   }
 
@@ -278,5 +272,7 @@ export class VectorService {
   }
 }
 
-const toBudgetError = ({ detail, action, availableAtMs }: ExhaustedBudget): SecaggError =>
-  new SecaggError('budget_exhausted', `${detail}; ${action}`, { availableAtMs });
+const toBudgetError = (budget: InsufficientBudget): SecaggError =>
+  new SecaggError('budget_exhausted', formatCondition(budgetExhausted(budget)), {
+    availableAtMs: budget.availableAtMs,
+  });

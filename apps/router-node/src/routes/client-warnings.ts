@@ -1,4 +1,5 @@
 /** Lets clients, such as the LiteLLM hook, report their own lasting problems. */
+import { type Condition } from '@secagg/conditions';
 import { parseJsonBody } from '@secagg/host';
 import { defineOperation, json, noContent, type Operation } from '@secagg/http';
 import { z } from 'zod';
@@ -24,6 +25,17 @@ const clientWarningsSchema = z.object({
     .max(MAX_WARNINGS),
 });
 
+type ClientWarning = z.infer<typeof clientWarningsSchema>['warnings'][number];
+
+/** A client declares its own conditions, and it runs in the gateway. */
+const toCondition = ({ code, detail, action }: ClientWarning): Condition => ({
+  reason: code,
+  severity: 'due',
+  detail,
+  remedies: [{ actor: 'gateway_owner', text: action }],
+  supersedes: [],
+});
+
 export const postWarnings = (warnings: Warnings): Operation =>
   defineOperation({
     id: 'post-warnings',
@@ -35,7 +47,7 @@ export const postWarnings = (warnings: Warnings): Operation =>
     replies: { 204: 'the warnings are in the status' },
     async handle(call) {
       const report = parseJsonBody(clientWarningsSchema, await call.body(MAX_BODY_BYTES));
-      for (const warning of report.warnings) warnings.raise(warning, warning.count, report.client);
+      for (const warning of report.warnings) warnings.raise(toCondition(warning), warning.count, report.client);
       return noContent;
     },
   });

@@ -1,4 +1,4 @@
-import { ingestAnswerSchema } from '@secagg/client';
+import { type IngestAnswer, ingestAnswerSchema } from '@secagg/client';
 import { MAX_BATCH, reportedScore } from '@secagg/gateway-formats/rows';
 import {
   defineOperation,
@@ -23,6 +23,12 @@ export const MAX_PAYLOADS_BYTES = 512 * 1024 * 1024;
 
 const payload = z.looseObject({}).describe('a LiteLLM StandardLoggingPayload');
 
+/** The response to a replay repeats the first response, but its rows have already been counted. */
+function markAsDuplicates(answer: IngestAnswer): IngestAnswer {
+  const duplicate = Object.values(answer.skipped).reduce((sum, count) => sum + count, answer.accepted);
+  return { ...answer, accepted: 0, skipped: duplicate > 0 ? { duplicate } : {} };
+}
+
 export const ingestRoutes = (router: Router): Operation[] => [
   defineOperation({
     id: 'post-observations',
@@ -39,7 +45,7 @@ export const ingestRoutes = (router: Router): Operation[] => [
     async handle(call) {
       const { observations, values, reports, onIntake } = router;
       const idempotencyKey = parseIdempotencyKey(call.headers['idempotency-key']);
-      const { answer, notes, ...state } = await observations.accept({
+      const { answer, isReplay, notes, ...state } = await observations.accept({
         contentType: call.contentType,
         body: ownBytes(await call.body(MAX_BODY_BYTES)),
         atomic: call.query.atomic,
@@ -47,7 +53,7 @@ export const ingestRoutes = (router: Router): Operation[] => [
         idempotencyKey,
       });
       onIntake(state);
-      reports.add('observations', answer);
+      reports.add('observations', isReplay ? markAsDuplicates(answer) : answer);
       const warnings = values.add(notes);
       return jsonReply(warnings.length > 0 ? { ...answer, warnings } : answer, 202);
     },

@@ -1,8 +1,9 @@
 import { documentsStatusSchema, type RouterNodeStatus as Status, routerNodeStatusSchema } from '@secagg/client';
+import { listProblems } from '@secagg/conditions';
 import { defineOperation, describeReply, getReadiness, json, jsonReply, type Operation } from '@secagg/http';
 import { type Feature } from '@secagg/node-feature/main';
 import { documentsReport, isRenewalDue, type Participation, quarantinedUntil } from '@secagg/protocol';
-import { allowsSampledRounds, describeMissingPeriods } from '@secagg/protocol/internal';
+import { allowsSampledRounds } from '@secagg/protocol/internal';
 import { roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { z } from 'zod';
 import { type Member, memberState } from '../committee/member';
@@ -10,15 +11,15 @@ import { type StoreStatus } from '../worker/observations/messages';
 import { type Readiness } from '../monitoring/readiness';
 import { predictLateStart } from '../monitoring/late-start';
 import { summariseRequests } from '../monitoring/request-summary';
-import { checkResults, describeResults, readScheduleFacts } from '../rounds/result-schedule';
+import { describeResults } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
-import { checkMonitorExposure } from '../warnings/monitor-exposure';
-import { checkWeakerPolicy } from '../warnings/weaker-policy';
-import { checkBudgetMode } from '../warnings/budget-mode';
-import { checkNames } from '../monitoring/name-problems';
-import { listProblems } from '../warnings/problems';
+import { renderSignalState } from '../ingest/signal-service';
+import { describeOutcomes } from '../monitoring/report-outcomes';
+import { listConditions } from '../warnings/problems';
+import { NODE_READER, toNotReady } from '../warnings/reader';
+import { renderWarning } from '../warnings/warning-list';
 
 const PARTICIPATIONS_SHOWN = 20;
 
@@ -44,10 +45,13 @@ export const getStatus = (sources: StatusSources): Operation =>
     handle: async () => jsonReply(await buildStatus(sources)),
   });
 
-async function buildStatus({ router, participant, readiness, member, features }: StatusSources): Promise<Status> {
+async function buildStatus(sources: StatusSources): Promise<Status> {
+  const { router, participant, readiness, member, features } = sources;
   const { config, store, contact } = router;
   const [held, signals] = await Promise.all([router.observations.status(), router.signals.refresh()]);
   const known = store.journal.hasBegun;
+  const notReady = readiness.listConditions();
+  const warnings = router.warnings.list(held.warnings);
   const status: Status = {
     id: config.id,
     fleet: known ? getRouterState(router).view.fleet : null,
@@ -55,11 +59,11 @@ async function buildStatus({ router, participant, readiness, member, features }:
     cluster_name: config.clusterName,
     ...(config.standalone && { standalone: true }),
     now: new Date(router.now()).toISOString(),
-    not_ready: readiness.problems().map((problem) => ({ ...problem })),
-    warnings: router.warnings.list(held.warnings),
+    not_ready: notReady.map((condition) => ({ ...toNotReady(condition) })),
+    warnings: warnings.map(renderWarning),
     documents: documentsReport(router.fleet.known, router.now()),
     observations: { waiting: held.waiting, taken: held.taken },
-    signals,
+    signals: signals && renderSignalState(signals),
     periods: router.periods.describe(held.expiry),
     sampling: { ...held.sampling },
     trial: { ...held.trial },
@@ -78,8 +82,8 @@ async function buildStatus({ router, participant, readiness, member, features }:
     tasks: router.reports.tasks.report,
     reports: {
       ...router.reports.status(router.values.describeMissingCosts()),
-      unverified_marks: held.unverifiedMarks,
-      later_attempts: held.laterAttempts,
+      unverified_marks: held.rowCounts.unverifiedMarks,
+      later_attempts: held.rowCounts.laterAttempts,
       ...held.unknownNames,
     },
     values: router.values.status(),
@@ -95,22 +99,10 @@ async function buildStatus({ router, participant, readiness, member, features }:
     },
   };
   for (const feature of features) Object.assign(status, await feature.getStatus?.());
-  const state = known ? getRouterState(router) : undefined;
-  const policy = state?.view.policy.clusters.find(({ cluster }) => cluster === config.cluster);
-  const note = config.localFleet ? undefined : describeMissingPeriods(policy);
-  const others = [
-    ...checkResults(status),
-    ...router.schedule.checkRetention(readScheduleFacts(router), config.observationRetentionHours),
-    ...checkBudgetMode(policy, status.privacy),
-    ...checkNames(held, state?.participations.values() ?? []),
-    ...router.exposure.listProblems(),
-    ...held.notes,
-    ...(note ? [note] : []),
-    ...checkMonitorExposure(config, state?.view),
-    ...checkWeakerPolicy(state?.view, config, { nowMs: router.now(), createdAtMs: router.periods.findCreationTime() }),
-  ];
   const requests = await describeRequests(router, status);
-  return { requests, ...status, due: listProblems(status, features, state?.restoredAtMs, others) };
+  if (status.reports) status.reports.outcomes = describeOutcomes({ ...status, requests }, held);
+  const conditions = listConditions(sources, { status, held, notReady, warnings, signalNotes: signals?.notes ?? [] });
+  return { requests, ...status, due: listProblems(conditions, NODE_READER) };
 }
 
 /** A standalone node has no rounds, and vector rounds count no requests. */

@@ -10,7 +10,10 @@ it.each([
   ['no periods', policy],
 ])('names the setting in a fleet with %s', (_, terms) =>
   expect(checkBudgetMode(terms, privacy)).toMatchObject([
-    { detail: expect.stringContaining('after 128 rounds'), action: expect.stringContaining('budgetProtects') },
+    {
+      detail: expect.stringContaining('after 128 rounds'),
+      remedies: [{ text: expect.stringContaining('budgetProtects') }, { actor: 'operator' }],
+    },
   ]),
 );
 

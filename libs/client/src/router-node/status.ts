@@ -221,10 +221,24 @@ export const routerNodeStatusSchema = z.looseObject({
       later_attempts: z.int().min(0).optional(),
       /** The calls with each finish reason that the node does not know. Reasons after the first 20 count as `(other)`. */
       unknown_finish_reasons: z.record(z.string(), z.int().min(0)).optional(),
-      /** Failed calls by the type of an error that the node could not classify. */
+      /** The failed calls with each type of error that the node cannot classify. An error without a type is `(none)`. */
       unknown_error_types: z.record(z.string(), z.int().min(0)).optional(),
-      /** Skipped calls that have a model and output tokens, by their unknown operation. */
+      /** The skipped calls with each unknown operation that had a model and output tokens. */
       unknown_operations: z.record(z.string(), z.int().min(0)).optional(),
+      /**
+       * Every report since the node started, in exactly one field. After a restart, earlier requests that still wait can
+       * distort the division between `counted` and `omitted`. Absent if `requests` is absent.
+       */
+      outcomes: z
+        .looseObject({
+          /** The accepted scores, and the requests that a round has counted or would count now. */
+          counted: z.int().min(0),
+          /** The other accepted reports, by reason. */
+          omitted: z.record(z.string(), z.int().min(1)),
+          skipped: z.int().min(0),
+          rejected: z.int().min(0),
+        })
+        .optional(),
       /** Human-readable notes on problems that an operator should check. */
       notes: z.array(z.string()),
     })

@@ -7,6 +7,7 @@ import { type Regression } from '@secagg/schema/internal';
 import { type ComparisonSettings, type EnabledSettings } from './settings';
 import { Tester } from './tester';
 import { type ComparisonJobs, type LoggedCall } from './worker';
+import { comparisonNotSaved } from './conditions';
 
 const PLAN_INTERVAL_MS = 1000;
 /** A kill forgets at most this much of the bill, which can only lower the budget. */
@@ -134,11 +135,7 @@ export class ComparisonService {
       await this.host.jobs.saveState(this.advisor.serialize());
       return true;
     } catch {
-      this.host.warnings.raise({
-        code: 'comparison_not_saved',
-        detail: 'comparisons are paused, because the node cannot store their spending',
-        action: 'check the free space and the permissions of the data directory',
-      });
+      this.host.warnings.raise(comparisonNotSaved());
       return false;
     }
   }

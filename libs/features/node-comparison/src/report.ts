@@ -4,7 +4,6 @@ import {
   describeCallFailure,
   describeSkips,
   findBest,
-  formatDollars,
   isJudgeRejected,
   isMostlyTruncated,
   type LiveContest,
@@ -14,9 +13,16 @@ import {
   reportContest,
   sumBy,
 } from '@secagg/comparison';
-import { type Warning } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
 import { type ComparisonService } from './comparison-service';
 import { type Obstacle } from './tester';
+import {
+  comparisonCallsFailing,
+  comparisonCap,
+  comparisonJudge,
+  comparisonSkips,
+  comparisonUnpriced,
+} from './conditions';
 
 const MIN_SKIPS_FOR_WARNING = 20;
 
@@ -78,7 +84,7 @@ export function buildReport(service: ComparisonService): Recommendations {
   };
 }
 
-export function listWarnings(service: ComparisonService): Warning[] {
+export function listWarnings(service: ComparisonService): Condition[] {
   const { advisor, tester, priceCheck } = service;
   const { judge, candidates, maxUsd } = advisor.rules;
   const unpriced = [...new Set([judge, ...candidates])].filter((model) => !advisor.prices.has(model));
@@ -86,46 +92,23 @@ export function listWarnings(service: ComparisonService): Warning[] {
   const rejected = buildReport(service).recommendations.find((entry) => isJudgeRejected(entry.judge));
   const isCutOff = rejected?.judge.state === 'malformed' && isMostlyTruncated(rejected.judge);
   const { assumedUsd } = advisor.budget.ledger;
-  const restoreNote = assumedUsd
-    ? `; the node was restored from a backup, and assumes that it had spent ${formatDollars(assumedUsd)}`
-    : '';
   return [
     checkSkips(service),
-    priceCheck &&
-      unpriced.length > 0 && {
-        code: 'comparison_unpriced',
-        detail: `comparisons cannot use ${unpriced.join(', ')}, because ${priceCheck.problem ?? 'the gateway reports no price'}`,
-        action: "check the gateway, the node's key and the model names, or set comparePricesFile",
-      },
-    failures.length > 0 && {
-      code: 'comparison_calls_failing',
-      detail: `comparisons are delayed, because ${failures.map(describeCallFailure).join(', and ')}`,
-      action: "check the gateway's log, and the limits of the node's key",
-    },
-    rejected && {
-      code: 'comparison_judge',
-      detail: `the verdicts of ${judge} are ${isCutOff ? 'cut off by the output limit' : rejected.judge.state}, so there is no recommendation for ${rejected.model}`,
-      action: `set compareJudge to ${isCutOff ? 'a model that reasons less' : 'a stronger model'}`,
-    },
+    priceCheck && unpriced.length > 0 && comparisonUnpriced({ models: unpriced, cause: priceCheck.problem }),
+    failures.length > 0 && comparisonCallsFailing({ causes: failures.map(describeCallFailure) }),
+    rejected && comparisonJudge({ judge, state: rejected.judge.state, isCutOff, model: rejected.model }),
     (advisor.listContests().some((contest) => tester.obstacles.get(contest) === 'cap') ||
-      (restoreNote !== '' && advisor.budget.capUsd === 0)) &&
-      tester.running.size === 0 && {
-        code: 'comparison_cap',
-        detail: `the cap of ${formatDollars(maxUsd)} prevents further tests, so recommendations may become outdated${restoreNote}`,
-        action: 'raise compareMaxUsd',
-      },
+      (Boolean(assumedUsd) && advisor.budget.capUsd === 0)) &&
+      tester.running.size === 0 &&
+      comparisonCap({ maxUsd, assumedUsd }),
   ].filter((warning) => typeof warning === 'object');
 }
 
 /** Traffic that the operator has excluded is a problem only if there is no other traffic. */
-function checkSkips({ eligible, skipped }: ComparisonService): Warning | undefined {
+function checkSkips({ eligible, skipped }: ComparisonService): Condition | undefined {
   const { not_allowed: _excluded, duplicate: _repeated, ...unintended } = skipped;
   const counts = eligible > 0 ? unintended : skipped;
   const total = sumBy(Object.values(counts), (count) => count);
   if (total < MIN_SKIPS_FOR_WARNING || total <= eligible) return undefined;
-  return {
-    code: 'comparison_skips',
-    detail: `comparisons cover only ${eligible} of ${eligible + total} requests. ${describeSkips(counts).slice(0, 3).join(' ').slice(0, -1)}`,
-    action: 'apply a recommendation only to the kind of requests that were compared',
-  };
+  return comparisonSkips({ eligible, skipped: total, causes: describeSkips(counts) });
 }

@@ -104,7 +104,7 @@ describe('the warnings', () => {
   });
   const listCodes = (change: Partial<SharingCounts>): string[] => {
     const counts = { ...createLedger(), contributed: 0, round: watch(), ...change };
-    return listSharingWarnings({ counts, rules, judge: 'j', nowMs: 0 }).map(({ code }) => code);
+    return listSharingWarnings({ counts, rules, judge: 'j', nowMs: 0 }).map(({ reason }) => reason);
   };
 
   it('are absent on a healthy node', () => {

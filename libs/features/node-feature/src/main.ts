@@ -14,7 +14,6 @@ import { type TrialDraw, type TrialRequest } from '@secagg/priors/internal';
 import { type CountedRound, type RandomBytes } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type KnownRound, type RankingNote } from './core-types';
-import { type Problem, type Warning } from './warning';
 
 /** `Summary` is what the feature's worker part returns from `summarise`. */
 export interface Feature<Summary = unknown> {
@@ -26,8 +25,8 @@ export interface Feature<Summary = unknown> {
   /** Runs after the node has verified a round. Jobs that start from now on find it in `WorkerHost.listRounds`. */
   onRound?(): void;
   getStatus?(): Partial<RouterNodeStatus> | Promise<Partial<RouterNodeStatus>>;
-  /** Returns the node's problems, with the feature's own inserted in order of importance. */
-  addProblems?(problems: readonly Problem[], status: RouterNodeStatus): readonly Problem[];
+  /** Returns the conditions of models, which the status lists before the node's own conditions of that severity. */
+  listAlarms?(status: RouterNodeStatus): readonly Condition[];
   /** Returns the feature's conditions that the status lists only in `due`. */
   listConditions?(status: RouterNodeStatus): readonly Condition[];
   /** Runs before each scrape of the metrics. */
@@ -47,7 +46,8 @@ export interface FeatureHost<Settings, Jobs> {
   readonly jobs: RemoteJobs<Jobs>;
   readonly log: Logger;
   readonly metrics: RouterNodeMetrics;
-  readonly warnings: { raise(warning: Warning): void; watch(check: () => readonly Warning[]): void };
+  /** The status lists these conditions in both `warnings` and `due`. A raised condition is also logged. */
+  readonly warnings: { raise(condition: Condition): void; watch(check: () => readonly Condition[]): void };
   readonly aliases: Aliases;
   readonly names: Names;
   readonly trial: Trial;

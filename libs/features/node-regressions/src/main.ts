@@ -3,24 +3,18 @@ import { type FleetRegressions, pause } from '@secagg/client';
 import { fleetRegressionsSchema } from '@secagg/client/internal';
 import { defineOperation, describeReply, json, jsonReply } from '@secagg/http';
 import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
-import { type Warning } from '@secagg/node-feature/warning';
 import {
   type FollowedReport,
   getRegressionStatus,
-  listHistoryProblems,
-  listRegressionProblems,
+  listHistoryConditions,
+  listRegressionConditions,
   RETAINED_ROUNDS,
 } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type RegressionJobs } from './worker';
+import { regressionsOutdated } from './conditions';
 
 const RETRY_MS = 30_000;
-
-const OUTDATED: Warning = {
-  code: 'regressions_outdated',
-  detail: 'the node failed to update its regression report',
-  action: 'check the log and the free disk space; the node retries automatically',
-};
 
 type Host = Pick<
   FeatureHost<{ readonly cluster: string }, RegressionJobs>,
@@ -34,7 +28,7 @@ export interface RegressionFeature extends Feature {
 
 export function startRegressions(host: Host): RegressionFeature {
   const cache = new ReportCache(host);
-  host.warnings.watch(() => (cache.hasFailed ? [OUTDATED] : []));
+  host.warnings.watch(() => (cache.hasFailed ? [regressionsOutdated()] : []));
   const route = defineOperation({
     id: 'get-regressions',
     path: '/v1/regressions',
@@ -59,12 +53,16 @@ export function startRegressions(host: Host): RegressionFeature {
       const report = cache.get();
       return { regressions: report && getRegressionStatus(report) };
     },
-    addProblems(problems) {
+    listAlarms() {
+      const report = cache.get();
+      return report ? listRegressionConditions(report, 'gateway_owner') : [];
+    },
+    listConditions() {
       const report = cache.get();
       // A vector cluster has no models, so its missed rounds do not matter here.
-      if (!report || report.rounds.length + host.listModels().size === 0) return problems;
+      if (!report || report.rounds.length + host.listModels().size === 0) return [];
       const cause = 'this node was offline or had not joined, and could not verify the results afterwards';
-      return [...listRegressionProblems(report), ...problems, ...listHistoryProblems(report.unavailable_rounds, cause)];
+      return listHistoryConditions(report.unavailable_rounds, cause, 'node_owner');
     },
     refreshGauges: () => host.metrics.regressions(new Map([[host.config.cluster, cache.get()?.regressions ?? []]])),
   };

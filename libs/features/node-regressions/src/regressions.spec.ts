@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { type RouterNodeStatus } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { Database } from '@secagg/journal/sqlite';
 import { createMetrics } from '@secagg/metrics';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { type Warning } from '@secagg/node-feature/warning';
 import { defaultFields } from '@secagg/schema';
 import { type RegressionFeature, startRegressions } from './main';
 import { MAX_SUMMARIES } from './retention-limits';
@@ -25,7 +25,7 @@ let directory: string;
 let database: Database;
 let rounds: KnownRound[];
 let missed: number[];
-let listWarnings: () => readonly Warning[];
+let listWarnings: () => readonly Condition[];
 let feature: RegressionFeature;
 
 /** Adds rounds in which model `a` has the given success rate, and the other models have 0.95. */
@@ -60,10 +60,13 @@ async function update(): Promise<void> {
 }
 
 const countSummaries = (): unknown => database.get('SELECT count(*) FROM round_summary')?.[0];
-const listProblems = (): string[] | undefined =>
-  feature
-    .addProblems?.([{ reason: 'core', detail: '', action: '' }], {} as RouterNodeStatus)
-    .map(({ reason }) => reason);
+const listReasons = (list: RegressionFeature['listConditions']): string[] =>
+  (list?.({} as RouterNodeStatus) ?? []).map(({ reason }) => reason);
+const listProblems = (): string[] => [
+  ...listReasons(feature.listAlarms),
+  'core',
+  ...listReasons(feature.listConditions),
+];
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'secagg-regressions-'));
@@ -134,7 +137,7 @@ describe('when a write fails', () => {
   });
 
   it('warns that the report is outdated', () => {
-    expect(listWarnings()).toMatchObject([{ code: 'regressions_outdated' }]);
+    expect(listWarnings()).toMatchObject([{ reason: 'regressions_outdated' }]);
   });
 
   it('stores the same rounds in the next update', async () => {

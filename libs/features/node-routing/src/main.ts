@@ -6,7 +6,7 @@ import { describeTotals, followTotals } from './beliefs/totals';
 import { RoutingGauges } from './gauges';
 import { type RoutingHost } from './host';
 import { belowFleet } from './own-values/conditions';
-import { addProblems } from './problems';
+import { checkModels, checkScores } from './problems';
 import { ModelsInUse } from './ranking/models-in-use';
 import { type FindRecommended, RoutingService } from './ranking/routing-service';
 import { ownValueRoutes } from './routes/own-values';
@@ -58,8 +58,11 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
       scores: usage.getScoreStatus(),
       totals: describeTotals(host),
     }),
-    addProblems,
-    listConditions: ({ below_fleet: models = [] }) => (models.length > 0 ? [belowFleet(models)] : []),
+    listAlarms: checkModels,
+    listConditions: (status) => [
+      ...(status.below_fleet?.length ? [belowFleet(status.below_fleet)] : []),
+      ...checkScores(status),
+    ],
     refreshGauges: () => gauges.refresh(),
   };
 }

@@ -20,7 +20,7 @@ export interface Remedy {
 export interface Declaration<Facts, Reason extends string = string> {
   /** A stable, machine-readable code. */
   readonly reason: Reason;
-  /** One sentence without facts, for the generated list in the troubleshooting page. */
+  /** Markdown without facts, for the generated list in docs/reference/troubleshooting.md. */
   readonly summary: string;
   readonly severity: Severity | ((facts: Facts) => Severity);
   readonly detail: (facts: Facts) => string;

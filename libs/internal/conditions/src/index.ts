@@ -7,5 +7,5 @@ export {
   type Remedy,
   type Severity,
 } from './condition';
-export { listProblems, type Problem, type Reader, renderCondition } from './render';
+export { formatAction, listProblems, type Problem, type Reader, renderCondition } from './render';
 export { getVerdict, type Verdict } from './verdict';

@@ -62,3 +62,7 @@ export function renderCondition<Reason extends string>(condition: Condition<Reas
     remedies,
   };
 }
+
+/** Appends the command to the action, for output that has no separate place for it. */
+export const formatAction = ({ action, command }: Pick<Problem, 'action' | 'command'>): string =>
+  command === null ? action : `${action} (${command})`;

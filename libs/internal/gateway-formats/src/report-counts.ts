@@ -2,12 +2,12 @@
 import { type IngestAnswer, type RouterNodeStatus } from '@secagg/client';
 import { type TaskOrigin } from './names';
 import { type IngestSource, type RouterNodeMetrics } from '@secagg/metrics';
+import { type SecaggError } from '@secagg/schema';
+import { type Losses, MIN_REPORTS, MIN_SHARE, RecentLosses } from './recent-losses';
+import { type SkipReason } from './rows';
 
 type ReportStatus = NonNullable<RouterNodeStatus['reports']>;
 
-/** A note appears only if it affects at least this fraction of requests, and only after `MIN_REQUESTS` requests. */
-const MIN_SHARE = 0.1;
-const MIN_REQUESTS = 20;
 const MAX_REASONS = 100;
 
 const SKIPPED: Readonly<Record<string, string>> = {
@@ -19,37 +19,85 @@ const SKIPPED: Readonly<Record<string, string>> = {
   unlisted: 'were discarded because the catalogue lacks their model or task',
 };
 
+/** The sender meant these rows to count, and its owner can make them count. */
+const LOST: ReadonlySet<string> = new Set<SkipReason>(['no_scale', 'reserved_name']);
+/** These rows describe neither a request nor a score. They can far outnumber the others, and would hide a loss. */
+const UNRELATED: ReadonlySet<string> = new Set<SkipReason>([
+  'call_type',
+  'health_check',
+  'no_model_call',
+  'no_score',
+  'other_evaluation',
+]);
+/** The errors that the same body would cause again, unlike an overload or a missing token. */
+const BODY_ERRORS: readonly SecaggError['code'][] = ['malformed', 'invalid', 'too_large', 'duplicate'];
+
 export class Reports {
   readonly tasks = new TaskCounts();
   private accepted = 0;
   private readonly skipped = new Map<string, number>();
   private readonly rejected = new Map<string, number>();
 
-  constructor(private readonly metrics: Pick<RouterNodeMetrics, 'rowsTaken' | 'tasksKnown'>) {}
+  private readonly recent: RecentLosses;
+  /** The stale reports since start-up that the store has found, and those of them that belong to an added batch. */
+  private readonly stale = { found: 0, added: 0 };
+
+  constructor(
+    private readonly metrics: Pick<RouterNodeMetrics, 'rowsTaken' | 'tasksKnown'>,
+    now: () => number = Date.now,
+  ) {
+    this.recent = new RecentLosses(now);
+  }
+
+  /** Records the store's count of stale reports, which responses list as accepted. Call it before adding their batch. */
+  setStaleCount(total: number): void {
+    this.stale.found = total;
+  }
 
   add(source: IngestSource, answer: IngestAnswer): void {
     const { accepted, skipped, rejected, rejected_not_listed: more = 0, tasks } = answer;
     const { rowsTaken, tasksKnown } = this.metrics;
+    const lost = new Map<string, number>();
+    let reports = accepted + rejected.length + more;
     this.accepted += accepted;
     if (accepted > 0) rowsTaken(source, 'accepted', '', accepted);
     for (const [reason, count] of Object.entries(skipped)) {
       add(this.skipped, reason, count);
       rowsTaken(source, 'skipped', reason, count);
+      if (LOST.has(reason)) add(lost, reason, count);
+      if (!UNRELATED.has(reason)) reports += count;
     }
     const byCode = new Map<string, number>();
     for (const { code, path } of rejected) {
       add(byCode, code, 1);
-      const reason = path === undefined ? code : `${code}: ${path}`;
-      add(this.rejected, this.rejected.has(reason) || this.rejected.size < MAX_REASONS ? reason : 'other', 1);
+      add(lost, this.countRejected(code, path, 1), 1);
     }
     if (more > 0) {
       add(byCode, 'not_listed', more);
       add(this.rejected, 'other', more);
+      add(lost, 'other', more);
     }
     for (const [code, count] of byCode) rowsTaken(source, 'rejected', code, count);
+    const stale = Math.min(accepted, this.stale.found - this.stale.added);
+    this.stale.added += stale;
+    if (stale > 0) add(lost, 'stale', stale);
+    this.recent.add(reports, lost);
     if (!tasks) return;
     this.tasks.addAll(tasks);
     tasksKnown({ given: tasks.given, found: sum(Object.values(tasks.found)), default: tasks.default });
+  }
+
+  /** Counts a request that failed as a whole. A body, or the rest of one, that cannot be read counts as one report. */
+  addFailure(source: IngestSource, { code, details }: SecaggError): void {
+    if (!BODY_ERRORS.includes(code)) return;
+    const count = typeof details.reports === 'number' ? details.reports : 1;
+    const reason = this.countRejected(code, typeof details.path === 'string' ? details.path : undefined, count);
+    this.metrics.rowsTaken(source, 'rejected', code, count);
+    this.recent.add(count, new Map([[reason, count]]));
+  }
+
+  findLosses(): Losses | undefined {
+    return this.recent.find();
   }
 
   status(otherNotes: readonly string[] = []): ReportStatus {
@@ -59,6 +107,14 @@ export class Reports {
       rejected: Object.fromEntries(this.rejected),
       notes: [...this.notes(), ...otherNotes],
     };
+  }
+
+  /** Returns the reason under which the reports are counted. */
+  private countRejected(code: string, path: string | undefined, count: number): string {
+    const wanted = path === undefined ? code : `${code}: ${path}`;
+    const reason = this.rejected.has(wanted) || this.rejected.size < MAX_REASONS ? wanted : 'other';
+    add(this.rejected, reason, count);
+    return reason;
   }
 
   private notes(): string[] {
@@ -74,7 +130,7 @@ export class Reports {
         text: `of your reports were rejected for ${why}`,
       })),
     ]
-      .filter(({ part, of }) => of >= MIN_REQUESTS && part >= MIN_SHARE * of)
+      .filter(({ part, of }) => of >= MIN_REPORTS && part >= MIN_SHARE * of)
       .sort((a, b) => b.part / b.of - a.part / a.of)
       .map(({ part, of, text }) => `${Math.round((100 * part) / of)}% ${text}`);
   }

@@ -35,8 +35,8 @@ export type UnknownNameCounts = Record<
 >;
 
 export class UnknownNames {
-  private readonly finishReasons = new Map<string, number>();
-  private readonly errorTypes = new Map<string, number>();
+  private finishReasons = new Map<string, number>();
+  private errorTypes = new Map<string, number>();
   private readonly operations = new Map<string, number>();
 
   add(row: Row): void {
@@ -44,6 +44,16 @@ export class UnknownNames {
     if (row.kind !== 'observation') return;
     countName(this.errorTypes, row.unknownErrorType);
     for (const reason of row.unknownReasons ?? []) countName(this.finishReasons, reason);
+  }
+
+  /** Returns a function that restores the present counts of observations. Skipped rows are never rolled back. */
+  save(): () => void {
+    const finishReasons = new Map(this.finishReasons);
+    const errorTypes = new Map(this.errorTypes);
+    return () => {
+      this.finishReasons = finishReasons;
+      this.errorTypes = errorTypes;
+    };
   }
 
   get counts(): UnknownNameCounts {

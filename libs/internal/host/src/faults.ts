@@ -1,5 +1,7 @@
-import { type NotReady, type ProblemCode, type RouterNodeReason, SecaggError } from '@secagg/schema';
-import { settingName as named } from './settings/setting';
+import { type Condition } from '@secagg/conditions';
+import { type ProblemCode, type RouterNodeReason, SecaggError } from '@secagg/schema';
+import { CONTACT_CONDITIONS } from './contact-conditions';
+import { certificateRevoked } from './fleet-conditions';
 
 /** Collects startup errors and reports them together, so that the operator can fix them all before restarting. */
 export class Faults {
@@ -200,44 +202,14 @@ export function getErrorMessage(error: unknown): string {
  * The likely cause of a failed request to the coordinator. Responses are unsigned, so this is only a hint for the
  * operator and never affects a node's behaviour.
  */
-export type ContactReason = Extract<RouterNodeReason, `coordinator_${string}` | 'certificate_revoked'>;
+type ContactReason = Extract<RouterNodeReason, `coordinator_${string}` | 'certificate_revoked'>;
 
-const url = () => named('coordinatorUrl');
-const actions: Record<ContactReason, () => string> = {
-  coordinator_unreachable: () => `check ${url()}, the network, and that the coordinator is running`,
-  coordinator_tls: () => `check the scheme and port in ${url()}, and the server's TLS requirements`,
-  coordinator_certificate: () =>
-    `renew the server's certificate, use its host name in ${url()}, or add its CA to ` +
-    `${named('coordinatorCaFile')} or NODE_EXTRA_CA_CERTS`,
-  coordinator_not_secagg: () =>
-    `check ${url()}, including its path prefix: the server at that URL is not a coordinator`,
-  coordinator_other_release: () =>
-    'upgrade this service or the coordinator, whichever is older: the coordinator sent unknown fields or values',
-  coordinator_other_fleet: () =>
-    `check ${url()} and ${named('authorityKeyFile')}: they belong to different fleets, or the ` +
-    'coordinator serves invalid documents',
-  coordinator_outdated: () =>
-    'publish the latest documents and a new freshness statement to the coordinator (secagg fleet ' +
-    'publish): its documents are outdated or expired',
-  coordinator_refuses: () =>
-    'check the error message: a proxy may require credentials, or this party may be missing from the ' +
-    "coordinator's roster",
-  certificate_revoked: () =>
-    "ask the fleet's operator why; to return, get a new invitation (secagg routers invite) and run secagg join",
-  coordinator_unavailable: () => 'check the coordinator: it reports that it is unavailable or overloaded',
-};
-
-export function contactProblem(error: SecaggError): NotReady<ContactReason> {
+export function contactProblem(error: SecaggError): Condition {
   const reason = classifyContactError(error);
-  return { reason, detail: `${error.code}: ${error.message}`.slice(0, 300), action: actions[reason]() };
+  const detail = `${error.code}: ${error.message}`.slice(0, 300);
+  if (reason === 'certificate_revoked') return certificateRevoked({ detail, owner: 'node_owner' });
+  return CONTACT_CONDITIONS[reason](detail);
 }
-
-/** Returns the problem to report until the coordinator first responds. */
-export const createNoResponseProblem = (): NotReady<ContactReason> => ({
-  reason: 'coordinator_unreachable',
-  detail: 'the coordinator has not responded since startup',
-  action: actions.coordinator_unreachable(),
-});
 
 function classifyContactError({
   code,

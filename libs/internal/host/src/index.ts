@@ -26,6 +26,7 @@ export {
   toHostFault,
   toStartupFault,
 } from './faults';
+export { toFleetCondition } from './fleet-conditions';
 export { enableFailpoints, failpoint, type Failpoint } from './failpoint';
 export {
   createStoreKey,
@@ -85,3 +86,4 @@ export { serveStore, startStoreThread, type StoreProgram, type ThreadHost } from
 export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';
 export { decodeText, parseJson, parseJsonBody } from './json-text';
+export { CONTACT_CONDITIONS } from './contact-conditions';

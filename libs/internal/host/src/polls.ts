@@ -1,13 +1,15 @@
 /** Derives a service's readiness from its recurring polls of the coordinator. */
-import { type NotReady, type SecaggError } from '@secagg/schema';
-import { contactProblem, type ContactReason, createNoResponseProblem } from './faults';
+import { type Condition } from '@secagg/conditions';
+import { type SecaggError } from '@secagg/schema';
+import { CONTACT_CONDITIONS } from './contact-conditions';
+import { contactProblem } from './faults';
 
 const ATTEMPTS = 3;
 
 interface PollFailure {
   readonly sinceMs: number;
   readonly attempts: number;
-  readonly problem: NotReady<ContactReason>;
+  readonly problem: Condition;
 }
 
 /** Tracks failing polls. A poll counts as failed after repeated errors, or immediately if it has never succeeded. */
@@ -40,12 +42,13 @@ export class Polls<Poll extends string = string> {
     this.failing.delete(poll);
   }
 
-  problems(): NotReady<ContactReason>[] {
+  problems(): Condition[] {
     const bad = [...this.failing].filter(
       ([poll, { attempts, sinceMs }]) =>
         !this.succeededOnce.has(poll) || (attempts >= ATTEMPTS && this.monotonicMs() - sinceMs >= this.forMs),
     );
-    if (bad.length === 0 && this.succeededOnce.size === 0) return [createNoResponseProblem()];
+    if (bad.length === 0 && this.succeededOnce.size === 0)
+      return [CONTACT_CONDITIONS.coordinator_unreachable('the coordinator has not responded since startup')];
     const byReason = new Map(bad.map(([, { problem }]) => [problem.reason, problem]));
     return [...byReason.values()];
   }

@@ -8,7 +8,7 @@ export {
 } from './describe';
 export { estimateDetection } from './plan';
 export { type FollowedReport, RegressionFollower, summariseWithinLimit } from './follower';
-export { getRegressionStatus, listHistoryProblems, listRegressionProblems } from './problems';
+export { getRegressionStatus, listHistoryConditions, listRegressionConditions } from './problems';
 export { buildRegressionReport } from './report';
 export { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';
 export { type RegressionState, RETAINED_ROUNDS, trackRegressions } from './track';

@@ -1,16 +1,11 @@
-/** Converts a report into the status and the problems that nodes and the coordinator both show. */
+/** Converts a report into the status and the conditions that nodes and the coordinator both show. */
+import { type Actor, type Condition } from '@secagg/conditions';
 import { type RegressionReport } from '@secagg/schema/internal';
+import { historyIncomplete, modelRegressed, trafficCollapsed } from './conditions';
 import { describeCollapses, describeDetection, describeRegression } from './describe';
 import { type FollowedReport, MAX_TESTED_KEYS } from './follower';
 
 const MAX_LISTED_REGRESSIONS = 10;
-
-type Problem = {
-  readonly reason: string;
-  readonly detail: string;
-  readonly action: string;
-  readonly severity: 'due' | 'note';
-};
 
 /** Returns undefined if there are no rounds, as on a standalone node or in a vector cluster. */
 export function getRegressionStatus(report: FollowedReport): { active: number; detection: string } | undefined {
@@ -26,40 +21,27 @@ export function getRegressionStatus(report: FollowedReport): { active: number; d
 
 const toDetail = (sentence: string): string => sentence.replace(/^The (.*)\.$/s, 'the $1');
 
-export const listRegressionProblems = (report: RegressionReport): Problem[] => [
-  ...listAlarms(report),
-  ...listCollapses(report),
+export const listRegressionConditions = (report: RegressionReport, actor: Actor): Condition[] => [
+  ...listAlarms(report).map((detail) => modelRegressed({ detail, actor })),
+  ...listCollapses(report).map((detail) => trafficCollapsed({ detail, actor })),
 ];
 
-function listCollapses(report: RegressionReport): Problem[] {
+function listCollapses(report: RegressionReport): string[] {
   const sentences = describeCollapses(report);
   const details = sentences.slice(0, MAX_LISTED_REGRESSIONS).map(toDetail);
   if (sentences.length > details.length) details.push(`the full report lists ${sentences.length} such models`);
-  const action = "check the provider's status, unless the routers have stopped using the model on purpose";
-  return details.map((detail) => ({ reason: 'traffic_collapsed', detail, action, severity: 'note' }));
+  return details;
 }
 
-function listAlarms({ regressions }: RegressionReport): Problem[] {
+function listAlarms({ regressions }: RegressionReport): string[] {
   const details = regressions
     .slice(0, MAX_LISTED_REGRESSIONS)
     .map((regression) => toDetail(describeRegression(regression)));
   if (regressions.length > details.length)
     details.push(`the full report lists ${regressions.length} regressions, of which ${details.length} are shown here`);
-  const action = "confirm this on your own requests or with the model's provider; an alarm never moves traffic";
-  return details.map((detail) => ({ reason: 'model_regressed', detail, action, severity: 'due' }));
+  return details;
 }
 
 /** @param rounds the published rounds that the service cannot use, in ascending order */
-export function listHistoryProblems(rounds: readonly number[], cause: string): Problem[] {
-  if (rounds.length === 0) return [];
-  const subject =
-    rounds.length === 1 ? `round ${rounds[0]}` : `${rounds.length} rounds from ${rounds[0]} to ${rounds.at(-1)}`;
-  return [
-    {
-      reason: 'regression_history_incomplete',
-      detail: `the regression report lacks ${subject}, because ${cause}`,
-      action: "no action is needed, but other parties' reports can differ until new rounds have replaced the gap",
-      severity: 'note',
-    },
-  ];
-}
+export const listHistoryConditions = (rounds: readonly number[], cause: string, actor: Actor): Condition[] =>
+  rounds.length === 0 ? [] : [historyIncomplete({ rounds, cause, actor })];

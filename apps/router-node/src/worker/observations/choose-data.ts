@@ -2,10 +2,10 @@
  * Selects the data that a node contributes to a round (docs/design/protocol.md,
  * "Layout: from observations to integers").
  */
+import { type Condition } from '@secagg/conditions';
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { systemRandom } from '@secagg/host';
-import { type Warning } from '@secagg/node-feature/warning';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
@@ -23,6 +23,7 @@ import { type ExpiredCounts } from '../../store/observations/periods';
 import { findMaxTrialDraw } from '../../store/observations/trial';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
 import { ScoreLimit } from './score-limit';
+import { requesterLimitInSampledRounds } from '../../warnings/limit-conditions';
 
 interface ChosenData {
   /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
@@ -34,7 +35,7 @@ interface ChosenData {
   /** In a round with a period, the claimed requests that the round cannot use. They expire if it is published. */
   readonly expired?: Partial<ExpiredCounts>;
   /** Describes limits that affected the selection. */
-  readonly warnings?: readonly Warning[];
+  readonly warnings?: readonly Condition[];
   /** Claims the data for the round, in the caller's transaction. */
   take(roundKey: string): void;
 }
@@ -44,14 +45,6 @@ export interface SelectionLimits extends RowLimits {
   readonly minVectorAfter?: number | undefined;
   readonly nowMs: number;
 }
-
-const REQUESTER_LIMIT_WARNING: Warning = {
-  code: 'requester_limit_in_sampled_rounds',
-  detail:
-    'requestsPerRequester is set, so the amplified epsilon of sampled rounds does not cover a requester who sends ' +
-    'more requests than that; the epsilon for requests that are known to be drawn still applies',
-  action: 'remove requestsPerRequester, or state the larger epsilon to your users',
-};
 
 type Tables = Pick<
   ObservationTables,
@@ -140,7 +133,8 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
   const { ids, counts, warning, claimed = layout.keys, leftovers = [] } = selected;
   const { vector, warnings, rows, comparisons } = sumObservations(tables, config, selected);
   if (warning) warnings.push(warning);
-  if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests) warnings.push(REQUESTER_LIMIT_WARNING);
+  if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests)
+    warnings.push(requesterLimitInSampledRounds());
   // Record the node's own values exactly as they enter the sum. With unit `router`, that means after clipping.
   const own = vector.slice();
   if (privacy.unit === 'router') clipToL2Ball(own, privacy.clip_norm);
@@ -228,7 +222,7 @@ function sumObservations(
   { observations }: Tables,
   config: RoundConfig,
   { ids, names }: Sample,
-): { vector: Float64Array; warnings: Warning[]; rows: number; comparisons: number } {
+): { vector: Float64Array; warnings: Condition[]; rows: number; comparisons: number } {
   const { layout, privacy } = config;
   const scores = new ScoreLimit(config, ids);
   const width = layout.fields.length;

@@ -125,7 +125,7 @@ describe('observations outside the catalogue', () => {
     expect(await accept(subject, [...rows(2), ...rows(2, 'other')])).toEqual(kept(4));
     expect(subject.rows.isFullOfUnlisted).toBe(false);
     expect(await accept(subject, [...rows(2, 'other'), ...rows(2)])).toEqual(kept(3, 1));
-    expect([subject.rows.isFullOfUnlisted, subject.rows.unlistedSkipped]).toEqual([true, 1]);
+    expect([subject.rows.isFullOfUnlisted, subject.rows.counts.unlistedSkipped]).toEqual([true, 1]);
     // A repeated batch gets the same response as before.
     expect(await accept(subject, [...rows(1, 'other'), ...rows(1)], 'k')).toEqual(kept(1, 1));
     expect(await accept(subject, [...rows(1, 'other'), ...rows(1)], 'k')).toEqual(kept(1, 1));

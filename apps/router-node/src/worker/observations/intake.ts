@@ -65,7 +65,7 @@ export class Intake {
   flush(): boolean {
     const group: Pending[] = [];
     const replies: (() => void)[] = [];
-    const { unlistedSkipped, unverifiedMarks, laterAttempts } = this.rows;
+    const restoreCounts = this.rows.saveCounts();
     try {
       this.tables.requests.trimIndex();
       this.tables.durably('observations-accepted', () => {
@@ -86,7 +86,7 @@ export class Intake {
       this.tables.features.notify({ kind: 'committed' });
       for (const reply of replies) reply();
     } catch (error) {
-      Object.assign(this.rows, { unlistedSkipped, unverifiedMarks, laterAttempts });
+      restoreCounts();
       this.rows.recount();
       this.tables.features.notify({ kind: 'rolledBack' });
       // If the transaction could not begin, reject everything pending. Otherwise the caller would retry forever.
@@ -99,7 +99,7 @@ export class Intake {
     const { observations, batches } = this.tables;
     const answer = new IngestResponseBuilder();
     const parsed = parseBatch(contentType, body, this.aliases, this.tables.buckets.signed && GENERAL_TASK);
-    if (atomic) requireAllValid(parsed);
+    if (atomic) rejectWholeBatch(parsed.length, () => requireAllValid(parsed));
     const good = parsed.flatMap((row, index) => {
       if ('observation' in row) return [{ index, row: toIncomingRow(row.observation) }];
       answer.reject(index, row.problem);
@@ -107,12 +107,15 @@ export class Intake {
     });
 
     const rows = idempotencyKey === undefined ? [] : good.map(({ row }) => observations.rowOf(row.observation));
-    const before = idempotencyKey === undefined ? undefined : batches.find(idempotencyKey, rows);
+    const before =
+      idempotencyKey === undefined
+        ? undefined
+        : rejectWholeBatch(parsed.length, () => batches.find(idempotencyKey, rows));
     if (before) {
       answer.accepted = before.accepted;
       answer.skip('unlisted', before.unlisted);
       answer.skip('duplicate', good.length - before.accepted - before.unlisted);
-      return { answer: answer.build(), notes: countValues([], bounds) };
+      return { answer: answer.build(), notes: countValues([], bounds), isReplay: true };
     }
 
     const added = good.map(({ row }) => row);
@@ -122,5 +125,15 @@ export class Intake {
     if (idempotencyKey !== undefined)
       batches.put(idempotencyKey, rows, { accepted: answer.accepted, unlisted }, this.now());
     return { answer: answer.build(), notes, settled: added.map((row, i) => ({ row, outcome: outcomes[i] })) };
+  }
+}
+
+/** Runs a check, and adds the size of the batch to its error, so that the status counts every report as rejected. */
+function rejectWholeBatch<T>(reports: number, check: () => T): T {
+  try {
+    return check();
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    throw new SecaggError(error.code, error.message, { ...error.details, reports });
   }
 }

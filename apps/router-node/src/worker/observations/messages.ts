@@ -7,7 +7,6 @@ import { type UnknownNameCounts } from '@secagg/gateway-formats/unknown-names';
 import { type ValueBounds, type ValueNotes } from '@secagg/gateway-formats/value-counts';
 import { type SerializedError } from '@secagg/host';
 import { type Condition } from '@secagg/conditions';
-import { type Warning } from '@secagg/node-feature/warning';
 import { type BuiltContribution, type Identity } from '@secagg/protocol';
 import { type OpenRound, type RoundConfig } from '@secagg/schema';
 import { type Config } from '../../config';
@@ -17,6 +16,8 @@ import { type Expiry } from '../../store/observations/periods';
 import { type Sampling } from '../../store/observations/reservoir';
 import { type TrialCounts } from '../../store/observations/trial';
 import { type ByFeature } from '../../store/observations/worker-features';
+import { type NearMatch } from '../../warnings/name-conditions';
+import { type RowCounts } from './row-adder';
 
 export interface Preparation {
   /** The round, which has already been verified. */
@@ -33,7 +34,7 @@ export interface Prepared extends BuiltContribution {
   /** The exact counts in the contribution, for local warnings only. */
   readonly counts: readonly RequestCounts[];
   readonly observations: number;
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly Condition[];
 }
 
 export interface StoreStatus {
@@ -47,10 +48,9 @@ export interface StoreStatus {
   readonly isFullOfUnlisted: boolean;
   /** The number of unlisted observations discarded since startup. */
   readonly unlistedSkipped: number;
-  /** The number of calls that an unverified mark has kept out of rounds since startup. */
-  readonly unverifiedMarks: number;
-  /** The number of retries and fallbacks that have stayed out of rounds since startup. */
-  readonly laterAttempts: number;
+  readonly rowCounts: RowCounts;
+  /** The number of requests in the contributions since startup that were published, or whose round is open. */
+  readonly contributed: number;
   /** The calls since start-up that had each unknown finish reason, error type or operation. */
   readonly unknownNames: UnknownNameCounts;
   /** The number of observations that expired before a round used them, counted from startup. */
@@ -62,13 +62,13 @@ export interface StoreStatus {
   /** The unlisted model–task pairs with the most waiting observations. Empty until a catalogue is known. */
   readonly missingKeys: Readonly<Record<string, number>>;
   /** The busiest of `missingKeys` that resembles a listed pair. */
-  readonly nearMatch?: { readonly key: string; readonly nearest: string } | undefined;
+  readonly nearMatch?: NearMatch | undefined;
   readonly claims: readonly Claim[];
   readonly names: NameCounts;
   /** What the published sums reveal about this node's contributions, or omit from them. */
   readonly notes: readonly Condition[];
   /** Reports if this node's latest published contribution differs grossly from those of the other routers. */
-  readonly warnings: readonly (Warning | Condition)[];
+  readonly warnings: readonly Condition[];
 }
 
 /** Counts the waiting observations that are and are not in the catalogue. */
@@ -145,6 +145,8 @@ export interface IngestStep {
 /** The fields that the store returns for every kind of report. */
 export interface IntakeState {
   readonly isFullOfUnlisted: boolean;
+  /** The number of reports that have arrived more than a period late since startup. */
+  readonly stale: number;
   readonly summaries?: ByFeature;
   /** The features that failed to read a report. */
   readonly failures?: readonly string[];
@@ -169,4 +171,6 @@ export interface RawBatch {
 export interface BatchOutcome extends Pick<IntakeState, 'summaries'> {
   readonly answer: IngestAnswer;
   readonly notes: ValueNotes;
+  /** True if the batch was accepted earlier under its idempotency key. */
+  readonly isReplay?: boolean;
 }

@@ -1,29 +1,29 @@
 /** Warns if a name or an alias stands for another model than it appears to. The warnings never affect a round. */
+import { type Condition } from '@secagg/conditions';
 import { type Aliases, type AliasRules } from '@secagg/gateway-formats/aliases';
 import { isAmbiguousModel } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type ObservationRow } from '@secagg/gateway-formats/rows';
-import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { modelSchema, splitSignalKey } from '@secagg/schema';
-import { formatNames, isWatchKey } from '@secagg/schema/internal';
+import { isWatchKey } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
+import {
+  aliasCapturesModel,
+  modelAnswersDiffer,
+  modelLabelDiffers,
+  modelNameAmbiguous,
+} from '../../warnings/name-conditions';
 
 const MAX_NAMES = 10;
 
-const EFFECTS = {
-  model_answers_differ:
-    'are answered by another listed model, but rounds count a span under the model that it requested',
-  model_label_differs: "count under their deployment's model, but routing applies the fleet's results for their label",
-};
+const MISMATCHES = [modelAnswersDiffer, modelLabelDiffers];
 
 interface Mismatch {
-  readonly code: keyof typeof EFFECTS;
+  readonly kind: (typeof MISMATCHES)[number];
   readonly target: string;
   readonly atMs: number;
 }
-
-const suggestAliases = (entries: readonly (readonly [string, string])[]): string =>
-  `add ${JSON.stringify({ models: Object.fromEntries(entries) })} to aliasesFile, and restart the node`;
 
 /** Retains the latest names. A name that cannot be a model's is ignored. */
 function remember<Value>(recent: Map<string, Value>, name: string, value: Value): void {
@@ -35,9 +35,9 @@ function remember<Value>(recent: Map<string, Value>, name: string, value: Value)
 }
 
 export class MisnamedModels {
-  private readonly recent = new Map<string, Mismatch>();
+  private recent = new Map<string, Mismatch>();
   /** When each ambiguous name was last reported. */
-  private readonly ambiguous = new Map<string, number>();
+  private ambiguous = new Map<string, number>();
 
   /** @param matcher undefined unless the policy signs pairs */
   note(row: ObservationRow, matcher: PairMatcher | undefined, atMs: number): void {
@@ -48,38 +48,40 @@ export class MisnamedModels {
     else if (answering !== served) {
       const target = matcher.matchModel(answering);
       if (target !== undefined && target !== matcher.matchModel(served))
-        remember(this.recent, served, { code: 'model_answers_differ', target, atMs });
+        remember(this.recent, served, { kind: modelAnswersDiffer, target, atMs });
     } else if (rankingId !== undefined && served !== label && matcher.matchModel(label) === label) {
       const target = matcher.matchModel(served);
       if (target !== undefined && target !== label)
-        remember(this.recent, label, { code: 'model_label_differs', target, atMs });
+        remember(this.recent, label, { kind: modelLabelDiffers, target, atMs });
     }
   }
 
-  check(nowMs: number): Warning[] {
+  /** Returns a function that restores the present state. */
+  save(): () => void {
+    const recent = new Map(this.recent);
+    const ambiguous = new Map(this.ambiguous);
+    return () => {
+      this.recent = recent;
+      this.ambiguous = ambiguous;
+    };
+  }
+
+  check(nowMs: number): Condition[] {
     return [...this.checkMismatches(nowMs), ...this.checkAmbiguous(nowMs)];
   }
 
-  private checkMismatches(nowMs: number): Warning[] {
-    return Object.entries(EFFECTS).flatMap(([code, effect]) => {
+  private checkMismatches(nowMs: number): Condition[] {
+    return MISMATCHES.flatMap((kind) => {
       const aliases = [...this.recent]
-        .filter(([, mismatch]) => mismatch.code === code && nowMs - mismatch.atMs < WARNING_TTL_MS)
+        .filter(([, mismatch]) => mismatch.kind === kind && nowMs - mismatch.atMs < WARNING_TTL_MS)
         .map(([name, { target }]) => [name, target] as const);
-      if (aliases.length === 0) return [];
-      const detail = `calls to ${formatNames(aliases.map(([name]) => name))} ${effect}`;
-      return { code, detail, action: `if each name always stands for one model, ${suggestAliases(aliases)}` };
+      return aliases.length === 0 ? [] : kind(aliases);
     });
   }
 
-  /** Suggests no alias, because the listed model with a similar name is usually a different one. */
-  private checkAmbiguous(nowMs: number): Warning[] {
+  private checkAmbiguous(nowMs: number): Condition[] {
     const names = [...this.ambiguous].filter(([, atMs]) => nowMs - atMs < WARNING_TTL_MS).map(([name]) => name);
-    if (names.length === 0) return [];
-    const detail =
-      `calls to ${formatNames(names)} stay out of rounds, because a name with the tag latest, or an Ollama name ` +
-      'without a tag, does not identify a model';
-    const action = 'if the fleet lists the model that you run, request it by a tag that states its size';
-    return [{ code: 'model_name_ambiguous', detail, action }];
+    return names.length === 0 ? [] : [modelNameAmbiguous(names)];
   }
 }
 
@@ -88,7 +90,7 @@ export function checkAliasPatterns(
   { buckets, catalogue }: Pick<ObservationTables, 'buckets' | 'catalogue'>,
   rules: AliasRules,
   aliases: Aliases,
-): Warning[] {
+): Condition[] {
   if (!Object.keys(rules.models).some((name) => name.includes('*'))) return [];
   const listed =
     buckets.signed?.models ?? catalogue.list().flatMap((key) => (isWatchKey(key) ? [] : splitSignalKey(key).model));
@@ -97,12 +99,5 @@ export function checkAliasPatterns(
     return !Object.hasOwn(rules.models, model) && (buckets.matcher?.matchModel(target) ?? target) !== model;
   });
   if (captured.length === 0) return [];
-  const warning = {
-    code: 'alias_captures_model',
-    detail:
-      `the fleet lists ${formatNames(captured)}, but a pattern in aliasesFile counts these calls as ` +
-      formatNames(captured.map((model) => aliases.model(model))),
-    action: 'narrow the pattern, for example from gpt-4o-* to gpt-4o-20*, and restart the node',
-  };
-  return [warning];
+  return [aliasCapturesModel({ captured, targets: captured.map((model) => aliases.model(model)) })];
 }

@@ -2,7 +2,6 @@
  * Implements the observation store, independently of its thread. It runs one job step at a time, each well under a
  * second.
  */
-import { type SignalStatus } from '@secagg/client/internal';
 import { wipe } from '@secagg/crypto';
 import { type Aliases, createAliases, isEmpty } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
@@ -12,7 +11,7 @@ import { type PriorOptions } from '@secagg/priors';
 import { computePublishedPriorsInSteps, type PublishedPriors } from '@secagg/priors/internal';
 import { type SignalLayout, type SignalReport, type SignedPairs } from '@secagg/schema/internal';
 import { acceptSignal } from '../signals/accept-signal';
-import { describeSignals, type WaitingReport } from '../signals/describe-signals';
+import { describeSignals, type SignalState, type WaitingReport } from '../signals/describe-signals';
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
 import { type Release } from '../../store/observations/claims';
 import { dropAllData, dropSomeExpired } from '../../store/observations/expiry';
@@ -27,6 +26,7 @@ import {
   type BatchOutcome,
   type IngestProgress,
   type IngestStep,
+  type IntakeState,
   type ObservationSettings,
   type ObservationStoreOptions,
   type Preparation,
@@ -60,6 +60,8 @@ export class ObservationService {
   private isFlushing = false;
   private expired = 0;
   private unlistedExpired = 0;
+  /** The number of requests in the contributions that were published since startup. */
+  private published = 0;
   private readonly verified = new VerifiedRounds();
   private readonly limits: SampleLimits;
 
@@ -122,14 +124,19 @@ export class ObservationService {
   }
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
-  async accept(batch: RawBatch): Promise<BatchOutcome & Pick<StoreStatus, 'isFullOfUnlisted'>> {
-    return { ...(await this.flush(this.intake.accept(batch))), isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+  async accept(batch: RawBatch): Promise<BatchOutcome & IntakeState> {
+    return { ...(await this.flush(this.intake.accept(batch))), ...this.describeIntake() };
   }
 
   /** Processes the next part of a streamed body. A storage error becomes the result's `problem`. */
   async ingest(step: IngestStep): Promise<IngestProgress> {
     const progress = await this.batches.step(step);
-    return { ...progress, isFullOfUnlisted: this.intake.rows.isFullOfUnlisted };
+    return { ...progress, ...this.describeIntake() };
+  }
+
+  private describeIntake(): IntakeState {
+    const { isFullOfUnlisted, counts } = this.intake.rows;
+    return { isFullOfUnlisted, stale: counts.stale };
   }
 
   /** Schedules the commit that settles `pending`. */
@@ -173,7 +180,7 @@ export class ObservationService {
     return this.once('other', () => transaction(() => localSignal.records.addRejection(message, this.now())));
   }
 
-  describeSignals(layout?: SignalLayout): Promise<SignalStatus | undefined> {
+  describeSignals(layout?: SignalLayout): Promise<SignalState | undefined> {
     return this.once('other', () => describeSignals(this.tables, layout, this.now(), this.signalReport));
   }
 
@@ -229,7 +236,9 @@ export class ObservationService {
   /** Deletes the data of a round, or returns it to the waiting state. The call is idempotent. */
   release({ roundKey: key, release }: { readonly roundKey: string; readonly release: Release }): Promise<void> {
     return this.repeat('release', () => {
+      const claim = this.tables.claims.all().find(({ roundKey }) => roundKey === key);
       const isDone = this.tables.claims.releaseSome(key, release);
+      if (isDone && release === 'published') this.published += claim?.observations ?? 0;
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
       if (isDone && release !== 'unused') this.tables.checkpoint();
       return isDone;
@@ -299,9 +308,9 @@ export class ObservationService {
         sampling: this.tables.reservoir.describe(countRoundRows(this.limits)),
         trial: this.tables.trial.describe(),
         isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
-        unlistedSkipped: this.intake.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
-        unverifiedMarks: this.intake.rows.unverifiedMarks,
-        laterAttempts: this.intake.rows.laterAttempts,
+        unlistedSkipped: this.intake.rows.counts.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
+        rowCounts: { ...this.intake.rows.counts },
+        contributed: claims.all().reduce((sum, claim) => sum + claim.observations, this.published),
         unknownNames: this.intake.rows.unknownNames.counts,
         expired: this.expired + this.tables.periods.expiredSinceStart,
         unlistedExpired: this.unlistedExpired + this.tables.periods.unlistedSinceStart,

@@ -39,7 +39,7 @@ export class OpenBatches {
   }
 
   /** Processes the next chunks of a body. */
-  async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted'>> {
+  async step({ id, start, pieces, end }: IngestStep): Promise<Omit<IngestProgress, 'isFullOfUnlisted' | 'stale'>> {
     const session = start ? this.openSession(start) : this.open.get(id);
     if (!session) throw new Error(`no open batch with id ${id}`);
     this.open.delete(id);

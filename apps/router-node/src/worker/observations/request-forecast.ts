@@ -100,10 +100,10 @@ export class RequestForecast {
 
   private countDiscarded(): Discarded {
     return {
-      unlisted: this.rows.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
+      unlisted: this.rows.counts.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
       stale: this.tables.periods.describeExpiry().counts.stale,
-      later_attempt: this.rows.laterAttempts,
-      unverified_mark: this.rows.unverifiedMarks,
+      later_attempt: this.rows.counts.laterAttempts,
+      unverified_mark: this.rows.counts.unverifiedMarks,
     };
   }
 }

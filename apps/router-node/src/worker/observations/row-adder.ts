@@ -41,10 +41,25 @@ export type IntakeTables = Pick<
   | 'periods'
 >;
 
+const NO_ROWS = {
+  /** The observations that the quota for unlisted keys had no space for. */
+  unlistedSkipped: 0,
+  /** The calls that stay out of rounds because of an unverified mark. */
+  unverifiedMarks: 0,
+  /** The retries and fallbacks that stay out of rounds. */
+  laterAttempts: 0,
+  /** The routed requests that are not in the trial. */
+  routed: 0,
+  /** The reports that arrived more than a period late. */
+  stale: 0,
+  /** The accepted scores that were reported separately from their requests. */
+  scores: 0,
+};
+/** The outcomes of rows since startup that the store does not retain. */
+export type RowCounts = typeof NO_ROWS;
+
 export class RowAdder {
-  unlistedSkipped = 0;
-  unverifiedMarks = 0;
-  laterAttempts = 0;
+  readonly counts: RowCounts = { ...NO_ROWS };
   readonly unknownNames = new UnknownNames();
   readonly misnamed = new MisnamedModels();
   /** Cached numbers of waiting rows. Undefined if they have to be counted again. */
@@ -65,6 +80,21 @@ export class RowAdder {
     this.cachedCounts = undefined;
     this.tables.reservoir.reset();
     this.tables.requests.recount();
+  }
+
+  /** Call this before a transaction. After a rollback, the returned function resets every count that is in memory. */
+  saveCounts(): () => void {
+    const { reservoir, periods } = this.tables;
+    const counts = { ...this.counts };
+    const { unlistedDiscarded } = reservoir;
+    const { expiredSinceStart } = periods;
+    const restoreNames = [this.unknownNames.save(), this.misnamed.save()];
+    return () => {
+      Object.assign(this.counts, counts);
+      reservoir.unlistedDiscarded = unlistedDiscarded;
+      periods.expiredSinceStart = expiredSinceStart;
+      for (const restore of restoreNames) restore();
+    };
   }
 
   add(rows: readonly IncomingRow[]): RowOutcome[] {
@@ -97,7 +127,9 @@ export class RowAdder {
       if (row.kind === 'score') {
         // The score may refer to an earlier row of this batch.
         write();
-        return requests.score(row.request, row.quality, nowMs);
+        const outcome = requests.score(row.request, row.quality, nowMs);
+        if (outcome === 'accepted') this.counts.scores += 1;
+        return outcome;
       }
       const { ids } = row;
       if (ids && reports.isAgain(ids, row.observation.quality)) {
@@ -117,7 +149,7 @@ export class RowAdder {
       const draw = isRouted ? this.admitToTrial(observation) : observations.draw();
       if (draw === undefined || periods.isStale(row.endedAtMs, nowMs)) {
         if (draw !== undefined) stale += 1;
-        if (row.hasUnverifiedMark) this.unverifiedMarks += 1;
+        else this.countRouted(row);
         if (ids) {
           // The mark also prevents another report of a stale call from being drawn for a comparison.
           unwritten.push({ key, quality: observation.quality, caller, isRouted: true });
@@ -139,7 +171,7 @@ export class RowAdder {
       } else {
         if (ids) unwritten.push({ key, quality: observation.quality, caller, isRouted });
         if (isListed) omittedKeys.push(servedKey ?? key);
-        else this.unlistedSkipped += 1;
+        else this.counts.unlistedSkipped += 1;
       }
       if (ids) reports.put(ids, id);
       if (ids || isStored) id += 1;
@@ -148,7 +180,8 @@ export class RowAdder {
     write();
     for (const [{ own: name }, row] of routedDuplicates) this.markRouted(reports.first([name]), row);
     const { later, removed } = excludeLaterAttempts(this.tables, rows, nowMs);
-    this.laterAttempts += removed;
+    this.counts.laterAttempts += removed;
+    this.counts.stale += stale;
     periods.countStale(stale);
     const timely = rows.filter((row) => row.kind === 'observation' && !periods.isStale(row.endedAtMs, nowMs));
     if (this.tables.pairDraws.admit(timely, later) > 0) this.cachedCounts = undefined;
@@ -163,8 +196,14 @@ export class RowAdder {
   }
 
   withdraw(attempts: readonly CallAttempt[]): void {
-    this.laterAttempts += withdrawFailures(this.tables, attempts);
+    this.counts.laterAttempts += withdrawFailures(this.tables, attempts);
     this.cachedCounts = undefined;
+  }
+
+  /** Counts a request that its ranking id keeps out of rounds. An unverified mark acts as a ranking id. */
+  private countRouted({ hasUnverifiedMark }: ReportedRow): void {
+    if (hasUnverifiedMark) this.counts.unverifiedMarks += 1;
+    else this.counts.routed += 1;
   }
 
   /** Returns the draw of a routed request's row, or undefined if the request teaches only this node. */
@@ -176,16 +215,17 @@ export class RowAdder {
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
   private markRouted(id: number | undefined, report: ReportedRow): void {
-    const { observation, hasUnverifiedMark, endedAtMs } = report;
+    const { observation, endedAtMs } = report;
     const { observations, requests, routed, periods } = this.tables;
     if (id === undefined) return;
-    if (hasUnverifiedMark && !routed.has(id)) this.unverifiedMarks += 1;
+    const wasRouted = routed.has(id);
     const isCompared = routed.mark(id);
     // The score may have arrived before this report.
     const quality = observations.unsampled.find(id)?.before ?? observation.quality;
     this.tables.features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs: this.now() });
     const draw = isCompared || periods.isStale(endedAtMs, this.now()) ? undefined : this.admitToTrial(observation);
     const earlier = draw === undefined ? undefined : observations.unsampled.withdraw(id);
+    if (!earlier && !wasRouted) this.countRouted(report);
     if (!earlier) return;
     const row = observations.rowOf({ ...addOutputTokens(observation, report.call), quality: earlier.before }, draw);
     requests.move(

@@ -1,12 +1,13 @@
 /** Selects a round's rows from the store if the policy signs a limit per pair. */
+import { type Condition } from '@secagg/conditions';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
-import { type Warning } from '@secagg/node-feature/warning';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows, trimLargest } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PairName } from '../../store/observations/observations';
 import { COIN_RANGE } from '../../store/observations/ranking-ids';
 import { type ClaimedKeys } from '../../store/observations/waiting-rows';
+import { nodeLimitReached } from '../../warnings/limit-conditions';
 
 export interface RowLimits {
   readonly requestsPerRequester: number;
@@ -25,21 +26,10 @@ export interface Sample {
   readonly claimed?: ClaimedKeys;
   /** The waiting rows before the round's period, and the period's listed and unlisted rows. */
   readonly counts: Record<'earlier' | 'listed' | 'unlisted', number> | undefined;
-  readonly warning?: Warning | undefined;
+  readonly warning?: Condition | undefined;
   /** The rows to evict with the claim. They would otherwise carry the timing of evictions into the next round. */
   readonly leftovers?: readonly DrawnRow[];
 }
-
-const describeNodeLimit = (omitted: number, limit: number): Warning => ({
-  code: 'node_limit_reached',
-  detail:
-    `the latest round left out ${omitted} requests of this node's busiest pairs that the fleet would have counted, ` +
-    `because maxRequestsPerRound is ${limit}`,
-  action:
-    limit < ROWS_PER_NODE
-      ? `to count more, set maxRequestsPerRound to ${ROWS_PER_NODE} and restart the node`
-      : "to count more, ask the fleet's operator for a longer durationMs, and then raise maxRequestsPerRound",
-});
 
 /** A waiting row under the key of the pair that its names match. */
 interface MatchedRow extends DrawnRow {
@@ -79,7 +69,10 @@ export function samplePairs(
   const ids = selected.map(({ id }) => id);
   const pairs = new Map(keys.map((key) => [key, splitSignalKey(key)]));
   const names = new Map(selected.map(({ id, key }) => [id, pairs.get(key) as PairName]));
-  const warning = overNodeLimit > 0 ? describeNodeLimit(overNodeLimit, limits.maxRequests) : undefined;
+  const warning =
+    overNodeLimit > 0
+      ? nodeLimitReached({ omitted: overNodeLimit, limit: limits.maxRequests, recommended: ROWS_PER_NODE })
+      : undefined;
   const usable = waiting.filter(isUsable);
   if (startMs !== undefined) {
     const unlisted = waiting.length - earlier.size - usable.length;

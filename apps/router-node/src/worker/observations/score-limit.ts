@@ -1,5 +1,6 @@
-import { type Warning } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
 import { type RoundConfig } from '@secagg/schema';
+import { scoresDiscarded } from '../../warnings/limit-conditions';
 
 /**
  * Enforces a round's limit on scored requests (docs/design/verified-inputs.md, "Selecting requests"). The scored
@@ -34,18 +35,12 @@ export class ScoreLimit {
   }
 
   /** Subtracts the scores beyond the limit from the sum of all rows. @returns warnings for the operator */
-  removeExcess(vector: Float64Array): Warning[] {
+  removeExcess(vector: Float64Array): Condition[] {
     const excess = this.scores.sort((a, b) => a.rank - b.rank).slice(this.limit);
     for (const { coordinate, quality, count } of excess) {
       vector[coordinate] -= quality;
       vector[coordinate + 1] -= count;
     }
-    return excess.length > 0 ? [describeDiscardedScores(excess.length, this.limit)] : [];
+    return excess.length > 0 ? [scoresDiscarded({ discarded: excess.length, limit: this.limit })] : [];
   }
 }
-
-const describeDiscardedScores = (discarded: number, limit: number): Warning => ({
-  code: 'scores_discarded',
-  detail: `the latest round accepted ${limit} scores from each node, so it left out ${discarded} of this node's scores`,
-  action: "ask the fleet's operator to raise the limit on scores, or score fewer requests",
-});

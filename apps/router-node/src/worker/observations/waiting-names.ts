@@ -8,6 +8,8 @@ import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } f
 import { GENERAL_TASK, isWatchKey, listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { renameServedKey, type ServedCount } from '../../store/observations/served-keys';
+import { type NearMatch } from '../../warnings/name-conditions';
+import { HostNames } from './host-names';
 import { LastResult } from './last-result';
 import { type NameCounts, type StoreStatus } from './messages';
 
@@ -76,11 +78,11 @@ export class WaitingNames {
     if (missing.length === 0) return undefined;
     const listed = this.listKnownKeys() ?? [];
     const known = this.knownNames.get(listed, () => new KnownNames(listed.filter((key) => !isWatchKey(key))));
-    for (const [key] of missing) {
+    const matches = missing.flatMap(([key]) => {
       const { nearest } = judge(key, known, NONE, this.tables.buckets.matcher);
-      if (nearest !== undefined) return { key, nearest };
-    }
-    return undefined;
+      return nearest === undefined ? [] : describeNearMatch(key, nearest);
+    });
+    return matches.find(({ isSpelling }) => isSpelling) ?? matches.at(0);
   }
 
   private describeCatalogue(): NameStatus {
@@ -174,6 +176,17 @@ function selectLargest(counts: readonly KeyCount[], limit: number): KeyCount[] {
   return [...totals].sort((a, b) => b[1] - a[1]).slice(0, limit);
 }
 
+function describeNearMatch(key: string, nearest: string): NearMatch {
+  const own = splitSignalKey(key);
+  const listed = splitSignalKey(nearest);
+  const isTaskMisspelled = own.task !== listed.task && normaliseName(own.task) === normaliseName(listed.task);
+  const aliases = {
+    ...(own.model !== listed.model && { models: { [own.model]: listed.model } }),
+    ...(isTaskMisspelled && { tasks: { [own.task]: listed.task } }),
+  };
+  return { key, nearest, aliases, isSpelling: normaliseName(own.model) === normaliseName(listed.model) };
+}
+
 const parseAliasBody = (body: Uint8Array): Aliases =>
   createAliases(parseAliases(withoutNulls(parseJson(decodeText(body), 'the body', MAX_RULES), 2)));
 
@@ -224,7 +237,9 @@ function judge(key: string, known: KnownNames | undefined, aliases: Aliases, mat
   const matched = matcher?.matchKey(name) ?? name;
   if (known.keys.has(matched)) return { counts_as: matched, verdict: 'listed' };
   // With signed pairs, an unlisted task counts as the general one.
-  const nearest = known.nearest(ownModel, ownTask) ?? (matcher && known.nearest(ownModel, GENERAL_TASK));
+  const findPair = (candidate: string): string | undefined =>
+    known.nearest(candidate, ownTask) ?? (matcher && known.nearest(candidate, GENERAL_TASK));
+  const nearest = findPair(ownModel) ?? findPair(known.findHostedModel(ownModel) ?? ownModel);
   return { counts_as: name, verdict: known.verdict(ownModel, ownTask), ...(nearest === undefined ? {} : { nearest }) };
 }
 
@@ -233,6 +248,7 @@ class KnownNames {
   readonly models: ReadonlySet<string>;
   readonly tasks: ReadonlySet<string>;
   private readonly bySketch: ReadonlyMap<string, string>;
+  private hostNames: HostNames | undefined;
 
   constructor(catalogue: readonly string[]) {
     const parts = catalogue.map(splitSignalKey);
@@ -247,6 +263,12 @@ class KnownNames {
   verdict(model: string, task: string): NamedKey['verdict'] {
     if (!this.models.has(model)) return 'unknown_model';
     return this.tasks.has(task) ? 'unknown_pair' : 'unknown_task';
+  }
+
+  findHostedModel(name: string): string | undefined {
+    if (this.models.has(name)) return undefined;
+    this.hostNames ??= new HostNames(this.models);
+    return this.hostNames.findModel(name);
   }
 
   nearest(model: string, task: string): string | undefined {

@@ -64,7 +64,7 @@ function contribute(roundKey: string, terms = {}, keys = layout.keys): number {
 }
 const getStatus = () => describeSignals(store, layout, nowMs);
 const explain = (code: string) =>
-  [...(getStatus()?.warnings ?? []), ...(getStatus()?.notes ?? [])].find((entry) => entry.code === code)?.detail;
+  [...(getStatus()?.warnings ?? []), ...(getStatus()?.notes ?? [])].find((entry) => entry.reason === code)?.detail;
 function observe() {
   store.observations.add([store.observations.rowOf(row)], nowMs);
   store.own.addByCaller('m:t', new Map([['', statisticsOf(row)]]), nowMs);
@@ -186,7 +186,7 @@ describe.each(['request', 'router'])('when version 0.4 stored a watched pair wit
     release(store, 'c/1', 'published');
     expect(describeSignals(store, { ...layout, keys }, nowMs)).toMatchObject({
       requests: 3,
-      warnings: [{ code: 'signal_not_in_catalogue' }],
+      warnings: [{ reason: 'signal_not_in_catalogue' }],
     });
   });
 });
@@ -263,7 +263,7 @@ describe('with an unmodified GAP-371 router', () => {
 
   it("warns that a withheld latency can reveal the router's volume", () => {
     put(createPlainSignal(1));
-    const warning = getStatus()?.warnings.find(({ code }) => code === 'signal_fields_withheld');
+    const warning = getStatus()?.warnings.find(({ reason }) => reason === 'signal_fields_withheld');
     expect(warning?.detail).toContain('reveals the volume');
   });
 

@@ -1,7 +1,7 @@
 /** Reports the counts of shared comparisons, and the problems that prevent or distort them. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { formatDollars, sumBy } from '@secagg/comparison';
-import { type Warning } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
 import { type DrawRules } from '@secagg/node-feature/pair-draw/draw';
 import {
   countPending,
@@ -11,6 +11,7 @@ import {
   getDrawState,
 } from '@secagg/node-feature/pair-draw/ledger';
 import { type SharingCounts } from './worker';
+import { sharingFailures, sharingJudge, sharingPairs, sharingPaused, sharingTraffic } from './conditions';
 
 const MIN_FAILURES_FOR_WARNING = 5;
 /** The traffic is far from the configured one if it differs by more than this factor. */
@@ -66,70 +67,39 @@ export function describeSharing({ counts, rules, judge, nowMs }: SharingFacts): 
   };
 }
 
-export const listSharingWarnings = (facts: SharingFacts): Warning[] =>
+export const listSharingWarnings = (facts: SharingFacts): Condition[] =>
   [checkPause, checkPairs, checkJudge, checkFailures, checkTraffic].flatMap((check) => check(facts) ?? []);
 
 /** Waiting for the first round is normal, and the other states have warnings of their own. */
-function checkPause({ counts, rules, nowMs }: SharingFacts): Warning | undefined {
+function checkPause({ counts, rules, nowMs }: SharingFacts): Condition | undefined {
   const state = getDrawState(counts, rules, nowMs);
   if (!counts.round || state === 'drawing' || state === 'no_pair' || state === 'daily_limit') return undefined;
-  return {
-    code: 'sharing_paused',
-    detail: `shared comparisons are paused, because ${PAUSES[state]}`,
-    action: `${state === 'signals' ? 'stop sending signals' : "check the rounds with the fleet's operator"}, or remove shareModels`,
-  };
+  return sharingPaused({ cause: PAUSES[state], hasSignals: state === 'signals' });
 }
 
-function checkPairs({ counts, rules }: SharingFacts): Warning | undefined {
+function checkPairs({ counts, rules }: SharingFacts): Condition | undefined {
   const watched = rules.pairs.filter((pair) => findWatchedPair(counts, pair)).length;
   if (!counts.round || watched === rules.pairs.length) return undefined;
-  return {
-    code: 'sharing_pairs',
-    detail:
-      `the fleet watches ${counts.round.models.join(', ') || 'no models'}, so the node compares ` +
-      (watched === 0 ? 'no pair of shareModels' : `only ${watched} of the ${rules.pairs.length} pairs of shareModels`),
-    action: "run `secagg watch` with only the watched models, and add aliases if your gateway's names differ",
-  };
+  return sharingPairs({ models: counts.round.models, watched, pairs: rules.pairs.length });
 }
 
-function checkJudge({ counts, judge }: SharingFacts): Warning | undefined {
+function checkJudge({ counts, judge }: SharingFacts): Condition | undefined {
   const wanted = counts.round?.judge;
   if (wanted === undefined || wanted === judge) return undefined;
-  return {
-    code: 'sharing_judge',
-    detail: `the fleet's judge is ${wanted}, but this node uses ${judge}, which can cause false alarms`,
-    action: `run \`secagg watch\` with the judge ${wanted} if it may read your prompts, or add an alias if it is your judge`,
-  };
+  return sharingJudge({ wanted, judge });
 }
 
-function checkFailures({ counts: { recent }, priceProblem }: SharingFacts): Warning | undefined {
+function checkFailures({ counts: { recent }, priceProblem }: SharingFacts): Condition | undefined {
   const reasons = recent.filter((reason) => reason !== null);
   const isFailing = reasons.length >= MIN_FAILURES_FOR_WARNING && reasons.length > recent.length / 2;
   if (!isFailing && !priceProblem) return undefined;
-  return {
-    code: 'sharing_failures',
-    detail: priceProblem
-      ? `shared comparisons ${priceProblem}`
-      : `${reasons.length} of the latest ${recent.length} shared comparisons failed (${[...new Set(reasons)].join(', ')})`,
-    action: reasons.includes('price_cap')
-      ? 'raise shareMaxPriceUsd, which is too low for these prompts at the list prices'
-      : "check the gateway's log, the model names and the limits of the node's key",
-  };
+  return sharingFailures({ reasons, recent: recent.length, priceProblem });
 }
 
-function checkTraffic({ counts, rules: { dailyRequests } }: SharingFacts): Warning | undefined {
+function checkTraffic({ counts, rules: { dailyRequests } }: SharingFacts): Condition | undefined {
   const isToday = counts.eligibleToday > TRAFFIC_TOLERANCE * dailyRequests;
   const requests = isToday ? counts.eligibleToday : counts.eligibleYesterday;
   if (requests === null || Math.max(requests / dailyRequests, dailyRequests / requests) <= TRAFFIC_TOLERANCE)
     return undefined;
-  return {
-    code: 'sharing_traffic',
-    detail:
-      `${requests} requests were eligible for shared comparisons ${isToday ? 'today' : 'yesterday'}, but ` +
-      `shareDailyRequests is ${dailyRequests}; drawing stops each day at ${DAILY_LIMIT_FACTOR * dailyRequests}`,
-    action:
-      requests === 0
-        ? "check compareTraffic, and that LiteLLM's log sends unrouted first turns with their prompts"
-        : 'set shareDailyRequests to the usual number of eligible requests',
-  };
+  return sharingTraffic({ requests, isToday, dailyRequests });
 }

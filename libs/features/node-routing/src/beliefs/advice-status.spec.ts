@@ -7,7 +7,7 @@ const HONEST: FleetAgreement = { verdict: 'agrees', weight: 1, ownScores: 1000, 
 function listCodes(mode: FleetAdvice, changes: Partial<FleetAgreement>, { days = 7, isRouting = true } = {}): string[] {
   const rounds = [days, 0].map((day) => ({ time: new Date(day * 86_400_000).toISOString() }));
   const status = describeAdvice(mode, { ...HONEST, ...changes });
-  return listAdviceWarnings(status, rounds, isRouting).map(({ code }) => code);
+  return listAdviceWarnings(status, rounds, isRouting).map(({ reason }) => reason);
 }
 
 it('does not warn about a useful fleet, or before the first round', () => {

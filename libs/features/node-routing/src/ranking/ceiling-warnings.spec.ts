@@ -16,7 +16,7 @@ const createRequest = (inputTokens: number) =>
 
 function listWarnings(sizes: number[]): Set<string> {
   const watch = new ScoreLimitWatch();
-  return new Set(sizes.flatMap((size) => watch.check(createRequest(size), 2, 0.05)?.code ?? []));
+  return new Set(sizes.flatMap((size) => watch.check(createRequest(size), 2, 0.05)?.reason ?? []));
 }
 
 describe('when the judge is too expensive only for short requests', () => {

@@ -1,7 +1,8 @@
+import { type Condition } from '@secagg/conditions';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
-import { settingName } from '@secagg/host';
-import { type Warning, WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
 import { type RoutingHost } from '../host';
+import { modelNotInCatalogue } from '../conditions';
 
 const MAX_MODELS = 1000;
 const MODELS_SHOWN = 3;
@@ -21,7 +22,7 @@ export class ModelsInUse {
     this.lastUsedMs.set(model, this.now());
   }
 
-  check(): Warning[] {
+  check(): Condition[] {
     const listed = this.catalogue.listModels();
     const missing = [...this.lastUsedMs]
       .filter(([model, usedMs]) => !listed.has(model) && this.now() - usedMs < WARNING_TTL_MS)
@@ -33,14 +34,6 @@ export class ModelsInUse {
       return match === undefined ? model : `${model} (did you mean ${match}?)`;
     });
     const more = missing.length > MODELS_SHOWN ? ` and ${missing.length - MODELS_SHOWN} more` : '';
-    return [
-      {
-        code: 'model_not_in_catalogue',
-        detail:
-          "the fleet's results do not apply to these models, because its catalogue lacks them: " +
-          `${shown.join(', ')}${more}`,
-        action: `if the fleet uses another name for a model, map the name in ${settingName('aliasesFile')}`,
-      },
-    ];
+    return [modelNotInCatalogue({ models: shown.join(', ') + more })];
   }
 }

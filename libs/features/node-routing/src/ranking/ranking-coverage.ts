@@ -1,18 +1,11 @@
 /** Detects gateways that report routed requests without their ranking id, which the node mistakes for named calls. */
-import { type Warning } from '@secagg/node-feature/warning';
+import { type Condition } from '@secagg/conditions';
+import { routedWithoutRankingId } from '../conditions';
 
 const PERIOD_MS = 3_600_000;
 /** Requests that are in progress, cancelled or answered from a cache have no report either, so allow for some. */
 const TOLERATED_RANKINGS = 20;
 const TOLERATED_SHARE = 0.25;
-
-const WARNING: Warning = {
-  code: 'routed_without_ranking_id',
-  detail:
-    'the gateway calls /v1/rank, but its reports lack the ranking id; the per-request privacy guarantee does not ' +
-    'cover its routed requests in ordinary rounds, and sampled rounds do not use them',
-  action: 'upgrade the LiteLLM hook or @secagg/ai-sdk, or repeat `ranking_id` in each report',
-};
 
 const createCounts = () => ({ rankings: 0, withId: 0, withoutId: 0 });
 
@@ -34,13 +27,13 @@ export class RankingCoverage {
   }
 
   /** Evaluates the current and the previous hour. */
-  listWarnings(): Warning[] {
+  listWarnings(): Condition[] {
     const current = this.advance();
     const [rankings, withId, withoutId] = (['rankings', 'withId', 'withoutId'] as const).map(
       (name) => current[name] + this.previous[name],
     );
     const tolerated = withId === 0 ? 0 : Math.max(TOLERATED_RANKINGS, TOLERATED_SHARE * rankings);
-    return Math.min(rankings - withId, withoutId) > tolerated ? [WARNING] : [];
+    return Math.min(rankings - withId, withoutId) > tolerated ? [routedWithoutRankingId()] : [];
   }
 
   private advance(): ReturnType<typeof createCounts> {

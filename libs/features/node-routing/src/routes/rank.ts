@@ -8,6 +8,7 @@ import { compile } from 'zod';
 import { type RoutingParts } from '../parts';
 import { completeConversation } from '../ranking/conversation';
 import { estimateInputTokens } from '../ranking/input-tokens';
+import { rankingRejected } from '../conditions';
 
 /** Large enough for a long conversation, and small enough not to block the main thread for more than milliseconds. */
 const MAX_BODY_BYTES = 1024 * 1024;
@@ -60,11 +61,7 @@ async function readRankRequest(call: Pick<Call, 'body'>, warnings: RoutingParts[
     return matchCandidateNames(request);
   } catch (error) {
     if (error instanceof SecaggError && ['invalid', 'malformed', 'too_large'].includes(error.code))
-      warnings.raise({
-        code: 'ranking_rejected',
-        detail: `the node rejected a request to rank models: ${error.message}`,
-        action: 'correct the request, or the setting of the gateway that it comes from',
-      });
+      warnings.raise(rankingRejected(error));
     throw error;
   }
 }

@@ -262,13 +262,13 @@ export function checkRoundTime(view: FleetView, round: VerifiedRound, nowMs: num
   const ageMs = nowMs - round_time_ms;
   const seconds = (ms: number): string => `${Math.ceil(Math.abs(ms) / 1000)} s`;
   // If the round is still collecting by this clock, the likely cause is a late start and not a wrong clock.
-  const problem =
-    ageMs > 0 && nowMs <= deadline_ms
-      ? `too late to join round ${number}: it was announced ${seconds(ageMs)} ago, and a node can join only in the ` +
-        `first ${seconds(toleranceMs)}; a node that has just started or reconnected joins the next round`
-      : `the announced round time is too far from this clock: ${seconds(ageMs)} ${ageMs > 0 ? 'behind' : 'ahead'} ` +
-        `(limit: ${seconds(toleranceMs)}); synchronise the clocks of this machine and the coordinator`;
-  ensure('round.times', Math.abs(ageMs) <= toleranceMs, 'policy', problem, round.at);
+  const isLateStart = ageMs > 0 && nowMs <= deadline_ms;
+  const problem = isLateStart
+    ? `too late to join round ${number}: it was announced ${seconds(ageMs)} ago, and a node can join only in the ` +
+      `first ${seconds(toleranceMs)}; a node that has just started or reconnected joins the next round`
+    : `the announced round time is too far from this clock: ${seconds(ageMs)} ${ageMs > 0 ? 'behind' : 'ahead'} ` +
+      `(limit: ${seconds(toleranceMs)}); synchronise the clocks of this machine and the coordinator`;
+  ensure('round.times', Math.abs(ageMs) <= toleranceMs, 'policy', problem, { ...round.at, isLateStart });
 }
 
 /**

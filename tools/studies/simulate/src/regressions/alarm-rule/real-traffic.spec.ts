@@ -1,5 +1,5 @@
 /** Situations that steady, simulated traffic does not contain. */
-import { describeRegression, listRegressionProblems } from '@secagg/regressions';
+import { describeRegression, listRegressionConditions } from '@secagg/regressions';
 import { createRequests, History } from './history';
 
 const EXACT = { isExact: true };
@@ -43,7 +43,7 @@ describe('when routers fail over', () => {
   it('shows the collapse until the traffic returns', () => {
     const history = new History().add(10, healthy).add(4, trickle);
     expect(history.report.collapsed_traffic).toMatchObject([{ model: 'a', start: { round: 11 } }]);
-    expect(listRegressionProblems(history.report)).toMatchObject([{ reason: 'traffic_collapsed' }]);
+    expect(listRegressionConditions(history.report, 'operator')).toMatchObject([{ reason: 'traffic_collapsed' }]);
     expect(history.add(1, healthy).report.collapsed_traffic).toEqual([]);
   });
 

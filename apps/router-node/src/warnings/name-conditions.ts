@@ -1,0 +1,120 @@
+/** Declares the conditions of the names that a gateway reports. */
+import { defineCondition, type Remedy } from '@secagg/conditions';
+import { formatNames } from '@secagg/schema/internal';
+
+/** Maps reported models to listed ones. */
+type AliasEntries = readonly (readonly [string, string])[];
+
+export interface NearMatch {
+  readonly key: string;
+  /** The listed pair that the key resembles. */
+  readonly nearest: string;
+  /** The content of an aliases file that maps the key to that pair. */
+  readonly aliases: object;
+  /** True if the names differ only in spelling. Otherwise, they may well be different models. */
+  readonly isSpelling: boolean;
+}
+
+interface UnlistedNames {
+  readonly requests: number;
+  readonly mostCommon: string | undefined;
+  readonly nearMatch: NearMatch | undefined;
+  /** False if neither a pending request nor the last round had a listed name. */
+  readonly hasMatches: boolean;
+}
+
+const describeAliases = (aliases: object): string =>
+  `add ${JSON.stringify(aliases)} to aliasesFile, and restart the node`;
+
+function adviseOnUnlisted({ nearMatch, hasMatches }: UnlistedNames): Remedy[] {
+  if (nearMatch) {
+    const { key, nearest, aliases } = nearMatch;
+    return [{ actor: 'node_owner', text: `if ${key} is the fleet's ${nearest}, ${describeAliases(aliases)}` }];
+  }
+  if (!hasMatches) {
+    const text = 'no request matches; if the fleet lists the same models under other names, map them in `aliasesFile`';
+    return [{ actor: 'node_owner', text }];
+  }
+  return [
+    { actor: 'node_owner', text: 'this is expected for your own models' },
+    { actor: 'operator', text: 'add them if other members use them too' },
+  ];
+}
+
+const formatReported = (aliases: AliasEntries): string => formatNames(aliases.map(([name]) => name));
+
+const adviseAliases = (aliases: AliasEntries): Remedy[] => [
+  {
+    actor: 'node_owner',
+    text: `if each name always stands for one model, ${describeAliases({ models: Object.fromEntries(aliases) })}`,
+  },
+];
+
+export const namesUnlisted = defineCondition<UnlistedNames>({
+  reason: 'names_unlisted',
+  summary:
+    'Pending requests have [names that the catalogue lacks](connect-your-router.md#names-and-aliases). This is ' +
+    'a note, unless a name differs from a listed one only in spelling, or neither the pending requests nor the ' +
+    'last round had a match.',
+  severity: ({ nearMatch, hasMatches }) => (nearMatch?.isSpelling || !hasMatches ? 'due' : 'note'),
+  detail: ({ requests, mostCommon }) =>
+    `rounds cannot use ${requests} pending ${requests === 1 ? 'request' : 'requests'}, because the ` +
+    `catalogue lacks the model or task${mostCommon ? ` (most often ${mostCommon})` : ''}`,
+  remedies: (facts) => [
+    ...adviseOnUnlisted(facts),
+    { actor: 'node_owner', text: 'list the names', command: ['names'] },
+  ],
+});
+
+export const modelAnswersDiffer = defineCondition<AliasEntries>({
+  reason: 'model_answers_differ',
+  summary:
+    "A span's requested model [stands for another listed model](connect-your-router.md#names-with-signed-pairs).",
+  severity: 'due',
+  detail: (aliases) =>
+    `calls to ${formatReported(aliases)} are answered by another listed model, but rounds count a span under the ` +
+    'model that it requested',
+  remedies: adviseAliases,
+});
+
+export const modelLabelDiffers = defineCondition<AliasEntries>({
+  reason: 'model_label_differs',
+  summary: 'A routed LiteLLM group [stands for another listed model](connect-your-router.md#names-with-signed-pairs).',
+  severity: 'due',
+  detail: (aliases) =>
+    `calls to ${formatReported(aliases)} count under their deployment's model, but routing applies the fleet's ` +
+    'results for their label',
+  remedies: adviseAliases,
+});
+
+/** Suggests no alias, because the listed model with a similar name is usually a different one. */
+export const modelNameAmbiguous = defineCondition<readonly string[]>({
+  reason: 'model_name_ambiguous',
+  summary:
+    'Calls stay out of rounds because their name [does not identify a ' +
+    'model](connect-your-router.md#names-with-signed-pairs).',
+  severity: 'note',
+  detail: (names) =>
+    `calls to ${formatNames(names)} stay out of rounds, because a name with the tag latest, or an Ollama name ` +
+    'without a tag, does not identify a model',
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: 'if the fleet lists the model that you run, request it by a tag that states its size',
+    },
+  ],
+});
+
+export const aliasCapturesModel = defineCondition<{ captured: readonly string[]; targets: readonly string[] }>({
+  reason: 'alias_captures_model',
+  summary:
+    'An alias pattern renames a listed model, as `gpt-4o-*` does with `gpt-4o-mini`. Narrow the pattern, or add ' +
+    'an exact rule for that model.',
+  severity: 'due',
+  detail: ({ captured, targets }) =>
+    `the fleet lists ${formatNames(captured)}, but a pattern in aliasesFile counts these calls as ` +
+    formatNames(targets),
+  remedies: () => [
+    { actor: 'node_owner', text: 'narrow the pattern, for example from gpt-4o-* to gpt-4o-20*, and restart the node' },
+  ],
+});

@@ -1,0 +1,69 @@
+/** Declares the conditions of a node's ports and of its connection to the coordinator. */
+import { defineCondition } from '@secagg/conditions';
+import { named } from '../config';
+
+export const noToken = defineCondition<{ address: string }>({
+  reason: 'no_token',
+  summary: 'Other machines can reach the node without a token.',
+  severity: 'due',
+  detail: ({ address }) =>
+    `the node listens on ${address} without a token, ` +
+    'so any client that reaches it can read its data and steer its routing',
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text: `set ${named('tokenFile')} and give the token to the gateway, or set ${named('host')} to 127.0.0.1`,
+    },
+  ],
+});
+
+/** A client without the token must not be able to make the node look unhealthy, or to choose the text. */
+export const reportsUnauthorized = defineCondition({
+  reason: 'reports_unauthorized',
+  summary: 'Logs or other reports had a wrong token or none. Any client can cause this.',
+  severity: 'note',
+  detail: () => 'the node rejected logs or other reports, because their token was wrong or missing',
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: `let the gateway send "Authorization: Bearer TOKEN", with the token in ${named('tokenFile')}`,
+    },
+  ],
+});
+
+export const monitorShowsResults = defineCondition({
+  reason: 'monitor_shows_results',
+  summary:
+    "Any client of `monitorPort` can read the members' results. [Set " +
+    '`monitorTokenFile`](monitoring.md#protect-the-results).',
+  severity: 'note',
+  detail: () =>
+    "only members may read this fleet's results, but any client that reaches the monitor port can read them",
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text: `set ${named('monitorTokenFile')}, and give that token to Prometheus if it runs on another machine`,
+    },
+  ],
+});
+
+export const proxyError = defineCondition<{ kind: string; status: number; advice: string }>({
+  reason: 'proxy_error',
+  summary: 'A [proxy](deploy.md#tls) responded in place of the coordinator.',
+  severity: 'due',
+  detail: ({ kind, status }) => `a proxy or another server responded to the ${kind} request with HTTP status ${status}`,
+  remedies: ({ advice }) => [{ actor: 'node_owner', text: advice }],
+});
+
+export const contributionUnacknowledged = defineCondition<{ round: number; message: string }>({
+  reason: 'contribution_unacknowledged',
+  summary: 'The latest contribution had no receipt at the deadline, so its round probably lacks it.',
+  severity: 'due',
+  detail: ({ round, message }) => `the contribution to round ${round} was not acknowledged by its deadline: ${message}`,
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text: 'check that the coordinator was running, and that proxies and firewalls allow large uploads to it',
+    },
+  ],
+});

@@ -1,0 +1,138 @@
+/** Declares the conditions of the reports that a gateway sends. */
+import { defineCondition, type Remedy } from '@secagg/conditions';
+import { type Losses } from '@secagg/gateway-formats/recent-losses';
+import { formatNames } from '@secagg/schema/internal';
+
+/** The number of calls that had each name. The names are the sender's text, so they must never be logged. */
+type NameCounts = Readonly<Record<string, number>>;
+
+const formatBusiest = (calls: NameCounts): string =>
+  formatNames(Object.keys(calls).sort((a, b) => calls[b] - calls[a]));
+
+const CORRECT_REPORTS: Remedy = {
+  actor: 'gateway_owner',
+  text: "correct the reports; the node's responses to the gateway explain each error",
+};
+/** Every other cause is the code of a rejection. */
+const LOSS_REMEDIES = new Map<string, Remedy>([
+  ['stale', { actor: 'gateway_owner', text: "check the sender's clock and its export queue" }],
+  ['no_scale', { actor: 'node_owner', text: 'set evaluationScale, because scores lie outside 0..1' }],
+  ['reserved_name', { actor: 'gateway_owner', text: 'rename the task that is reserved for shared comparisons' }],
+  ['too_large', { actor: 'gateway_owner', text: 'send smaller reports or batches' }],
+  ['duplicate', { actor: 'gateway_owner', text: 'give each batch its own Idempotency-Key' }],
+]);
+
+export const reportsLost = defineCondition<Losses>({
+  reason: 'reports_lost',
+  summary:
+    'At least a tenth of the latest 100 reports were rejected, arrived more than a period late, or had an unusable ' +
+    'score or a reserved task. The check needs 20 reports within a day. If losses recur, it also covers the last minute.',
+  severity: 'due',
+  detail: ({ reports, lost, causes }) => `${lost} of the latest ${reports} reports were lost: ${formatNames(causes)}`,
+  remedies: ({ causes }) => [...new Set(causes.map((cause) => LOSS_REMEDIES.get(cause) ?? CORRECT_REPORTS))],
+});
+
+export const laterAttempts = defineCondition<{ attempts: number }>({
+  reason: 'later_attempts',
+  summary: '[Retries and fallbacks](privacy.md#what-is-protected) stayed out of rounds.',
+  severity: 'note',
+  detail: ({ attempts }) =>
+    `since it started, the node has kept ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'} out of rounds, ` +
+    'because each call counts once',
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        'this is expected for retries and fallbacks; otherwise, check that no caller reuses an x-litellm-call-id, ' +
+        'and that only the AI SDK uses the tracer name gen_ai',
+    },
+  ],
+});
+
+export const unverifiedMarks = defineCondition<{ calls: number }>({
+  reason: 'unverified_marks',
+  summary: '[Marked calls](litellm.md#unverified-marks) stayed out of rounds.',
+  severity: 'note',
+  detail: ({ calls }) =>
+    `since it started, the node has kept ${calls} ${calls === 1 ? 'call' : 'calls'} out of rounds because of a ` +
+    "comparison's or judge's mark that it cannot verify",
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        'this is expected if `secagg compare`, another node or a hook before version 0.5 uses this gateway; ' +
+        "otherwise, search the gateway's log for a caller that imitates the mark",
+    },
+  ],
+});
+
+export const unknownFinishReasons = defineCondition<NameCounts>({
+  reason: 'unknown_finish_reasons',
+  summary: 'Calls ended with [a reason that the node does not know](outcomes.md#the-definition).',
+  severity: 'note',
+  detail: (calls) =>
+    `the node does not know these finish reasons: ${formatBusiest(calls)}; such a call ` +
+    'counts as a success unless its content shows a failure',
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text: 'if one of them means that the call failed, upgrade Secagg or report the reason to its maintainers',
+    },
+  ],
+});
+
+export const unknownErrorTypes = defineCondition<NameCounts>({
+  reason: 'unknown_error_types',
+  summary: 'Calls failed with [errors that the node cannot classify](outcomes.md#what-the-node-cannot-classify).',
+  severity: 'note',
+  detail: (calls) =>
+    `the node could not classify errors of these types: ${formatBusiest(calls)}; such a call counts as a failure ` +
+    'of the model',
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text:
+        "if one of them is a caller's mistake or a cancellation, upgrade Secagg or report the type to its " +
+        'maintainers',
+    },
+  ],
+});
+
+export const unknownOperations = defineCondition<NameCounts>({
+  reason: 'unknown_operations',
+  summary:
+    'The node skipped calls with [an operation that it does not ' + 'know](outcomes.md#what-the-node-cannot-classify).',
+  severity: 'note',
+  detail: (calls) =>
+    'the node skipped calls with these unknown operations, although they have a model and output tokens: ' +
+    formatBusiest(calls),
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: "if they generate text, set gen_ai.operation.name to chat, or report the operation to Secagg's maintainers",
+    },
+  ],
+});
+
+export const implausibleValues = defineCondition<string>({
+  reason: 'implausible_values',
+  summary: 'Values exceed their bounds, and probably have the wrong unit.',
+  severity: 'due',
+  detail: (detail) => detail,
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: 'check the values that the gateway reports, and the prices that it computes costs from',
+    },
+  ],
+});
+
+export const meanClipped = defineCondition<string>({
+  reason: 'mean_clipped',
+  summary:
+    "The fleet's bound lowers this node's mean latency or cost by more than 5%, over about the last 2,000 " +
+    'requests of a model–task pair.',
+  severity: 'due',
+  detail: (detail) => detail,
+  remedies: () => [{ actor: 'operator', text: 'raise the bound if the values are correct' }],
+});

@@ -1,0 +1,168 @@
+/** Declares the conditions of a node's participation in rounds. */
+import { defineCondition, type Remedy } from '@secagg/conditions';
+import { named } from '../config';
+
+export const LOST_LEDGER_REMEDY =
+  'To recover from a lost ledger, stop the node and reattach its original data directory. Alternatively, stop it, ' +
+  'empty `dataDir`, and write the most rho that it can have spent into the .ledger file next to its identity key';
+
+/** The node has no budget left. */
+interface SpentBudget {
+  readonly windowDays: number | null | undefined;
+  /** When the node was last restored from a backup. */
+  readonly restoredAtMs: number | undefined;
+}
+
+/** The remaining budget does not cover a vector round. */
+export interface InsufficientBudget {
+  /** True if the coordinator cannot start any round. Otherwise, only this node cannot take part. */
+  readonly isClusterWide: boolean;
+  /** When enough budget becomes available, or null if it never does. */
+  readonly availableAtMs: number | null;
+}
+
+function describeInsufficientBudget({ isClusterWide, availableAtMs }: InsufficientBudget): string {
+  const until = availableAtMs === null ? 'and never refills' : `until ${new Date(availableAtMs).toISOString()}`;
+  return `the privacy budget of ${isClusterWide ? 'the cluster' : 'this node'} is too small for another round ${until}`;
+}
+
+const adviseOnInsufficientBudget = ({ isClusterWide }: InsufficientBudget): Remedy[] =>
+  isClusterWide
+    ? [{ actor: 'operator', text: 'plan cheaper rounds, or to sign a policy with a larger --budget-epsilon' }]
+    : [
+        { actor: 'operator', text: 'plan cheaper rounds' },
+        { actor: 'node_owner', text: `or raise ${named('budgetRho')}` },
+      ];
+
+function adviseOnSpentBudget({ windowDays, restoredAtMs }: SpentBudget): Remedy[] {
+  const remedy = windowDays
+    ? `wait until earlier charges leave the window of ${windowDays} days`
+    : "raise `budgetRho` if the fleet's policy allows it, because this budget never refills";
+  const restore =
+    restoredAtMs === undefined
+      ? ''
+      : `. The node was restored from a backup, or started without its ledger, on ` +
+        `${new Date(restoredAtMs).toISOString().slice(0, 10)}. That charges the whole budget unless you pass ` +
+        `\`--assume-spent-rho\`. ${LOST_LEDGER_REMEDY}`;
+  return [{ actor: 'node_owner', text: remedy + restore }];
+}
+
+export const budgetExhausted = defineCondition<SpentBudget | InsufficientBudget>({
+  reason: 'budget_exhausted',
+  summary:
+    'The node has no privacy budget left, for example [after a restore](storage.md#after-restoring-a-node), or ' +
+    "its or the cluster's budget cannot cover another vector round.",
+  severity: 'due',
+  detail: (facts) =>
+    'isClusterWide' in facts
+      ? describeInsufficientBudget(facts)
+      : "this node's privacy budget is exhausted, so it skips rounds",
+  remedies: (facts) => ('isClusterWide' in facts ? adviseOnInsufficientBudget(facts) : adviseOnSpentBudget(facts)),
+});
+
+export const roundSkipped = defineCondition<{ round: number; problem: string; code: string; isExpected: boolean }>({
+  reason: 'round_skipped',
+  summary: 'The node rejected the latest round. This is a note if the node started or joined too late for it.',
+  severity: ({ isExpected }) => (isExpected ? 'note' : 'due'),
+  detail: ({ round }) => `this node did not join round ${round}`,
+  remedies: ({ problem, code }) => [{ actor: 'node_owner', text: `${problem} (${code})` }],
+});
+
+export const resultOverdue = defineCondition<{ hasResult: boolean }>({
+  reason: 'result_overdue',
+  summary: 'The node has verified no round [for five periods](alerts.md#secaggresultoverdue).',
+  severity: 'broken',
+  detail: ({ hasResult }) =>
+    hasResult
+      ? "the fleet's next result is overdue, so its values are outdated and new regressions go unnoticed"
+      : "the fleet's result is overdue, and this node has not verified any since it joined",
+  remedies: () => [
+    { actor: 'node_owner', text: "fix this node's other problems, if it has any" },
+    { actor: 'operator', text: "check the coordinator's status otherwise" },
+  ],
+});
+
+export const quarantined = defineCondition<{ untilRound: number }>({
+  reason: 'quarantined',
+  summary: "The node's contributions were invalid, or flagged too often.",
+  severity: 'due',
+  detail: ({ untilRound }) => `the coordinator has quarantined this node until round ${untilRound}`,
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: 'check that the gateway reports accurate data, because its contributions were flagged in too many rounds',
+    },
+  ],
+});
+
+export const receiptNotHonoured = defineCondition<{ count: number }>({
+  reason: 'receipt_not_honoured',
+  summary: 'The coordinator [excluded an accepted contribution](#a-receipt-was-not-honoured).',
+  severity: 'due',
+  detail: ({ count }) =>
+    `the coordinator issued a receipt but excluded the contribution (${count === 1 ? 'once' : `${count} times`})`,
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text: "send the evidence to the fleet's authority; `receipts_not_honoured` in the node's /v1/status has its URL",
+    },
+  ],
+});
+
+export const certificateEnds = defineCondition<{ id: string; ends: string }>({
+  reason: 'certificate_ends',
+  summary: 'The certificate is due for renewal.',
+  severity: 'due',
+  detail: ({ ends }) => `this node's certificate expires on ${ends.slice(0, 10)}`,
+  remedies: ({ id }) => [{ actor: 'authority', text: 'renew it', command: ['fleet', 'renew', id] }],
+});
+
+export const noPeriods = defineCondition<{ detail: string }>({
+  reason: 'no_periods',
+  summary: "A round can publish one router's totals. [Enable periods](upgrading.md#switching-a-cluster).",
+  severity: 'note',
+  detail: ({ detail }) => detail,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text: "allow only one round per period, unless this is a trial; the coordinator's status shows how",
+    },
+  ],
+});
+
+export const budgetModeDiffers = defineCondition<{ rounds: number; days: number }>({
+  reason: 'budget_mode_differs',
+  summary:
+    "The policy has [the budget mode](privacy.md#budget-modes) `event`, but the node's `budgetProtects` is " +
+    '`window`, and its budget cannot pay for every round.',
+  severity: 'due',
+  detail: ({ rounds, days }) =>
+    "the fleet's policy has the budget mode `event`, but this node enforces `window`, so it can exhaust its " +
+    `budget after ${rounds} rounds and then skip rounds ${days === Infinity ? 'permanently' : `for up to ${days} days`}`,
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text:
+        `set ${named('budgetProtects')} to event if you accept its weaker guarantee (docs/reference/privacy.md, ` +
+        '"Budget modes")',
+    },
+    { actor: 'operator', text: 'use `window` otherwise' },
+  ],
+});
+
+export const drawnEpsilonNotAccepted = defineCondition<{ limit: number }>({
+  reason: 'drawn_epsilon_not_accepted',
+  summary:
+    'The policy allows [sampled rounds](earlier-fleets.md#privacy-of-sampled-rounds), and `maxDrawnEpsilon` is ' +
+    'unset.',
+  severity: 'due',
+  detail: ({ limit }) =>
+    `the fleet's policy allows sampled rounds with an epsilon of up to ${limit} for a request that is known to ` +
+    "be drawn, and this node's privacy limits do not apply to that value",
+  remedies: ({ limit }) => [
+    {
+      actor: 'node_owner',
+      text: `set ${named('maxDrawnEpsilon')} to ${limit} to accept this, or ${named('sampledRounds')} to false`,
+    },
+  ],
+});

@@ -1,0 +1,136 @@
+/** The commands that a node's status advises. Only the node that has the conditions runs. */
+import { writeFileSync } from 'node:fs';
+import { freePort } from '@secagg/test-support/ports';
+import { eventually } from '@secagg/test-support/wait';
+import { readJson } from '../../apps/cli/src/files';
+import { Fleet } from '../support/fleet';
+import { type Environment } from '../support/services';
+import { listDue, type Scenario } from './advice-case';
+
+const NODE = 'router-0';
+const OTHERS = ['router-1', 'router-2', 'router-3', 'router-4', 'router-5'];
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** Starts the node on the port in its configuration file, where the commands of its owner look for it. */
+async function restartNode(fleet: Fleet, settings: Environment = {}): Promise<void> {
+  if (fleet.nodes.has(NODE)) await fleet.stopNode(NODE);
+  const file = fleet.at(NODE, 'router-node.json');
+  const port = await freePort();
+  writeFileSync(file, JSON.stringify({ ...(readJson(file) as object), port }));
+  await fleet.startNode(NODE, { ...settings, SECAGG_PORT: String(port) });
+  await eventually('the catalogue', async () => Boolean((await fleet.status(NODE)).names?.catalogue));
+}
+
+async function applySuggestedAlias(fleet: Fleet): Promise<void> {
+  const problem = (await listDue(fleet, NODE)).find(({ reason }) => reason === 'names_unlisted');
+  writeFileSync(fleet.at('aliases.json'), /\{.*\}/.exec(problem?.action ?? '')?.[0] ?? '');
+  await restartNode(fleet, { SECAGG_ALIASES_FILE: fleet.at('aliases.json') });
+}
+
+async function discardSignal(fleet: Fleet): Promise<void> {
+  await fleet.node(NODE).client.putSignal({
+    schema_version: 1,
+    cluster_hash: fleet.cluster,
+    participant_count: 1,
+    aggregation_round: 1,
+    timestamp: new Date().toISOString(),
+    reward_signals: { 'unknown:chat': { success_rate: 1, avg_latency: 1, total_samples: 10 } },
+  });
+  await restartNode(fleet, { SECAGG_PRIVACY_UNIT: 'router' });
+}
+
+/** Renews the parties, or all documents, for one day, and lets some hours pass after the node has received them. */
+async function age(fleet: Fleet, parties: string, hours: number): Promise<void> {
+  await fleet.operate(`fleet renew --days 1 ${parties}`);
+  await eventually('the new certificate', async () => {
+    const { certificate } = await fleet.status(NODE);
+    return Date.parse(certificate?.ends ?? '') < Date.now() + 2 * DAY_MS;
+  });
+  fleet.clock.advanceTo(Date.now() + hours * HOUR_MS);
+}
+
+export const NODE_SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'a member of a fleet',
+    createFleet: () => new Fleet([NODE, ...OTHERS]),
+    async start(fleet) {
+      await fleet.initialise({ options: '--models llama-3.3-70b --input signals' });
+      await fleet.startCoordinator();
+      await fleet.enrol();
+      await restartNode(fleet);
+    },
+    cases: [
+      {
+        reason: 'names_unlisted',
+        node: NODE,
+        commands: ['names'],
+        cause: (fleet) =>
+          fleet
+            .node(NODE)
+            .client.postObservations([
+              { model: 'groq/llama-3.3-70b-versatile', task: 'general', success: true, latency_s: 1 },
+            ]),
+        finish: applySuggestedAlias,
+        isFix: true,
+      },
+      {
+        reason: 'signal_discarded',
+        node: NODE,
+        commands: ['names'],
+        cause: discardSignal,
+        finish: restartNode,
+        isFix: false,
+      },
+      {
+        reason: 'not_a_member',
+        node: NODE,
+        commands: ['fleet policy', 'fleet publish'],
+        async cause(fleet) {
+          await fleet.operate(`fleet policy --cluster ${fleet.cluster} --members ${OTHERS.join()}`);
+          await fleet.operate('fleet publish');
+        },
+        isFix: true,
+      },
+      {
+        reason: 'certificate_ends',
+        node: NODE,
+        commands: ['fleet renew'],
+        cause: (fleet) => age(fleet, NODE, 23),
+        isFix: true,
+      },
+      {
+        reason: 'certificate_expired',
+        node: NODE,
+        commands: ['fleet renew'],
+        cause: (fleet) => age(fleet, NODE, 25),
+        isFix: true,
+      },
+      {
+        reason: 'documents_expired',
+        node: NODE,
+        commands: ['fleet renew'],
+        cause: (fleet) => age(fleet, '', 25),
+        isFix: true,
+      },
+      {
+        reason: 'documents_stale',
+        node: NODE,
+        commands: ['fleet maintain'],
+        cause: (fleet) => fleet.clock.advanceTo(Date.now() + 8 * DAY_MS),
+        keepsRunning: true,
+        isFix: true,
+      },
+      {
+        reason: 'not_on_roster',
+        node: 'newcomer',
+        commands: ['routers approve'],
+        async cause(fleet) {
+          await fleet.secagg(...(await fleet.invite('newcomer')), '--json');
+          await fleet.startNode('newcomer');
+        },
+        isFix: true,
+      },
+    ],
+  },
+];

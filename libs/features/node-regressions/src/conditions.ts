@@ -1,0 +1,11 @@
+import { defineCondition } from '@secagg/conditions';
+
+export const regressionsOutdated = defineCondition({
+  reason: 'regressions_outdated',
+  summary: 'The node failed to update its regression report.',
+  severity: 'due',
+  detail: () => 'the node failed to update its regression report',
+  remedies: () => [
+    { actor: 'node_owner', text: 'check the log and the free disk space; the node retries automatically' },
+  ],
+});

@@ -1,0 +1,84 @@
+/** Declares the conditions of the spending ceiling. */
+import { defineCondition } from '@secagg/conditions';
+
+export const noCeiling = defineCondition({
+  reason: 'no_ceiling',
+  summary:
+    'Routing has no [spending ceiling](spending.md#limit-spending). If cost does not matter, set `maxCostRatio` ' +
+    'to 1000.',
+  severity: 'due',
+  detail: () => 'the node routes without a spending ceiling, so it can spend many times as much as the default model',
+  remedies: () => [
+    { actor: 'node_owner', text: 'set maxCostRatio (SECAGG_MAX_COST_RATIO), for example to 2, and restart the node' },
+  ],
+});
+
+export const ceilingWithoutDefault = defineCondition({
+  reason: 'ceiling_without_default',
+  summary: 'Requests name [no default model](spending.md#default-models-without-a-price).',
+  severity: 'due',
+  detail: () => 'the spending ceiling does not apply to requests that name no default model',
+  remedies: () => [{ actor: 'gateway_owner', text: 'send default_model in ranking requests' }],
+});
+
+export const ceilingDefaultUnpriced = defineCondition<{ model: string }>({
+  reason: 'ceiling_default_unpriced',
+  summary: 'The default model has [no price](spending.md#default-models-without-a-price).',
+  severity: 'due',
+  detail: ({ model }) =>
+    `the default model ${model} has no list price, so the spending ceiling cannot limit the models that have ` +
+    'none either, and treats the default model as free until reports show its cost',
+  remedies: () => [{ actor: 'gateway_owner', text: "set the models' prices in the gateway" }],
+});
+
+export const ceilingDefaultFree = defineCondition<{ model: string }>({
+  reason: 'ceiling_default_free',
+  summary: 'The default model [is free](spending.md#default-models-without-a-price).',
+  severity: 'due',
+  detail: ({ model }) =>
+    `the default model ${model} is free, so the spending ceiling allows only free models and a free judge`,
+  remedies: () => [
+    { actor: 'gateway_owner', text: 'give the model the price that it costs you to run, or remove maxCostRatio' },
+  ],
+});
+
+export const ceilingLimitsScores = defineCondition<{ model: string | undefined }>({
+  reason: 'ceiling_limits_scores',
+  summary: "The ceiling pays for less than half of the judge's scores.",
+  severity: 'due',
+  detail: ({ model }) =>
+    `the judge is expensive compared with ${model}, so the spending ceiling allows under half of the scores`,
+  remedies: () => [{ actor: 'gateway_owner', text: 'use a cheaper judge, or raise maxCostRatio' }],
+});
+
+export const billsUnknown = defineCondition<{ models: readonly string[]; hasCeiling: boolean }>({
+  reason: 'bills_unknown',
+  summary: 'The node [cannot see what a model bills](spending.md#models-without-bills).',
+  severity: 'due',
+  detail({ models, hasCeiling }) {
+    const effect = hasCeiling ? 'the spending ceiling gives them no optional traffic' : 'their costs are guesses';
+    return `the node cannot see what these models bill, so ${effect}: ${models.join(', ')}`;
+  },
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        "report each call's cost, or set a price and report input and output tokens (streams in the AI SDK may need " +
+        "the provider's option includeUsage); then restart the node, or wait a day",
+    },
+  ],
+});
+
+export const ceilingExceeded = defineCondition<{ excessUsd: number }>({
+  reason: 'ceiling_exceeded',
+  summary: 'Routing [exceeded the ceiling](spending.md#when-the-ceiling-is-exceeded) by over 5% in 24 hours.',
+  severity: 'due',
+  detail: ({ excessUsd }) =>
+    `routing spent USD ${Number(excessUsd.toPrecision(3))} more than the spending ceiling in the last 24 hours`,
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: 'check whether the default model was down or ineligible, and whether a candidate is cheap enough',
+    },
+  ],
+});

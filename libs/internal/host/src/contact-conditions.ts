@@ -1,0 +1,86 @@
+/** Declares the causes of a failed request to the coordinator. Responses are unsigned, so each is only a hint. */
+import { type ConditionType, defineCondition, type Remedy } from '@secagg/conditions';
+import { settingName as named } from './settings/setting';
+
+const url = (): string => named('coordinatorUrl');
+
+const defineContactCondition = (reason: string, summary: string, remedies: () => Remedy[]): ConditionType<string> =>
+  defineCondition({ reason, summary, severity: 'broken', detail: (error) => error, remedies });
+
+export const CONTACT_CONDITIONS = {
+  coordinator_unreachable: defineContactCondition(
+    'coordinator_unreachable',
+    'The coordinator does not respond.',
+    () => [{ actor: 'node_owner', text: `check ${url()}, the network, and that the coordinator is running` }],
+  ),
+  coordinator_tls: defineContactCondition('coordinator_tls', 'The TLS handshake fails.', () => [
+    { actor: 'node_owner', text: `check the scheme and port in ${url()}, and the server's TLS requirements` },
+  ]),
+  coordinator_certificate: defineContactCondition(
+    'coordinator_certificate',
+    'The TLS certificate is untrusted, expired or for another name.',
+    () => [
+      {
+        actor: 'node_owner',
+        text: `use the certificate's host name in ${url()}, or add its CA to ${named('coordinatorCaFile')} or NODE_EXTRA_CA_CERTS`,
+      },
+      { actor: 'operator', text: "renew the server's certificate if it has expired" },
+    ],
+  ),
+  coordinator_not_secagg: defineContactCondition(
+    'coordinator_not_secagg',
+    'The server at the URL is not a coordinator.',
+    () => [
+      {
+        actor: 'node_owner',
+        text: `check ${url()}, including its path prefix: the server at that URL is not a coordinator`,
+      },
+    ],
+  ),
+  coordinator_other_release: defineContactCondition(
+    'coordinator_other_release',
+    'The documents have unknown fields.',
+    () => [
+      {
+        actor: 'node_owner',
+        text: 'upgrade this service if it is older than the coordinator, which sent unknown fields or values',
+      },
+      { actor: 'operator', text: 'upgrade the coordinator otherwise' },
+    ],
+  ),
+  coordinator_other_fleet: defineContactCondition(
+    'coordinator_other_fleet',
+    'Another authority signed the documents.',
+    () => [
+      {
+        actor: 'node_owner',
+        text:
+          `check ${url()} and ${named('authorityKeyFile')}: they belong to different fleets, or the ` +
+          'coordinator serves invalid documents',
+      },
+    ],
+  ),
+  coordinator_outdated: defineContactCondition('coordinator_outdated', 'The coordinator has old documents.', () => [
+    {
+      actor: 'operator',
+      text: 'publish the latest documents and a new freshness statement to the coordinator: its documents are outdated or expired',
+    },
+  ]),
+  coordinator_refuses: defineContactCondition(
+    'coordinator_refuses',
+    'The coordinator or a proxy rejects the node.',
+    () => [
+      {
+        actor: 'node_owner',
+        text:
+          'check the error message: a proxy may require credentials, or this party may be missing from the ' +
+          "coordinator's roster",
+      },
+    ],
+  ),
+  coordinator_unavailable: defineContactCondition(
+    'coordinator_unavailable',
+    'The coordinator reports that it is unavailable or overloaded.',
+    () => [{ actor: 'operator', text: 'check the coordinator: it reports that it is unavailable or overloaded' }],
+  ),
+};

@@ -1,0 +1,45 @@
+/** Declares the conditions that nodes and the coordinator both derive from a regression report. */
+import { type Actor, defineCondition } from '@secagg/conditions';
+
+interface Facts {
+  readonly detail: string;
+  /** The party that reads the report. */
+  readonly actor: Actor;
+}
+
+export const modelRegressed = defineCondition<Facts>({
+  reason: 'model_regressed',
+  summary: 'A model has [become worse](regressions.md).',
+  severity: 'due',
+  detail: ({ detail }) => detail,
+  remedies: ({ actor }) => [
+    { actor, text: "confirm this on your own requests or with the model's provider; an alarm never moves traffic" },
+  ],
+});
+
+export const trafficCollapsed = defineCondition<Facts>({
+  reason: 'traffic_collapsed',
+  summary: "A model's [traffic has collapsed](regressions.md).",
+  severity: 'note',
+  detail: ({ detail }) => detail,
+  remedies: ({ actor }) => [
+    { actor, text: "check the provider's status, unless the routers have stopped using the model on purpose" },
+  ],
+});
+
+export const historyIncomplete = defineCondition<{ rounds: readonly number[]; cause: string; actor: Actor }>({
+  reason: 'regression_history_incomplete',
+  summary: 'The [regression report](regressions.md) lacks published rounds.',
+  severity: 'note',
+  detail({ rounds, cause }) {
+    const subject =
+      rounds.length === 1 ? `round ${rounds[0]}` : `${rounds.length} rounds from ${rounds[0]} to ${rounds.at(-1)}`;
+    return `the regression report lacks ${subject}, because ${cause}`;
+  },
+  remedies: ({ actor }) => [
+    {
+      actor,
+      text: "no action is needed, but other parties' reports can differ until new rounds have replaced the gap",
+    },
+  ],
+});
