@@ -2,14 +2,20 @@ import { openNodeTables } from './own-sums';
 import { type TestNode } from './running-node';
 import { readWaiting } from './stored-observations';
 
-/** Stops the node, and returns the sorted outcomes that wait for a round, by model. */
-export async function readWaitingOutcomes(node: TestNode): Promise<Record<string, string[] | undefined>> {
+/** Stops the node, and returns the observations that wait for a round. */
+export async function readWaitingObservations(node: TestNode): Promise<ReturnType<typeof readWaiting>> {
   const keys = Object.keys(await node.waiting());
   await node.stop();
   const tables = openNodeTables(node.fleet.environment('router-0', 9));
-  const outcomes: Record<string, string[]> = {};
-  for (const { model, success } of readWaiting(tables, keys))
-    outcomes[model] = [...(outcomes[model] ?? []), success ? 'success' : 'failure'].sort();
+  const observations = readWaiting(tables, keys);
   tables.close();
+  return observations;
+}
+
+/** Stops the node, and returns the sorted outcomes that wait for a round, by model. */
+export async function readWaitingOutcomes(node: TestNode): Promise<Record<string, string[] | undefined>> {
+  const outcomes: Record<string, string[]> = {};
+  for (const { model, success } of await readWaitingObservations(node))
+    outcomes[model] = [...(outcomes[model] ?? []), success ? 'success' : 'failure'].sort();
   return outcomes;
 }
