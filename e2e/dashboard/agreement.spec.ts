@@ -196,6 +196,23 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     expect(clipped).toEqual([]);
   });
 
+  it("marks a lower model, and retains the node's own row of an encrypted model", async () => {
+    const status = (await (await get(`${urls.node}/v1/status`)).json()) as object;
+    const result = (await (await get(`${urls.node}/v1/signal`)).json()) as PublishedSignal;
+    delete result.signal.reward_signals[`${MODELS[1]}:general`];
+    const due = [{ reason: 'requests_encrypted', severity: 'note', detail: 'a model stayed encrypted', action: '' }];
+    const json = { ...status, due, below_fleet: [{ model: MODELS[0], measures: ['success_rate'] }] };
+    const page = await logIn(urls.node, async (opened) => {
+      await opened.route(/\/v1\/status/, (route) => route.fulfill({ json }));
+      await opened.route(/\/v1\/signal$/, (route) => route.fulfill({ json: result }));
+    });
+    await page.getByRole('rowheader', { name: new RegExp(`${MODELS[0]}.*yours is clearly lower`) }).waitFor();
+    const rows = page.getByRole('group', { name: 'Your own values' }).locator('tbody tr');
+    await rows.waitFor();
+    expect((await rows.locator('th, td').allTextContents()).slice(0, 3)).toEqual([MODELS[1], '400', '80']);
+    await page.close();
+  });
+
   it("still shows the node's own values after an empty first round", async () => {
     const result = (await (await get(`${urls.node}/v1/signal`)).json()) as PublishedSignal;
     const report = (await (await get(`${urls.node}/v1/regressions`)).json()) as object;

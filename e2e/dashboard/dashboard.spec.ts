@@ -237,11 +237,13 @@ withBrowser('the dashboard', () => {
       expect(await page.getByRole('columnheader', { name: 'Net win rate' }).count()).toBe(0);
     });
 
-    it('shows only the chosen column on a phone', async () => {
-      await page.setViewportSize({ width: 375, height: 800 });
+    it('shows success, latency and the chosen column on a phone', async () => {
+      await page.setViewportSize({ width: 390, height: 800 });
       await page.getByLabel('Column').selectOption('Quality');
       const titles = await page.locator('.models thead th:visible').allTextContents();
-      expect(titles).toEqual(['Model', 'Quality', 'Task', 'Quality']);
+      const columns = ['Success (%)', 'Quality', 'Median latency (s)'];
+      expect(titles).toEqual(['Model', ...columns, 'Task', ...columns]);
+      expect(await page.locator('.models').getByText('Margins and ranges are').isVisible()).toBe(false);
     });
   });
 

@@ -8,6 +8,7 @@ import {
   type RoundProgress,
   type WaitingEnrolments,
 } from '@secagg/client';
+import { getVerdict } from '@secagg/conditions';
 import { type SuspicionReport } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
@@ -86,7 +87,7 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
 
   const headline = <Headline glance={overviewPoll} cluster={cluster} published={published} now={now} />;
   // While rounds cannot run, the models' results are out of date, so the failure comes first.
-  const isFailing = overviewPoll.problem !== undefined || overview?.due.some(({ severity }) => severity === 'broken');
+  const isFailing = overviewPoll.problem !== undefined || getVerdict(overview?.due ?? []) === 'broken';
   return (
     <>
       <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
@@ -223,9 +224,7 @@ function Headline({ glance: { data, problem }, cluster, published, now }: Headli
         ? `Round ${published.round} was published ${formatRelativeTime(published.finished_at, now)}, ` +
           `with ${published.result.participants} routers.`
         : 'No round has been published yet.'}
-      {cluster?.next &&
-      !data.due.some(({ severity }) => severity === 'broken') &&
-      Date.parse(cluster.next) - now > SOON_MS
+      {cluster?.next && getVerdict(data.due) !== 'broken' && Date.parse(cluster.next) - now > SOON_MS
         ? ` The next round starts ${formatRelativeTime(cluster.next, now)}.`
         : ''}
     </Verdict>

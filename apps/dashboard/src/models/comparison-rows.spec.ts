@@ -26,9 +26,20 @@ it('marks a lower success rate as worse, and a lower latency as better', () =>
       avg_latency: { value: -3, low: -3.28, high: -2.72, is_clear: true },
     }),
   ).toMatchObject([
-    { own: { text: '90 ± 2' }, difference: { text: '−6 (−9 to −3)' }, mark: { isWorse: true } },
+    { own: { text: '90' }, difference: { text: '−6 (−9 to −3)' }, mark: { isWorse: true } },
     { others: { text: '5.0 ± 0.2' }, difference: { text: '−3.0 (−3.3 to −2.7)' }, mark: { isWorse: false } },
   ]));
+
+it("shows the gateway's perfect success rate as measured", () => {
+  const comparison = {
+    model: 'm',
+    rounds: [1],
+    own: createProfile(1, 2),
+    others: createProfile(1, 2),
+    differences: {},
+  };
+  expect(listComparisonRows(comparison)[0]).toMatchObject({ own: { text: '100' }, others: { text: 'over 98' } });
+});
 
 it('shows only the known bound of a difference', () =>
   expect(listRows({ avg_latency: { value: -3, low: null, high: 1, is_clear: false } })[1]).toMatchObject({

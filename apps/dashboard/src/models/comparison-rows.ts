@@ -1,6 +1,6 @@
 /** Builds the rows that compare a gateway with the other members, one for each measure. */
 import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
-import { type Cell, COLUMNS, type ColumnName, listColumns, toProfileRow } from './rows';
+import { type Cell, COLUMNS, type ColumnName, listColumns, toOwnRow, toProfileRow } from './rows';
 
 export interface ComparisonRow {
   readonly title: string;
@@ -37,7 +37,7 @@ function describeMark(column: ColumnName, { value }: OwnDifference): ComparisonR
 /** Lists the measures for which the gateway has a value. */
 export function listComparisonRows({ own, others, differences }: OwnComparison): ComparisonRow[] {
   if (!own) return [];
-  const [ownRow, othersRow] = [toProfileRow(own), others && toProfileRow(others)];
+  const [ownRow, othersRow] = [toOwnRow(own), others && toProfileRow(others)];
   return listColumns([ownRow]).map((column) => {
     const difference: OwnDifference | undefined = differences[column];
     return {

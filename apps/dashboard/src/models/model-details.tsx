@@ -10,7 +10,7 @@ import { formatTick, TIME_STEPS } from '../parts/time-axis';
 import { Distribution, findRange } from './distribution';
 import { OwnComparisonTable } from './own-comparison';
 import { findPrimary, listColumns, listTaskRows, type Order, sortRows } from './rows';
-import { buildValueColumn } from './value-column';
+import { buildValueColumns } from './value-column';
 import { type Series } from './wording';
 
 const CHARTS: Readonly<Record<Series['measure'], { title: string; factor: number; min?: number; max?: number }>> = {
@@ -93,6 +93,8 @@ function History({ series: { measure, trend }, worseSince }: { series: Series; w
 function Tasks({ model, result, order }: { model: string; result: PublishedSignal; order: Order }): JSX.Element {
   const rows = sortRows(listTaskRows(result, model), order);
   const columns = listColumns(rows);
+  // This table is narrower than that of the models, so a phone omits its requests.
+  const chosen = order.by === 'total_samples' ? 'success_rate' : findPrimary(columns, order);
   const withheld = result.withheld
     .filter(({ key, measure }) => measure === undefined && splitPair(key).model === model)
     .map(({ key }) => splitPair(key).task);
@@ -107,10 +109,7 @@ function Tasks({ model, result, order }: { model: string; result: PublishedSigna
           panel="tasks"
           rows={rows}
           keyOf={({ name }) => name}
-          columns={[
-            { title: 'Task', kind: 'head', cell: ({ name }) => name },
-            ...columns.map((column) => buildValueColumn(column, findPrimary(columns, order))),
-          ]}
+          columns={[{ title: 'Task', kind: 'head', cell: ({ name }) => name }, ...buildValueColumns(columns, chosen)]}
         />
       ) : null}
       {withheld.length > 0 ? <p class="note">These tasks are withheld: {withheld.join(', ')}.</p> : null}

@@ -13,7 +13,7 @@ import { type JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { formatCount, formatDate, formatRounds, LIMIT_NOTE } from '../parts/format';
-import { Loaded } from '../parts/panel';
+import { Footnotes, Loaded } from '../parts/panel';
 import { Select } from '../parts/select';
 import { type Column, Table } from '../parts/table';
 import { ModelDetails } from './model-details';
@@ -28,7 +28,7 @@ import {
   type Row,
   sortRows,
 } from './rows';
-import { buildValueColumn } from './value-column';
+import { buildValueColumns } from './value-column';
 import { describeSparseModels } from './wording';
 
 /** The most that a service pools. */
@@ -43,9 +43,11 @@ export interface ModelsProps {
   readonly round: number | undefined;
   /** Whether the service is a node, which can compare its gateway with the other members. */
   readonly hasOwnValues?: boolean;
+  /** The models whose success rate or quality is clearly lower at this node's gateway. */
+  readonly lowerModels?: readonly string[] | undefined;
 }
 
-export function ModelsTable({ report, signalPath, round, hasOwnValues }: ModelsProps): JSX.Element {
+export function ModelsTable({ report, signalPath, round, hasOwnValues, lowerModels }: ModelsProps): JSX.Element {
   const [period, setPeriod] = useState<Period>('week');
   const [order, setOrder] = useState(orderBestFirst('total_samples'));
   const [selected, setSelected] = useState<string>();
@@ -56,7 +58,7 @@ export function ModelsTable({ report, signalPath, round, hasOwnValues }: ModelsP
   const isPart = available !== undefined && count < available.rounds.length + available.skipped.length;
   const part = usePolled<PublishedSignal>(isPart ? `${signalPath}?rounds=${count}` : undefined, UNTIL_CHANGED, version);
   const shown = isPart ? part : all;
-  const view = { report, order, selected, hasOwnValues, onOrder: setOrder, onSelect: setSelected };
+  const view = { report, order, selected, hasOwnValues, lowerModels, onOrder: setOrder, onSelect: setSelected };
   return (
     <div class="model-results">
       {available?.models ? (
@@ -89,11 +91,21 @@ interface RowsProps {
   readonly order: Order;
   readonly selected: string | undefined;
   readonly hasOwnValues: boolean | undefined;
+  readonly lowerModels: ModelsProps['lowerModels'];
   readonly onOrder: (order: Order) => void;
   readonly onSelect: (model: string | undefined) => void;
 }
 
-function Rows({ report, result, order: chosen, selected, hasOwnValues, onOrder, onSelect }: RowsProps): JSX.Element {
+function Rows({
+  report,
+  result,
+  order: chosen,
+  selected,
+  hasOwnValues,
+  lowerModels,
+  onOrder,
+  onSelect,
+}: RowsProps): JSX.Element {
   const isWorse = ({ name }: Row): boolean => report.regressions.some(({ model }) => model === name);
   const isListed = (row: Row): boolean => isWorse(row) || listColumns([row]).length > 0;
   const models = listModelRows(report, result?.pooled?.models);
@@ -123,6 +135,7 @@ function Rows({ report, result, order: chosen, selected, hasOwnValues, onOrder, 
         {row.name}
       </button>
       {isWorse(row) ? <small class="worse">has become worse</small> : null}
+      {lowerModels?.includes(row.name) ? <small class="worse">yours is clearly lower</small> : null}
     </>
   );
   const primary = findPrimary(columns, order);
@@ -149,17 +162,19 @@ function Rows({ report, result, order: chosen, selected, hasOwnValues, onOrder, 
         }
         columns={[
           { title: 'Model', kind: 'head', cell: renderName, ...sortBy('name') },
-          ...columns.map((column) => ({ ...buildValueColumn(column, primary), ...sortBy(column) })),
+          ...buildValueColumns(columns, primary).map((column) => ({ ...column, ...sortBy(column.name) })),
         ]}
       />
-      <p class="note">
-        {rows.length > MAX_MODELS
-          ? `The table shows the first ${MAX_MODELS} of ${formatCount(rows.length)} models. `
-          : ''}
-        {hasOwnValues && result?.pooled?.models ? 'Select a model to compare it with your own values. ' : ''}
-        {explainColumns(columns, result)}
-      </p>
+      {rows.length > MAX_MODELS ? (
+        <p class="note">
+          The table shows the first {MAX_MODELS} of {formatCount(rows.length)} models.
+        </p>
+      ) : null}
+      {hasOwnValues && result?.pooled?.models ? (
+        <p class="note">Select a model to compare it with your own values.</p>
+      ) : null}
       {sparseNote}
+      <Footnotes>{explainColumns(columns, result)}</Footnotes>
     </>
   );
 }

@@ -11,7 +11,7 @@ import {
   readPercentile,
   type RegressionReport,
 } from '@secagg/schema/internal';
-import { formatEstimate } from '../parts/format';
+import { formatCount, formatEstimate, formatNumber } from '../parts/format';
 import { splitPair } from '../parts/measures';
 import { formatCurrent, type Series } from './wording';
 
@@ -89,6 +89,20 @@ export const toProfileRow = (profile: ModelProfile): Row =>
     column === 'comparison' ? undefined : toCell(column, readProfile(profile, column)),
   );
 
+/** A gateway's own values contain no noise, so they are shown as measured, without an interval. */
+export const toOwnRow = (profile: ModelProfile): Row =>
+  buildRow(profile.model, (column) => {
+    const shown = column === 'comparison' ? undefined : readProfile(profile, column);
+    if (!shown) return undefined;
+    const value = (COLUMNS[column].factor ?? 1) * shown.value;
+    const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
+    return { text: text + (shown.unlimited ? LIMITED_MARK : ''), sortValue: shown.value };
+  });
+
+/** Never rounds a rate with failures to 100%. */
+const formatOwnValue = (column: ColumnName, value: number): string =>
+  column === 'success_rate' && value > 99.9 && value < 100 - 1e-6 ? '99.9' : formatNumber(value);
+
 /** @param profiles Absent if the rounds have no sums, in which case all values come from the report. */
 export function listModelRows({ models }: RegressionReport, profiles: readonly ModelProfile[] | undefined): Row[] {
   const profilesByModel = new Map(profiles?.map((profile) => [profile.model, profile]));
@@ -115,6 +129,15 @@ export const listTaskRows = (result: PublishedSignal, model: string): Row[] =>
 /** Lists the columns in which at least one row has a value. */
 export const listColumns = (rows: readonly Row[]): ColumnName[] =>
   NAMES.filter((column) => rows.some(({ cells }) => cells[column]));
+
+const LATENCIES: readonly ColumnName[] = ['latency_p50', 'avg_latency'];
+
+/** Lists the columns that a phone shows: success, one latency, and the chosen column. */
+export const listPhoneColumns = (columns: readonly ColumnName[], chosen: ColumnName): ColumnName[] => [
+  chosen,
+  'success_rate',
+  ...LATENCIES.filter((column) => columns.includes(column)).slice(0, 1),
+];
 
 /** Returns the column by which the rows are sorted, or else the first column. */
 export const findPrimary = (columns: readonly ColumnName[], { by }: Order): ColumnName =>

@@ -1,7 +1,7 @@
 /** Renders the values in the tables of models and tasks. */
 import { type ComponentChildren } from 'preact';
 import { type Column } from '../parts/table';
-import { type Cell, COLUMNS, type ColumnName, type Row } from './rows';
+import { type Cell, COLUMNS, type ColumnName, listPhoneColumns, type Row } from './rows';
 
 export function renderCell(cell: Cell | undefined): ComponentChildren {
   if (!cell) return '–';
@@ -14,9 +14,16 @@ export function renderCell(cell: Cell | undefined): ComponentChildren {
   );
 }
 
-/** @param primary The only column of values that a phone shows. */
-export const buildValueColumn = (column: ColumnName, primary: ColumnName): Column<Row> => ({
-  title: COLUMNS[column].title,
-  kind: column === primary ? 'number' : 'number secondary',
-  cell: ({ cells }) => renderCell(cells[column]),
-});
+/** @param chosen The column that a phone shows besides success and latency. */
+export function buildValueColumns(
+  columns: readonly ColumnName[],
+  chosen: ColumnName,
+): (Column<Row> & { readonly name: ColumnName })[] {
+  const onPhone = listPhoneColumns(columns, chosen);
+  return columns.map((name) => ({
+    name,
+    title: COLUMNS[name].title,
+    kind: onPhone.includes(name) ? 'number' : 'number secondary',
+    cell: ({ cells }) => renderCell(cells[name]),
+  }));
+}

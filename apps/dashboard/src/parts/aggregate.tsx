@@ -10,9 +10,9 @@ import {
   SPEED_NOTE,
 } from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
-import { type Estimate, formatEstimate, isKnown, LIMIT_NOTE, RATE_LIMIT } from './format';
-import { getBounds, MEASURE_LABELS, type Quantity, readEstimate, splitPair } from './measures';
-import { Empty, Loaded, Panel } from './panel';
+import { type Estimate, formatEstimate, isKnown, LIMIT_NOTE } from './format';
+import { getBounds, MEASURE_LABELS, type Quantity, readEstimate, splitPair, SUCCESS_BOUNDS } from './measures';
+import { Empty, Footnotes, Loaded, Panel } from './panel';
 import { type Column, Table } from './table';
 
 export const Aggregate = ({ signal, isEmpty }: { signal: Polled<PublishedSignal>; isEmpty: boolean }) => (
@@ -40,7 +40,7 @@ function listRows(published: PublishedSignal) {
     const success = read('success_rate') as Estimate;
     const median = readDisplayedValue(published, key, 'latency_p50');
     const speed = readDisplayedValue(published, key, 'speed_p50');
-    const rank = isKnown(success, RATE_LIMIT) ? success.value : -Infinity;
+    const rank = isKnown(success, SUCCESS_BOUNDS.limit) ? success.value : -Infinity;
     return { ...splitPair(key), read, success, median, speed, rank };
   });
   return rows.sort((a, b) => (a.task === b.task ? b.rank - a.rank : a.task < b.task ? -1 : 1));
@@ -75,9 +75,9 @@ function Models({ signal }: { signal: PublishedSignal }) {
           'Each pair had too few requests for the noise of one round. The requests still count in the table of models.'}
       </Empty>
     );
-  const known = rows.map(({ success }) => success).filter((rate) => isKnown(rate, RATE_LIMIT));
-  const lowest = Math.max(0, Math.min(0.9, ...known.map(({ value, error }) => value - 2 * error)));
-  const scale = { from: Math.floor(10 * lowest) / 10, to: 1 };
+  const known = rows.map(({ success }) => success).filter((rate) => isKnown(rate, SUCCESS_BOUNDS.limit));
+  const lowest = Math.max(0, Math.min(90, ...known.map(({ value, error }) => value - 2 * error)));
+  const scale = { from: 10 * Math.floor(lowest / 10), to: SUCCESS_BOUNDS.max };
   const axis = (
     <span class="axis" aria-hidden="true">
       <span>{scale.from}</span>
@@ -93,7 +93,12 @@ function Models({ signal }: { signal: PublishedSignal }) {
         groupOf={({ task }) => task}
         columns={[
           { title: 'Model', kind: 'head', cell: ({ model }) => model },
-          { title: 'Success', under: axis, kind: 'lead', cell: ({ success }) => <ErrorBar {...success} {...scale} /> },
+          {
+            title: MEASURE_LABELS.success_rate,
+            under: axis,
+            kind: 'lead',
+            cell: ({ success }) => <ErrorBar {...success} {...scale} />,
+          },
           ...OTHER_MEASURES.flatMap(([name, title]) => [
             ...(name === 'avg_latency' ? buildMedianColumn(rows, 'median', 'Median latency (s)') : []),
             ...buildColumn(rows, name as Quantity, title),
@@ -102,7 +107,7 @@ function Models({ signal }: { signal: PublishedSignal }) {
           ...buildColumn(rows, 'total_samples', 'Requests'),
         ]}
       />
-      <p class="note">
+      <Footnotes>
         {signal.robust
           ? 'Errors include the noise and the variation between groups.'
           : 'Success rate errors include noise and sampling error. All other errors include only noise.'}
@@ -111,12 +116,14 @@ function Models({ signal }: { signal: PublishedSignal }) {
         {rows.some(({ read }) => read('avg_latency')?.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}
         {rows.some(({ read }) => read('avg_latency')?.isLimited) ? ` ${LIMITED_NOTE}` : ''}
         {rows.some(({ speed }) => speed) ? ` ${SPEED_NOTE}` : ''}
-        {withheld > 0
-          ? ` ${withheld} model–task ${withheld === 1 ? 'pair was' : 'pairs were'} withheld ` +
-            'because of too few requests relative to the noise.'
-          : ''}
-        {closed ? ` ${closed}` : ''}
-      </p>
+      </Footnotes>
+      {withheld > 0 ? (
+        <p class="note">
+          {withheld} model–task {withheld === 1 ? 'pair was' : 'pairs were'} withheld because of too few requests
+          relative to the noise.
+        </p>
+      ) : null}
+      {closed ? <p class="note">{closed}</p> : null}
     </>
   );
 }
@@ -131,8 +138,8 @@ function ErrorBar({ value, error, from, to }: ErrorBarProps) {
   const at = (x: number): number => 100 * Math.min(1, Math.max(0, (x - from) / (to - from)));
   return (
     <span class="error-bar">
-      <span>{formatEstimate({ value, error }, RATE_LIMIT, 1)}</span>
-      {isKnown({ value, error }, RATE_LIMIT) ? (
+      <span>{formatEstimate({ value, error }, SUCCESS_BOUNDS.limit, SUCCESS_BOUNDS.max)}</span>
+      {isKnown({ value, error }, SUCCESS_BOUNDS.limit) ? (
         <svg viewBox="0 0 100 10" preserveAspectRatio="none" aria-hidden="true">
           <line class="track" x1="0" x2="100" y1="5" y2="5" />
           <line class="spread" x1={at(value - 2 * error)} x2={at(value + 2 * error)} y1="5" y2="5" />

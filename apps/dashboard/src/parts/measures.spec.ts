@@ -1,7 +1,7 @@
 import { type PublishedSignal, type Trends } from '@secagg/client';
 import { rateError } from '@secagg/schema/internal';
-import { formatEstimate, RATE_LIMIT } from './format';
-import { combineEstimates, estimateSuccess, listSeries, markLatency, readEstimate } from './measures';
+import { formatEstimate } from './format';
+import { combineEstimates, estimateSuccess, listSeries, markLatency, readEstimate, SUCCESS_BOUNDS } from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -122,8 +122,8 @@ describe('when the mean latency is limited', () => {
 });
 
 it.each([
-  [110, 0.01, 'over 0.97'],
-  [0.01, 110, 'under 0.03'],
+  [110, 0.01, 'over 97'],
+  [0.01, 110, 'under 3'],
 ])('shows %d successes and %d failures as "%s"', (alpha, beta, text) => {
-  expect(formatEstimate(estimateSuccess({ alpha, beta }), RATE_LIMIT, 1)).toBe(text);
+  expect(formatEstimate(estimateSuccess({ alpha, beta }), SUCCESS_BOUNDS.limit, SUCCESS_BOUNDS.max)).toBe(text);
 });

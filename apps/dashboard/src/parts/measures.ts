@@ -7,13 +7,16 @@ export type Quantity = TrendMeasure | 'total_samples';
 
 export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
   quality_score: 'Quality',
-  success_rate: 'Success',
+  success_rate: 'Success (%)',
   avg_latency: 'Mean latency (s)',
   cost_efficiency: 'USD per 1M tokens',
 };
 
-/** Returns whether a measure lies between 0 and 1. For these measures, a higher value is better. */
+/** Returns whether a measure has a maximum. For these measures, a higher value is better. */
 export const isRate = (measure: Quantity): boolean => measure === 'success_rate' || measure === 'quality_score';
+
+/** The pages show a success rate in percent. */
+export const SUCCESS_BOUNDS = { max: 100, limit: 100 * RATE_LIMIT };
 
 /** Splits at the last colon, because model names may contain colons but task names may not. */
 export function splitPair(key: string): { model: string; task: string } {
@@ -26,15 +29,15 @@ export function splitPair(key: string): { model: string; task: string } {
  * is the largest value that is at least twice its own standard error.
  */
 export function getBounds(measure: Quantity, estimates: readonly (Estimate | null | undefined)[]) {
-  if (isRate(measure)) return { max: 1, limit: RATE_LIMIT };
+  if (measure === 'success_rate') return SUCCESS_BOUNDS;
+  if (measure === 'quality_score') return { max: 1, limit: RATE_LIMIT };
   const known = estimates.map((item) => (item && isKnown(item, item.value) ? item.value : 0));
   return { max: Infinity, limit: Math.max(0, ...known) };
 }
 
 /** Avoids the Beta distribution's own standard deviation, which is almost 0 until the first failure. */
 export function estimateSuccess({ alpha, beta }: Prior['success']): Estimate {
-  const value = alpha / (alpha + beta);
-  return { value, error: rateError(value, 0, alpha + beta) };
+  return toEstimate('success_rate', [alpha / (alpha + beta), 0], alpha + beta);
 }
 
 /** Lists each model–task pair with its estimate in every round, or null if the round has none. */
@@ -54,7 +57,7 @@ export function toEstimate(
   requests: number | null = null,
 ): Estimate {
   if (measure === 'success_rate')
-    return { value, error: requests === null ? error : rateError(value, error, requests) };
+    return { value: 100 * value, error: 100 * (requests === null ? error : rateError(value, error, requests)) };
   return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
 }
 

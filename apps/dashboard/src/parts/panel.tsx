@@ -29,6 +29,14 @@ export const Details = ({ title, children }: { title: string; children: Componen
   </details>
 );
 
+/** Explains a table's columns. It is collapsed at first, because the text would fill a phone's screen. */
+export const Footnotes = ({ children }: { children: ComponentChildren }) => (
+  <details class="note footnotes">
+    <summary>About these values</summary>
+    <p>{children}</p>
+  </details>
+);
+
 /** An empty state, with an optional hint on how to get data. */
 export const Empty = ({ title, children }: { title: string; children?: ComponentChildren }) => (
   <div class="empty">

@@ -1,10 +1,11 @@
 /** A one-sentence health summary, followed by the required actions. */
+import { getVerdict, type Severity } from '@secagg/conditions';
 import { type ComponentChildren } from 'preact';
 import { Command, Sign } from './panel';
 
 /** A required action, as the coordinator or the node reports it. */
 export interface DueItem {
-  readonly severity: 'broken' | 'due' | 'note';
+  readonly severity: Severity;
   readonly detail: string;
   readonly action: string;
   readonly command?: string | null;
@@ -13,6 +14,7 @@ export interface DueItem {
 }
 
 const tones = { broken: 'bad', due: 'due', note: 'quiet' } as const;
+const verdictTones = { broken: 'bad', degraded: 'due', well: 'good' } as const;
 
 interface Props {
   /** The summary text for each state. */
@@ -25,8 +27,7 @@ interface Props {
 }
 
 export function Verdict({ words, due, isAway, children }: Props) {
-  const has = (wanted: DueItem['severity']): boolean => due.some(({ severity }) => severity === wanted);
-  const tone = isAway || has('broken') ? 'bad' : has('due') ? 'due' : 'good';
+  const tone = isAway ? 'bad' : verdictTones[getVerdict(due)];
   return (
     <section class="headline" aria-label="At a glance">
       <p class={`verdict ${tone}`} role="status">

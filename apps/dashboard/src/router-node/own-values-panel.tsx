@@ -1,35 +1,45 @@
-/** Shows the gateway's own values until the fleet has published values. */
+/** Shows the gateway's own values for the models that the fleet has not published. */
+import { type PublishedSignal } from '@secagg/client';
 import { COST_NOTE, type OwnValues } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { usePolled } from '../api/request';
-import { listColumns, toProfileRow } from '../models/rows';
-import { buildValueColumn } from '../models/value-column';
+import { listColumns, toOwnRow } from '../models/rows';
+import { buildValueColumns } from '../models/value-column';
 import { formatCount, formatDuration } from '../parts/format';
-import { Empty, Loaded, Panel } from '../parts/panel';
+import { splitPair } from '../parts/measures';
+import { Empty, Footnotes, Loaded, Panel } from '../parts/panel';
 import { Table } from '../parts/table';
 
 const POLL_MS = 5000;
 
-export function OwnValuesPanel(): JSX.Element {
+interface Props {
+  /** The fleet's latest result, if it has values. The panel then shows only the models that the result lacks. */
+  readonly result?: PublishedSignal;
+}
+
+export function OwnValuesPanel({ result }: Props): JSX.Element | null {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
   const period = values.data && `last ${formatDuration(values.data.hours * 3_600_000)}`;
+  const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitPair(key).model));
+  const models = values.data?.models.filter(({ model }) => !published.has(model)) ?? [];
+  if (result && models.length === 0) return null;
   return (
     <div class="models">
       <Panel id="own-values" title="Your own values" aside={period}>
-        <Loaded from={values}>{(known) => <Values {...known} />}</Loaded>
+        <Loaded from={values}>{(known) => <Values {...known} models={models} result={result} />}</Loaded>
       </Panel>
     </div>
   );
 }
 
-function Values({ models, omitted_models: omitted }: OwnValues): JSX.Element {
+function Values({ models, omitted_models: omitted, result }: OwnValues & Props): JSX.Element {
   if (models.length === 0)
     return (
       <Empty title="Your gateway has not reported any requests yet">
         This table shows your own values until the fleet's first result arrives.
       </Empty>
     );
-  const rows = models.map(toProfileRow);
+  const rows = models.map(toOwnRow);
   const columns = listColumns(rows);
   return (
     <>
@@ -39,15 +49,21 @@ function Values({ models, omitted_models: omitted }: OwnValues): JSX.Element {
         keyOf={({ name }) => name}
         columns={[
           { title: 'Model', kind: 'head', cell: ({ name }) => name },
-          ...columns.map((column) => buildValueColumn(column, 'success_rate')),
+          ...buildValueColumns(columns, 'total_samples'),
         ]}
       />
       <p class="note">
-        These values come only from your gateway, and the fleet's first result will replace them. Margins are 95%
-        intervals. Latency covers only successful requests, and success omits outages that have ended.
-        {columns.includes('cost_efficiency') ? ` ${COST_NOTE}` : ''}
+        These values come only from your gateway
+        {result
+          ? ", because the fleet's last result has none under these names."
+          : ", and the fleet's first result will replace them."}
         {omitted > 0 ? ` Further models that are not listed: ${formatCount(omitted)}.` : ''}
       </p>
+      <Footnotes>
+        The values are as measured, without noise. Latency covers only successful requests, and success omits outages
+        that have ended.
+        {columns.includes('cost_efficiency') ? ` ${COST_NOTE}` : ''}
+      </Footnotes>
     </>
   );
 }

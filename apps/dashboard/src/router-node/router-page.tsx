@@ -7,6 +7,7 @@ import {
   type UsageReport,
 } from '@secagg/client';
 import { type Recommendations } from '@secagg/comparison';
+import { getVerdict } from '@secagg/conditions';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { type ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
@@ -58,6 +59,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
   // A fleet's first round often precedes its traffic, or leaves every pair closed.
   const isEmpty = signal.data && !signal.data.vector && Object.keys(signal.data.signal.reward_signals).length === 0;
   const awaitsValues = isMember && !hasReport && (latest === undefined || isEmpty);
+  const hasEncrypted = status?.due?.some(({ reason }) => reason === 'requests_encrypted');
   // A node that only compares models or contributes to a fleet has nothing to report about routing.
   const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
   return (
@@ -84,8 +86,10 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
                 round={latest}
                 isOutdated={status.results?.is_overdue === true}
                 hasOwnValues
+                lowerModels={status.below_fleet?.map(({ model }) => model)}
               />
             ) : null}
+            {!awaitsValues && hasEncrypted && signal.data ? <OwnValuesPanel result={signal.data} /> : null}
             <div class="grid">
               {showsRouting ? <TrafficPanel usage={usage} /> : null}
               <EstimatesPanel latest={signal.data} isStandalone={status.standalone === true} />
@@ -112,7 +116,7 @@ export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
 
 function chooseSummaries({ standalone, participations, due = [] }: RouterNodeStatus): typeof summaries {
   if (standalone) return standaloneSummaries;
-  const isAtFault = due.some(({ reason, severity }) => severity === 'broken' && reason !== 'result_overdue');
+  const isAtFault = getVerdict(due.filter(({ reason }) => reason !== 'result_overdue')) === 'broken';
   return {
     ...summaries,
     ...(participations.length === 0 && { good: 'This router is ready for its first round' }),
