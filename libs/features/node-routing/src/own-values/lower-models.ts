@@ -1,12 +1,14 @@
 /** Finds the models whose success rate or quality is clearly lower at this gateway than at the other members. */
 import { splitSignalKey } from '@secagg/schema';
-import { isWatchKey, type PoolableRound } from '@secagg/schema/internal';
+import { isWatchKey, type OwnDifference, type PoolableRound } from '@secagg/schema/internal';
 import { compareWithOthers } from './compare-with-others';
 import { type LowerModel } from './conditions';
 
 /** This is one day at the default interval, so the note clears within a day of a fix. */
 export const COMPARED_ROUNDS = 4;
 const MAX_MODELS = 50;
+/** Every round tests every model. With three standard errors, 1% of the statuses of equal members had the note. */
+const MIN_ERRORS = 4;
 /**
  * The whole 95% interval must show at least this loss. Members always differ a little, so enough traffic would
  * otherwise give half of them a note.
@@ -26,10 +28,16 @@ export function listLowerModels<Round extends PoolableRound>(
   return listBusiestModels(parts).flatMap((model) => {
     const { differences } = compareWithOthers(model, rounds, (round) => parts.get(round));
     const measures = Object.entries(MIN_LOSSES).flatMap(([measure, loss]) =>
-      differences[measure]?.is_clear && (differences[measure].high ?? 0) < -loss ? measure : [],
+      isLower(differences[measure], loss) ? measure : [],
     );
     return measures.length > 0 ? { model, measures } : [];
   });
+}
+
+function isLower(difference: OwnDifference | undefined, minLoss: number): boolean {
+  if (!difference?.is_clear || difference.high === null) return false;
+  const error = (difference.high - difference.value) / 2;
+  return difference.high < -minLoss && difference.value < -MIN_ERRORS * error;
 }
 
 function listBusiestModels(parts: ReadonlyMap<PoolableRound, Float64Array | undefined>): string[] {
