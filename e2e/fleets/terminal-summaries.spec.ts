@@ -35,6 +35,7 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   const whole = readFileSync(/guarantee: cat (.*)/.exec(out)![1], 'utf8');
   const [, round, budget] = /epsilon (\S+) per round and a budget of epsilon (\S+),/.exec(whole)!;
   expect(out.replace(/\s+/g, ' ')).toContain(`at most ${round} per round and ${budget} in any 30 days`);
+  for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/one or two routers.*guarantees nothing/);
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));
   expect(result).not.toHaveProperty('privacySummary');

@@ -133,10 +133,10 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
   return [
     ...lines,
     minimum
-      ? `A model–task pair is decrypted only if about ${minimum.routers} routers used it. It can still reveal your router's averages, for example if your router dominates it.`
+      ? `A model–task pair is decrypted only if about ${minimum.routers} routers used it often.`
       : "With no minimum of routers per pair, sums reveal your router's averages if it alone uses a model or is isolated.",
-    'If only one or two routers report a measure, other members can read their averages. This is usual for quality ' +
-      'if few members report scores. secagg status warns afterwards, but a missing note guarantees nothing.',
+    'Members can read your averages if one or two routers supply a measure, as is usual if few members report ' +
+      'scores. A missing note in your status guarantees nothing.',
     ...(policy.periods ? [] : ["The fleet has no periods, so an extra round can publish your router's own totals."]),
     'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ];

@@ -60,7 +60,7 @@ export interface KeyDetails {
  * A key, or one of its optional means, that was withheld from the signal. The reasons are:
  * - `no_samples`: the count rounds to less than 1.
  * - `noise`: the count is too small relative to its standard error.
- * - `few_routers`: fewer routers used the pair than the policy's minimum, so it remained encrypted.
+ * - `few_routers`: too few routers had enough requests for the policy's minimum, so it remained encrypted.
  * - `few_groups`: in a robust combination, the count is not usable in a majority of the groups.
  * - `spoiled_groups`: more groups were found to be corrupted than the robust combination tolerates.
  * - `implausible`: honest routers could not have produced a group's sums, and no other groups can outweigh it.
