@@ -2,8 +2,8 @@ const { chmodSync, existsSync, mkdtempSync, realpathSync, rmSync, statfsSync } =
 const { tmpdir } = require('node:os');
 const { join } = require('node:path');
 
-// Unless TMPDIR is set, prefer Linux's RAM disk, because most specs write small databases and would otherwise wait for a
-// sync on every commit.
+// Unless TMPDIR is set, prefer Linux's RAM disk, because most specs write small databases and would otherwise wait for
+// a sync on every commit.
 const memory = '/dev/shm';
 const hasFreeSpace = (directory) =>
   existsSync(directory) && statfsSync(directory).bavail * statfsSync(directory).bsize > 2 ** 30;
