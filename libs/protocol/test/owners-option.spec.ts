@@ -188,10 +188,16 @@ it.each<[string, number, object]>([
   ['latencyBoundSeconds', 6, { latencyBoundSeconds: 10, owners: undefined }],
   ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: 1e-10 }],
   ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: NaN }],
-  ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: 1e-5, owners: undefined }],
   ['catalogue', 6, { catalogue: [] }],
   ['catalogue', 6, { catalogue: ['gpt-4'] }],
   ['catalogue', 6, { catalogue: diagonal }],
 ])('rejects an invalid %s at set-up (case %#)', (path, routers, options) => {
   expect(() => createFleet(routers, options)).toThrow(expect.objectContaining({ code: 'invalid', details: { path } }));
+});
+
+it('warns that a bound is ignored without owners', () => {
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  createFleet(6, { costBoundUsdPerToken: 1e-5, owners: undefined });
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('set fields.costBoundUsdPerToken'), expect.anything());
+  warn.mockRestore();
 });

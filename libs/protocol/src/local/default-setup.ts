@@ -2,6 +2,7 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
 import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
+import { emitWarning } from './system';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
 
@@ -14,8 +15,7 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
   const { unit = 'router' } = options;
   if (!Object.hasOwn(DEFAULT_MAX_REQUESTS, unit))
     throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
-  for (const name of BOUND_OPTIONS)
-    if (options[name] !== undefined) throw invalid(name, `${name} requires owners; without it, set fields.${name}`);
+  warnOfIgnoredBounds(options);
   const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
   const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100 } = options.privacy ?? {};
   const noNoise = options.unsafeNoNoise === true;
@@ -80,4 +80,11 @@ function chooseUnitsPerRequest(rho: number, honest: number, requests: number): n
 function fitUnitsToWords(requests: number, units: number, { fields }: SecureAggregationOptions): number {
   const weight = Math.max(1, ...Object.values(fields?.weights ?? {}));
   return Math.max(16, Math.min(units, Math.floor(2 ** 45 / (requests * weight))));
+}
+
+/** Earlier releases ignored these options, so rejecting them would break a program that passes them. */
+function warnOfIgnoredBounds(options: SecureAggregationOptions): void {
+  for (const name of BOUND_OPTIONS)
+    if (options[name] !== undefined)
+      emitWarning(`${name} is ignored without owners; set fields.${name} instead`, 'secagg_ignored_option');
 }
