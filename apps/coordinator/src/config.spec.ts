@@ -1,6 +1,6 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { ConfigError, type Environment, readSettings } from '@secagg/host';
 import { configSchema } from './config';
@@ -43,9 +43,9 @@ describe('configuration', () => {
     expect(config).toMatchObject({
       port: 8401,
       autoEpochs: false,
-      dataDir: '/var/lib/x',
+      dataDir: resolve('/var/lib/x'),
       identityKeyFile: join(directory, 'key'),
-      authorityKeyFile: '/etc/authority.pub',
+      authorityKeyFile: resolve(directory, '/etc/authority.pub'),
       host: '127.0.0.1',
     });
   });

@@ -1,6 +1,6 @@
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, type RoundLayout } from '@secagg/schema';
 import fc from 'fast-check';
-import { rmSync } from 'node:fs';
+import { truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { readWaiting, release } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
@@ -162,7 +162,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), (steps) => {
         store.close();
-        rmSync(join(directory(), 'observations.db'), { force: true });
+        truncateSync(join(directory(), 'observations.db'));
         open();
         const [inUse, returned] = [new Set<number>(), new Set<number>()];
         const openRounds = new Map<string, number[]>();

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
@@ -251,7 +251,7 @@ describe('without a store key', () => {
 
   beforeEach(async () => {
     await service.close();
-    rmSync(join(folder(), 'observations.db'));
+    truncateSync(join(folder(), 'observations.db'));
     await open({ maxObservations: 5000, observationRetentionHours: 1 }, false);
     for (let batches = 0; batches < 8; batches++) {
       const rows = Array.from({ length: 1000 }, (_, i) => ({

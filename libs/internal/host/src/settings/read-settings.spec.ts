@@ -202,7 +202,7 @@ describe('settings', () => {
     expect(found.config.identityKeyFile).toBe(join(folder, 'k'));
     expect(found.notices).toEqual(['the field keyFile is now called identityKeyFile']);
     expect(read({ SECAGG_KEY_FILE: '/k' })).toEqual({
-      config: expect.objectContaining({ identityKeyFile: '/k' }) as unknown,
+      config: expect.objectContaining({ identityKeyFile: resolve('/k') }) as unknown,
       notices: ['SECAGG_KEY_FILE is now called SECAGG_IDENTITY_KEY_FILE'],
     });
     const twice = ['identityKeyFile (SECAGG_IDENTITY_KEY_FILE): is set twice: keyFile is its former name'];
