@@ -66,8 +66,10 @@ export class BareNumbers {
 
 /** Puts quotes around the bare numbers of a complete text. */
 export function quoteBareNumbers(bytes: Uint8Array): Buffer {
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (!text.includes(NAN) && !text.includes(INFINITY)) return text;
   const numbers = new BareNumbers();
-  const quoted = numbers.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
+  const quoted = numbers.write(text);
   const rest = numbers.end();
   return rest.length === 0 ? quoted : Buffer.concat([quoted, rest]);
 }

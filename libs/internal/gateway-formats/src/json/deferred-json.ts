@@ -6,10 +6,19 @@ const [QUOTE, BACKSLASH, COMMA, LEFT_BRACKET, RIGHT_BRACKET, LEFT_BRACE, RIGHT_B
 const SPACE = 0x20;
 
 /**
- * An array or object at this level is built in full when it is read, because every level scans its text again. The
+ * An array or object at this level is built in full when it is read, which bounds the number of recorded ends. The
  * deepest known log probabilities, `response.output[].content[].logprobs`, are at level 7.
  */
 const LAST_DEFERRED_LEVEL = 8;
+/** The end of a shorter array or object is found by scanning it again. */
+const MIN_RECORDED_LENGTH = 512;
+
+interface Source {
+  readonly text: string;
+  /** The ends of the long arrays and objects, by their start. */
+  readonly ends: ReadonlyMap<number, number>;
+  readonly budget: ValueBudget;
+}
 
 interface Extent {
   /** The position after the closing bracket. */
@@ -24,10 +33,15 @@ interface Extent {
  * @throws SyntaxError if any part of the text is invalid
  */
 export function parseDeferred(text: string, budget: ValueBudget): unknown {
-  if (checkSyntax(text) !== 'valid') throw new SyntaxError('invalid JSON');
+  const ends = new Map<number, number>();
+  const syntax = checkSyntax(text, (start, end, level) => {
+    if (end - start >= MIN_RECORDED_LENGTH && level <= LAST_DEFERRED_LEVEL) ends.set(start, end);
+  });
+  if (syntax !== 'valid') throw new SyntaxError('invalid JSON');
   budget.spend(1);
-  const value = text.trim();
-  return isOpening(value.charCodeAt(0)) ? deferContainer(value, 1, budget) : JSON.parse(value);
+  const start = text.search(/\S/);
+  if (!isOpening(text.charCodeAt(start))) return JSON.parse(text);
+  return deferContainer({ text, ends, budget }, start, 1);
 }
 
 /** Measures the array or object at `start`, in text that may be invalid. Any other value has no extent. */
@@ -52,40 +66,42 @@ export function measureContainer(text: string, start: number): Extent {
   return { end: text.length, values, depth };
 }
 
-function deferContainer(text: string, level: number, budget: ValueBudget): object {
-  return defer(text.charCodeAt(0) === LEFT_BRACKET ? 'array' : 'object', () => {
-    if (level < LAST_DEFERRED_LEVEL) return buildLevel(text, level, budget);
-    budget.spend(measureContainer(text, 0).values);
-    return JSON.parse(text) as object;
+function deferContainer(source: Source, start: number, level: number): object {
+  const { text, budget } = source;
+  return defer(text.charCodeAt(start) === LEFT_BRACKET ? 'array' : 'object', () => {
+    if (level < LAST_DEFERRED_LEVEL) return buildLevel(source, start, level);
+    const { end, values } = measureContainer(text, start);
+    budget.spend(values);
+    return JSON.parse(text.slice(start, end)) as object;
   });
 }
 
-/** Replaces each nested array or object with `[INDEX]`, parses the rest, and then inserts the deferred values. */
-function buildLevel(text: string, level: number, budget: ValueBudget): object {
-  const nested: string[] = [];
+/** Replaces each nested array or object with `[START]`, parses the rest, and then inserts the deferred values. */
+function buildLevel(source: Source, start: number, level: number): object {
+  const { text, budget } = source;
+  const end = findEnd(source, start);
   let outline = '';
-  let copied = 0;
-  if (text.slice(1, -1).trim() !== '') budget.spend(1);
-  for (let at = 1; at < text.length; at++) {
+  let copied = start;
+  if (text.slice(start + 1, end - 1).trim() !== '') budget.spend(1);
+  for (let at = start + 1; at < end; at++) {
     const code = text.charCodeAt(at);
     if (code === QUOTE) at = findClosingQuote(text, at);
     else if (code === COMMA) budget.spend(1);
     else if (isOpening(code)) {
-      const { end } = measureContainer(text, at);
-      outline += `${text.slice(copied, at)}[${nested.length}]`;
-      nested.push(text.slice(at, end));
-      copied = end;
-      at = end - 1;
+      outline += `${text.slice(copied, at)}[${at}]`;
+      copied = findEnd(source, at);
+      at = copied - 1;
     }
   }
-  const members = JSON.parse(outline + text.slice(copied)) as Record<string, unknown>;
-  if (nested.length === 0) return members;
+  const members = JSON.parse(outline + text.slice(copied, end)) as Record<string, unknown>;
   for (const key of Object.keys(members)) {
     const member = members[key];
-    if (Array.isArray(member)) members[key] = deferContainer(nested[member[0] as number], level + 1, budget);
+    if (Array.isArray(member)) members[key] = deferContainer(source, member[0] as number, level + 1);
   }
   return members;
 }
+
+const findEnd = ({ text, ends }: Source, start: number): number => ends.get(start) ?? measureContainer(text, start).end;
 
 const isOpening = (code: number): boolean => code === LEFT_BRACKET || code === LEFT_BRACE;
 

@@ -24,18 +24,19 @@ export interface RowRules {
 }
 
 const NO_BYTES = Buffer.alloc(0);
+/** A loop handles this many bytes faster than one call of a Buffer's method. A row can have millions of short lines. */
+export const SHORT_BYTES = 32;
 const [QUOTE, BACKSLASH, RIGHT_BRACE] = Buffer.from('"\\}');
 export const [COMMA, COLON, LEFT_BRACKET, RIGHT_BRACKET, LEFT_BRACE] = Buffer.from(',:[]{');
 
-/** Returns the position of the next byte that is not white space, or the length of `bytes`. */
-export function skipWhiteSpace(bytes: Buffer, from: number): number {
+/** Returns the position of the next byte that is not white space, or `end`. */
+export function skipWhiteSpace(bytes: Buffer, from: number, end: number = bytes.length): number {
   // A compressed body can expand to hundreds of megabytes of white space, so this loop must do nothing else.
-  const { length } = bytes;
-  for (let at = from; at < length; at++) {
+  for (let at = from; at < end; at++) {
     const byte = bytes[at];
     if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return at;
   }
-  return length;
+  return end;
 }
 
 export const tooDeep = (what: string): SecaggError =>
@@ -69,14 +70,14 @@ export class RowScanner {
   /**
    * Adds bytes to the row.
    * @param isElement stop at the comma or bracket that ends an array element
-   * @returns the position of that byte, or the length of `bytes`
+   * @returns the position of that byte, or `end`
    */
-  scan(bytes: Buffer, from: number, isElement: boolean): number {
+  scan(bytes: Buffer, from: number, isElement: boolean, end: number = bytes.length): number {
     let at = from;
-    for (; at < bytes.length; at++) {
-      if (this.inString) at = this.skipString(bytes, at);
-      at = skipWhiteSpace(bytes, at);
-      if (at >= bytes.length) break;
+    for (; at < end; at++) {
+      if (this.inString) at = this.skipString(bytes, at, end);
+      at = skipWhiteSpace(bytes, at, end);
+      if (at >= end) break;
       const byte = bytes[at];
       if (byte === QUOTE) this.inString = true;
       else if (byte === COLON) this.colons += 1;
@@ -93,7 +94,7 @@ export class RowScanner {
       }
       this.lastByte = byte;
     }
-    this.store(bytes.subarray(from, at));
+    this.store(bytes, from, at);
     return at;
   }
 
@@ -118,17 +119,18 @@ export class RowScanner {
     }
   }
 
-  /** @returns the position after the closing quote, or the length of `bytes` */
-  private skipString(bytes: Buffer, from: number): number {
+  /** @returns the position after the closing quote, or `end` */
+  private skipString(bytes: Buffer, from: number, end: number): number {
     for (let at = from + Number(this.escaped); ;) {
       // Strings make up most of a body, and indexOf finds their ends several times faster than a loop.
       const quote = bytes.indexOf(QUOTE, at);
-      const end = quote < 0 ? bytes.length : quote;
-      let unescaped = end;
+      const hasQuote = quote >= 0 && quote < end;
+      const stop = hasQuote ? quote : end;
+      let unescaped = stop;
       while (unescaped > at && bytes[unescaped - 1] === BACKSLASH) unescaped -= 1;
-      const isEscaped = (end - unescaped) % 2 === 1;
-      this.escaped = quote < 0 && isEscaped;
-      if (quote < 0) return end;
+      const isEscaped = (stop - unescaped) % 2 === 1;
+      this.escaped = !hasQuote && isEscaped;
+      if (!hasQuote) return end;
       at = quote + 1;
       if (isEscaped) continue;
       this.inString = false;
@@ -136,19 +138,20 @@ export class RowScanner {
     }
   }
 
-  private store(piece: Buffer): void {
+  private store(bytes: Buffer, from: number, end: number): void {
     const limit = this.rules.maxRowBytes;
     const start = this.length;
-    this.length += piece.length;
+    this.length += end - from;
     if (this.length > limit)
       this.exceeded ??= new SecaggError('too_large', `the row is too long (limit: ${limit} bytes)`, { limit });
     if (this.exceeded) this.buffer = NO_BYTES;
-    else if (start === 0) this.buffer = piece;
+    else if (start === 0) this.buffer = bytes.subarray(from, end);
     else {
       // Copy into one growing buffer, because a list of pieces would cost about 100 bytes for each line of the row.
       if (this.length > this.buffer.length)
         this.buffer = Buffer.concat([this.buffer], Math.min(2 * this.length, limit));
-      piece.copy(this.buffer, start);
+      if (end - from > SHORT_BYTES) bytes.copy(this.buffer, start, from, end);
+      else for (let at = from; at < end; at++) this.buffer[start + at - from] = bytes[at];
     }
   }
 }

@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { SecaggError } from '@secagg/schema';
 import { jsonReader, type JsonRowsOptions, type ParsedRow } from './json-rows';
+import { MAX_VALUES } from './value-limit';
 import * as fc from 'fast-check';
 
 /** Feeds a body to the reader in chunks of the given size, and yields the rows. */
@@ -70,6 +71,24 @@ it('finds rows inside a document', async () => {
   expect(await read('{"list":[{"rows":[{"a":1},', { path })).toEqual([{ a: 1 }, 'ended: malformed']);
 });
 
+describe('with many values around the rows of a document', () => {
+  const options = { path: ['list', 'rows'] };
+  const toBody = (between: string) => `{"list":[{"rows":[1]},${between},{"rows":[2]}]}`;
+
+  it('skips an array that cannot contain rows', async () => {
+    expect(await read(toBody(`{"other":[${'[],'.repeat(MAX_VALUES)}NaN] }`), options, 50_000)).toEqual([1, 2]);
+  });
+
+  it.each(['[1,]', '[1}', '[1] 2'])('rejects the syntax error in %s', async (array) => {
+    expect(await read(toBody(`{"other":${array}}`), options)).toEqual([1, 'ended: malformed']);
+  });
+
+  it('limits the groups without rows', async () => {
+    const groups = `${'{},'.repeat(MAX_VALUES)}{}`;
+    expect(await read(toBody(groups), options, 50_000)).toEqual([1, 'ended: too_large']);
+  });
+});
+
 it('treats __proto__ as an ordinary key', async () => {
   const [row] = (await read('[{"__proto__":{"model":"m"}}]')) as Record<string, unknown>[];
   expect(row.model).toBeUndefined();
@@ -98,6 +117,28 @@ describe('when a row is nested too deeply', () => {
     expect(await read('['.repeat(200))).toEqual(['ended: too_large']);
     expect(await read(`{"a":${nested(200)}}`)).toEqual(['ended: too_large']);
     expect(await read(`{"other":${nested(200)}}`, { path: ['rows'] })).toEqual(['ended: too_large']);
+  });
+});
+
+describe.each<[string, (rows: string[]) => string, JsonRowsOptions]>([
+  ['an array', (rows) => `[${rows.join()}]`, {}],
+  ['a sequence of values', (rows) => rows.join('\n'), {}],
+  ['JSON lines', (rows) => rows.join('\n'), { lines: true }],
+  ['a document', (rows) => `{"rows":[${rows.join()}]}`, { path: ['rows'] }],
+])('when %s has a row with too many values', (_, toBody, options) => {
+  const createRow = (values: number) => `{"a":[${'0,'.repeat(values - 4)}{ }],"b":1}`;
+  const body = toBody([createRow(MAX_VALUES), createRow(MAX_VALUES + 1), '{"b":2}']);
+
+  it('rejects only that row in strict mode', async () => {
+    const rows = await read(body, { ...options, strict: true }, 50_000);
+    expect(rows.map((row) => (row as { b?: number }).b ?? row)).toEqual([1, 'too_large', 2]);
+  });
+
+  it('otherwise reads that row up to the limit', async () => {
+    const rows = (await read(body, options, 50_000)) as { a: unknown[]; b: number }[];
+    expect(rows.map(({ b }) => b)).toEqual([1, 1, 2]);
+    expect(rows[0].a.length).toBe(MAX_VALUES - 3);
+    expect(() => rows[1].a.length).toThrow('the row has too many values (limit: 250000)');
   });
 });
 

@@ -3,15 +3,9 @@
  * that row is rejected, so the content of one request never affects whether the others in its batch are counted.
  */
 import { SecaggError } from '@secagg/schema';
+import { DocumentSplitter } from './document-splitter';
 import { LEFT_BRACKET, skipWhiteSpace } from './json-row-scanner';
-import {
-  ArraySplitter,
-  BYTE_ORDER_MARK,
-  DocumentSplitter,
-  LineSplitter,
-  type ParsedRow,
-  type Splitter,
-} from './json-splitters';
+import { ArraySplitter, BYTE_ORDER_MARK, LineSplitter, type ParsedRow, type Splitter } from './json-splitters';
 
 export type { ParsedRow };
 

@@ -1,7 +1,5 @@
-/** Splits the three kinds of JSON body into rows: an array, a sequence of values, or arrays inside a document. */
-import { MAX_JSON_DEPTH, SecaggError } from '@secagg/schema';
-import { JSONParser, TokenType } from '@streamparser/json';
-import { BareNumbers } from './bare-numbers';
+/** Splits an array or a sequence of JSON values into rows. */
+import { SecaggError } from '@secagg/schema';
 import {
   COLON,
   COMMA,
@@ -11,8 +9,8 @@ import {
   type RowResult,
   type RowRules,
   RowScanner,
+  SHORT_BYTES,
   skipWhiteSpace,
-  tooDeep,
 } from './json-row-scanner';
 
 export type ParsedRow = RowResult & {
@@ -33,11 +31,11 @@ export const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
 /** The longest run of lines that can be separated again after they were read as one unfinished value. */
 const MAX_JOINED_LINES = 16;
 
-const brokenAt = (index: number): SecaggError =>
+export const brokenAt = (index: number): SecaggError =>
   new SecaggError('malformed', `the body is not valid JSON at row ${index} (counting from 0)`, { index });
 
 /** Reads the elements of one array, starting after its opening bracket. */
-class Elements {
+export class Elements {
   isClosed = false;
   private row: RowScanner;
   private isFirst = true;
@@ -96,6 +94,12 @@ export class ArraySplitter implements Splitter {
   }
 }
 
+function findNewline(bytes: Buffer, from: number): number {
+  const end = Math.min(from + SHORT_BYTES, bytes.length);
+  for (let at = from; at < end; at++) if (bytes[at] === NEWLINE) return at;
+  return bytes.indexOf(NEWLINE, end);
+}
+
 /** Reads one value after another, each starting on a new line. A broken value is rejected alone. */
 export class LineSplitter implements Splitter {
   private count = 0;
@@ -130,11 +134,10 @@ export class LineSplitter implements Splitter {
         if (at === bytes.length) return;
         if (!this.row.isBlank) this.continueOrEndRow(bytes[at], rows);
       }
-      const newline = bytes.indexOf(NEWLINE, at);
+      const newline = findNewline(bytes, at);
       const end = newline < 0 ? bytes.length : newline + 1;
-      const line = bytes.subarray(at, end);
-      this.row.scan(line, 0, false);
-      this.joinedLines?.at(-1)?.scan(line, 0, false);
+      this.row.scan(bytes, at, false, end);
+      this.joinedLines?.at(-1)?.scan(bytes, at, false, end);
       this.isAtLineStart = newline >= 0;
       if (this.isAtLineStart && (this.isOnePerLine || this.row.depth <= 0 || this.row.inString)) this.endRow(rows);
       at = end;
@@ -191,95 +194,5 @@ export class LineSplitter implements Splitter {
     if ('problem' in result && result.problem.code !== 'invalid') this.firstProblem ??= result.problem;
     else this.hasReadableRow = true;
     rows.push({ index: this.count++, ...result });
-  }
-}
-
-/** Finds the arrays of rows in a document. A streaming parser validates everything around them. */
-export class DocumentSplitter implements Splitter {
-  private readonly parser = new JSONParser({ paths: [], keepStack: false });
-  private readonly numbers = new BareNumbers();
-  /** One entry for each open array or object: the key if it is an array under a key, and otherwise undefined. */
-  private readonly open: (string | undefined)[] = [];
-  private lastString: string | undefined;
-  private key: string | undefined;
-  private elements: Elements | undefined;
-  private scope: string | undefined;
-  private isInScope = false;
-  private count = 0;
-  private bytesSinceRows = 0;
-
-  constructor(
-    private readonly path: readonly string[],
-    private readonly rules: RowRules,
-  ) {
-    this.parser.onToken = ({ token, value }) => this.track(token, value);
-    this.parser.onValue = () => undefined;
-  }
-
-  write(bytes: Buffer, rows: ParsedRow[]): void {
-    for (let at = 0; at < bytes.length;) {
-      if (this.elements) {
-        at = this.elements.write(bytes, at, rows);
-        if (!this.elements.isClosed) return;
-        this.count = this.elements.index;
-        this.elements = undefined;
-        this.bytesSinceRows = 0;
-        this.feed(bytes.subarray(at - 1, at));
-      } else {
-        // Stop after each opening bracket, because the rows may start there.
-        const end = bytes.indexOf(LEFT_BRACKET, at) + 1 || bytes.length;
-        this.feed(bytes.subarray(at, end));
-        at = end;
-      }
-    }
-  }
-
-  end(): void {
-    this.elements?.end();
-    this.guard(() => {
-      const rest = this.numbers.end();
-      if (rest.length > 0) this.parser.write(rest);
-      if (!this.parser.isEnded) this.parser.end();
-    });
-  }
-
-  private feed(bytes: Buffer): void {
-    const limit = this.rules.maxRowBytes;
-    this.bytesSinceRows += bytes.length;
-    if (this.bytesSinceRows > limit)
-      throw new SecaggError('too_large', `the text between rows is too long (limit: ${limit} bytes)`, { limit });
-    this.guard(() => this.parser.write(this.numbers.write(bytes)));
-  }
-
-  private guard(parse: () => void): void {
-    try {
-      parse();
-    } catch {
-      // The parser's own message would quote the body.
-      throw this.open.length > MAX_JSON_DEPTH ? tooDeep('the body') : brokenAt(this.count);
-    }
-  }
-
-  /** Reads `scope.name` in the object that contains the array of rows. */
-  private trackScope(token: TokenType, value: unknown): void {
-    const depth = this.open.length - (2 * this.path.length - 1);
-    if (depth < 0) this.scope = undefined;
-    else if (depth === 0) this.isInScope = this.key === 'scope';
-    else if (depth === 1 && this.isInScope && this.key === 'name' && token === TokenType.STRING)
-      this.scope = value as string;
-  }
-
-  private track(token: TokenType, value: unknown): void {
-    this.trackScope(token, value);
-    if (token === TokenType.STRING) this.lastString = value as string;
-    else if (token === TokenType.RIGHT_BRACE || token === TokenType.RIGHT_BRACKET) this.open.pop();
-    else if (token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET) {
-      if (this.open.push(token === TokenType.LEFT_BRACKET ? this.key : undefined) > MAX_JSON_DEPTH)
-        throw tooDeep('the body');
-      // Each step of the path opens two levels: an object, and the array under the step's key.
-      if (this.open.length === 2 * this.path.length && this.path.every((key, i) => this.open[2 * i + 1] === key))
-        this.elements = new Elements(this.rules, this.count, this.scope);
-    }
-    this.key = token === TokenType.COLON ? this.lastString : undefined;
   }
 }

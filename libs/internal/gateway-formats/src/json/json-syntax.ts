@@ -9,9 +9,12 @@ const WORDS: ReadonlyMap<number, string> = new Map(['true', 'false', 'null'].map
 
 export type Syntax = 'valid' | 'truncated' | 'invalid';
 
+/** Receives the range of an array or object. The outermost is at level 1. */
+type ContainerListener = (start: number, end: number, level: number) => void;
+
 /** Text is `truncated` if it is the beginning of valid JSON. The caller must limit nesting, which bounds recursion. */
-export function checkSyntax(text: string): Syntax {
-  const checker = new SyntaxChecker(text);
+export function checkSyntax(text: string, onContainer?: ContainerListener): Syntax {
+  const checker = new SyntaxChecker(text, onContainer);
   const isValue = checker.skipValue();
   if (checker.at < text.length) return 'invalid';
   return isValue ? 'valid' : 'truncated';
@@ -20,8 +23,12 @@ export function checkSyntax(text: string): Syntax {
 /** If a method returns false, `at` is the position of the offending character. */
 class SyntaxChecker {
   at = 0;
+  private level = 0;
 
-  constructor(private readonly text: string) {}
+  constructor(
+    private readonly text: string,
+    private readonly onContainer: ContainerListener | undefined,
+  ) {}
 
   /** Also skips the white space around the value. */
   skipValue(): boolean {
@@ -32,13 +39,21 @@ class SyntaxChecker {
   private skipBareValue(): boolean {
     const first = this.peek();
     if (first === QUOTE) return this.skipString();
-    if (first === LEFT_BRACKET) return this.skipMembers(RIGHT_BRACKET);
-    if (first === LEFT_BRACE) return this.skipMembers(RIGHT_BRACE);
+    if (first === LEFT_BRACKET) return this.skipContainer(RIGHT_BRACKET);
+    if (first === LEFT_BRACE) return this.skipContainer(RIGHT_BRACE);
     return first <= NINE ? this.skipNumber() : this.skipWord(WORDS.get(first));
   }
 
+  private skipContainer(closing: number): boolean {
+    const start = this.at++;
+    this.level += 1;
+    if (!this.skipMembers(closing)) return false;
+    this.onContainer?.(start, this.at, this.level);
+    this.level -= 1;
+    return true;
+  }
+
   private skipMembers(closing: number): boolean {
-    this.at += 1;
     this.skipWhiteSpace();
     if (this.accept(closing)) return true;
     do {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { extractArchive } from '@secagg/testbed/release-archive';
 import { type Bench } from '../bench';
 import { type Benchmark, shareRun } from '../benchmark';
-import { BusyNode, SCALE } from './busy-node';
+import { BusyNode, OTHER_RELEASE, SCALE } from './busy-node';
 import { type Cost, measureInTurns, measureSingleReports } from './cycles';
 import { OBSERVATIONS, SPANS, type Workload } from './workloads';
 
@@ -35,7 +35,7 @@ function measureRecommended(bench: Bench, workload: Workload): Promise<Cost> {
 /** Both nodes have the default limits, because the release cannot join a fleet with signed pairs. */
 async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ cpu: number; memory: number }> {
   const { scripts } = bench;
-  const routerNode = extractArchive('5bcfcde0', join(scripts.bench, '../../../..'))('router-node');
+  const routerNode = extractArchive(OTHER_RELEASE ?? '5bcfcde0', join(scripts.bench, '../../../..'))('router-node');
   try {
     return await new BusyNode(scripts, workload, 'current').use((current) =>
       new BusyNode({ ...scripts, routerNode }, workload, 'release').use(async (release) => {

@@ -5,13 +5,13 @@
  * those that the process passes to the kernel (`wchar`), so they do not depend on the file system. No round empties the
  * store, so the sample admits only a minority of the measured reports, as it does late in a busy node's period.
  */
-import { type BusyNode, SCALE, type Usage } from './busy-node';
+import { type BusyNode, OTHER_RELEASE, SCALE, type Usage } from './busy-node';
 
 /** A node that receives 100 reports per second receives this many between two cleanups. */
 const REPORTS_PER_CLEANUP = 60_000 / SCALE;
 const REPORTS_PER_TURN = 6000 / SCALE;
-/** The release evicts more often, so its measurement needs about a quarter of the reports. */
-const RELEASE_SHARE = 0.25;
+/** Release 0.6.0 evicts more often, so its measurement needs about a quarter of the reports. */
+const RELEASE_SHARE = OTHER_RELEASE === undefined ? 0.25 : 1;
 const MAX_TURNS = 500;
 const SINGLE_REPORTS = 300;
 
