@@ -81,16 +81,16 @@ export const READ_SHAPES: Shapes = {
   'empty choices': (bytes) => litellm(`"response":{"choices":${list('{}', bytes)}}`),
   'empty attributes': (bytes) => spans(span([repeat('{}', bytes)])),
   'empty events': (bytes) => spans(span([], `"events":${list('{}', bytes)},`)),
-  'a structured prompt': (bytes) => spans(span([array('gen_ai.input.messages', list('{}', bytes))])),
-  'a prompt in a string': (bytes) => spans(span([text('gen_ai.input.messages', list('{}', bytes))])),
+  'a structured answer': (bytes) => spans(span([array('gen_ai.output.messages', list('{}', bytes))])),
+  'an answer in a string': (bytes) => spans(span([text('gen_ai.output.messages', list('{}', bytes))])),
   'tools in many strings': (bytes) =>
     spans(span([ANSWER, array('ai.prompt.tools', list(`{"stringValue":"${list('{}', 1000)}"}`, bytes))])),
   'flattened messages': () =>
-    spans(span([enumerate(50_000, (name) => text(`llm.input_messages.${name}${'.999'.repeat(15)}`, 'a'))])),
+    spans(span([enumerate(50_000, (name) => text(`llm.output_messages.${name}${'.999'.repeat(15)}`, 'a'))])),
   'empty protobuf attributes': (bytes) => protobufSpan(fill(field(9), bytes)),
   'empty protobuf events': (bytes) => protobufSpan(fill(field(11), bytes)),
-  'a structured protobuf prompt': (bytes) =>
-    protobufSpan(keyValue('gen_ai.input.messages', field(5, fill(field(1), bytes)))),
+  'a structured protobuf answer': (bytes) =>
+    protobufSpan(keyValue('gen_ai.output.messages', field(5, fill(field(1), bytes)))),
   'an observation': (bytes) => json('/v1/observations', `[${list('{}', bytes / 2)},${OBSERVATION}]`),
   'a score': (bytes) => json('/v1/scores', `[${manyKeys(bytes / 2)},{"id":"a","quality":1}]`),
 };

@@ -34,10 +34,7 @@ export function parseBatch(
     if (rows.length + slice.length > MAX_BATCH)
       throw new SecaggError('too_large', `too many observations in one request (limit: ${MAX_BATCH}); split the batch`);
     // Validate each row immediately, so that the values of invalid rows do not accumulate.
-    for (const row of slice)
-      rows.push(
-        'problem' in row ? row : tryParse(() => parseAliasedObservation(addTask(row.value, defaultTask), aliases)),
-      );
+    for (const row of slice) rows.push('problem' in row ? row : tryParse(addTask(row.value, defaultTask), aliases));
   }
   return rows;
 }
@@ -56,9 +53,10 @@ function addTask(value: unknown, task: string | undefined): unknown {
   return row && (row.task ?? '') === '' ? { ...row, task } : value;
 }
 
-function tryParse(act: () => RewardObservation): ParsedObservation {
+/** An error retains the closures on its stack, so none of them may refer to the value. */
+function tryParse(value: unknown, aliases: Aliases | undefined): ParsedObservation {
   try {
-    return { observation: act() };
+    return { observation: parseAliasedObservation(value, aliases) };
   } catch (error) {
     if (error instanceof SecaggError) return { problem: error };
     throw error;

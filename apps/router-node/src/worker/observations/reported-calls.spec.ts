@@ -6,6 +6,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type IngestAnswer } from '@secagg/client';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { readJsonRows } from '@secagg/gateway-formats/json/json-rows';
+import { MAX_VALUES } from '@secagg/gateway-formats/json/value-limit';
+import { type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { MAPPERS } from '@secagg/gateway-formats/sources';
 import { createNames } from '@secagg/gateway-formats/names';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
@@ -95,6 +99,19 @@ it('classifies each of 402 calls correctly', async () => {
   expect(await report('litellm', JSON.stringify(calls))).toMatchObject({ accepted: 0, skipped: { duplicate: 238 } });
   expect(await report('traces', JSON.stringify(traces()))).toMatchObject({ accepted: 0, skipped: { duplicate: 238 } });
   expect(sumsIn(tables)).toEqual(counted);
+});
+
+it('maps every kind of call identically with log probabilities', () => {
+  const names = createNames(createAliases(NO_ALIASES), { defaultTask: 'general', foundTasks: [] }, () => false);
+  const logprobs = `"logprobs":[${'-1,'.repeat(MAX_VALUES)}-Infinity]`;
+  for (const payload of payloads) {
+    const text = JSON.stringify({ ...payload, response: { ...payload.response, logprobs: 0 } });
+    const [plain, dense] = [text, text.replaceAll('"logprobs":0', logprobs)].map((body) => {
+      const [row] = [...readJsonRows(Buffer.from(body), {})].flat();
+      return MAPPERS.litellm((row as { value: unknown }).value, { names, countRateLimits: true } as GenAiSettings);
+    });
+    expect(dense).toEqual(plain);
+  }
 });
 
 it.each(['json', 'protobuf'] as const)('counts the same calls when reported as %s spans', async (format) => {

@@ -1,5 +1,6 @@
 /** The attributes are those of @traceloop/instrumentation-anthropic 0.27 and @ai-sdk/otel 1.0. */
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
+import { MAX_VALUES } from '@secagg/gateway-formats/json/value-limit';
 import { createNames } from '@secagg/gateway-formats/names';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { type IncomingRow } from '@secagg/gateway-formats/rows';
@@ -70,6 +71,14 @@ describe.each(['json', 'protobuf'] as const)('a %s export', (format) => {
       { observation: { task: 'a', ranking_id: 'id-a' } },
       { observation: { task: 'general' } },
     ]);
+  });
+
+  it('gives the context to a call with a dense attribute', async () => {
+    const call = createSpan(1, 11, CHAT);
+    const dense = { key: 'vector', value: { arrayValue: { values: Array<object>(MAX_VALUES).fill({}) } } };
+    const step = createSpan(11, 20, { ...STEP, ...createContext('a') });
+    const { rows } = await ingestFromSdk({ ...call, attributes: [...call.attributes, dense] }, step);
+    expect(rows).toMatchObject([{ observation: { task: 'a', ranking_id: 'id-a' } }]);
   });
 
   it('reports a runtime context that arrives without its call', async () => {

@@ -80,7 +80,8 @@ function deferContainer(source: Source, start: number, level: number): object {
 function buildLevel(source: Source, start: number, level: number): object {
   const { text, budget } = source;
   const end = findEnd(source, start);
-  let outline = '';
+  if (end - start === 2) return text.charCodeAt(start) === LEFT_BRACKET ? [] : {};
+  const outline: (string | number)[] = [];
   let copied = start;
   if (text.slice(start + 1, end - 1).trim() !== '') budget.spend(1);
   for (let at = start + 1; at < end; at++) {
@@ -88,13 +89,13 @@ function buildLevel(source: Source, start: number, level: number): object {
     if (code === QUOTE) at = findClosingQuote(text, at);
     else if (code === COMMA) budget.spend(1);
     else if (isOpening(code)) {
-      outline += `${text.slice(copied, at)}[${at}]`;
+      outline.push(text.slice(copied, at), '[', at, ']');
       copied = findEnd(source, at);
       at = copied - 1;
     }
   }
-  const members = JSON.parse(outline + text.slice(copied, end)) as Record<string, unknown>;
-  for (const key of Object.keys(members)) {
+  const members = JSON.parse(outline.join('') + text.slice(copied, end)) as Record<string | number, unknown>;
+  for (const key of Array.isArray(members) ? members.keys() : Object.keys(members)) {
     const member = members[key];
     if (Array.isArray(member)) members[key] = deferContainer(source, member[0] as number, level + 1);
   }

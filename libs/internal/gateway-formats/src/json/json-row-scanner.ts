@@ -9,8 +9,8 @@ import { MAX_VALUES, tooManyValues, ValueBudget } from './value-limit';
 export type RowResult =
   | {
       readonly value: unknown;
-      /** Present if the row has too many values to build, so that reading it can throw (see `value-limit.ts`). */
-      readonly hasDeferredValues?: true;
+      /** The row's size, if it has too many values to build. Reading it can then throw (see `value-limit.ts`). */
+      readonly deferredBytes?: number;
     }
   | { readonly problem: SecaggError };
 
@@ -24,8 +24,8 @@ export interface RowRules {
 }
 
 const NO_BYTES = Buffer.alloc(0);
-/** A loop handles this many bytes faster than one call of a Buffer's method. A row can have millions of short lines. */
-export const SHORT_BYTES = 32;
+/** A loop handles this many bytes faster than one call of a Buffer's method. */
+const SHORT_BYTES = 16;
 const [QUOTE, BACKSLASH, RIGHT_BRACE] = Buffer.from('"\\}');
 export const [COMMA, COLON, LEFT_BRACKET, RIGHT_BRACKET, LEFT_BRACE] = Buffer.from(',:[]{');
 
@@ -37,6 +37,13 @@ export function skipWhiteSpace(bytes: Buffer, from: number, end: number = bytes.
     if (byte !== 0x20 && byte !== 0x0a && byte !== 0x0d && byte !== 0x09) return at;
   }
   return end;
+}
+
+/** Like `indexOf`, but faster if the byte is near. A row can have millions of short strings or lines. */
+export function findByte(bytes: Buffer, byte: number, from: number): number {
+  const end = Math.min(from + SHORT_BYTES, bytes.length);
+  for (let at = from; at < end; at++) if (bytes[at] === byte) return at;
+  return bytes.indexOf(byte, end);
 }
 
 export const tooDeep = (what: string): SecaggError =>
@@ -122,8 +129,7 @@ export class RowScanner {
   /** @returns the position after the closing quote, or `end` */
   private skipString(bytes: Buffer, from: number, end: number): number {
     for (let at = from + Number(this.escaped); ;) {
-      // Strings make up most of a body, and indexOf finds their ends several times faster than a loop.
-      const quote = bytes.indexOf(QUOTE, at);
+      const quote = findByte(bytes, QUOTE, at);
       const hasQuote = quote >= 0 && quote < end;
       const stop = hasQuote ? quote : end;
       let unescaped = stop;
@@ -160,7 +166,7 @@ function parseDenseRow(bytes: Buffer, strict: boolean): RowResult {
   // The node's own formats have no unread fields.
   if (strict) return { problem: tooManyValues('the row') };
   const text = quoteBareNumbers(bytes).toString();
-  return { value: parseDeferred(text, new ValueBudget('the row')), hasDeferredValues: true };
+  return { value: parseDeferred(text, new ValueBudget('the row')), deferredBytes: bytes.length };
 }
 
 function parseRow(text: string, bytes: Buffer, strict: boolean): unknown {

@@ -3,13 +3,13 @@ import { SecaggError } from '@secagg/schema';
 import {
   COLON,
   COMMA,
+  findByte,
   LEFT_BRACE,
   LEFT_BRACKET,
   RIGHT_BRACKET,
   type RowResult,
   type RowRules,
   RowScanner,
-  SHORT_BYTES,
   skipWhiteSpace,
 } from './json-row-scanner';
 
@@ -94,12 +94,6 @@ export class ArraySplitter implements Splitter {
   }
 }
 
-function findNewline(bytes: Buffer, from: number): number {
-  const end = Math.min(from + SHORT_BYTES, bytes.length);
-  for (let at = from; at < end; at++) if (bytes[at] === NEWLINE) return at;
-  return bytes.indexOf(NEWLINE, end);
-}
-
 /** Reads one value after another, each starting on a new line. A broken value is rejected alone. */
 export class LineSplitter implements Splitter {
   private count = 0;
@@ -134,7 +128,7 @@ export class LineSplitter implements Splitter {
         if (at === bytes.length) return;
         if (!this.row.isBlank) this.continueOrEndRow(bytes[at], rows);
       }
-      const newline = findNewline(bytes, at);
+      const newline = findByte(bytes, NEWLINE, at);
       const end = newline < 0 ? bytes.length : newline + 1;
       this.row.scan(bytes, at, false, end);
       this.joinedLines?.at(-1)?.scan(bytes, at, false, end);

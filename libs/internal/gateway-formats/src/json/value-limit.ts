@@ -29,9 +29,14 @@ export class ValueBudget {
   }
 }
 
+/** The key under which a proxy returns its built value, which is much faster to enumerate. */
+const BUILT = Symbol('built');
+/** The proxies share these targets, which determine only the result of `Array.isArray`. */
+const TARGETS = { array: [], object: {} };
+
 /** Returns a read-only array or object that calls `build` on the first access, which throws if `build` throws. */
 export const defer = (kind: 'array' | 'object', build: () => object): object =>
-  new Proxy(kind === 'array' ? [] : {}, new DeferredValue(build));
+  new Proxy(TARGETS[kind], new DeferredValue(build));
 
 export const isDeferred: (value: unknown) => boolean = types.isProxy;
 
@@ -40,7 +45,8 @@ export const isDeferred: (value: unknown) => boolean = types.isProxy;
  * @throws SecaggError `too_large` if the item's budget is insufficient
  */
 export function buildInFull(value: unknown): void {
-  if (isDeferred(value)) for (const member of Object.values(value as object)) buildInFull(member);
+  if (!isDeferred(value)) return;
+  for (const member of Object.values((value as { [BUILT]: object })[BUILT])) buildInFull(member);
 }
 
 class DeferredValue implements ProxyHandler<object> {
@@ -49,7 +55,7 @@ class DeferredValue implements ProxyHandler<object> {
   constructor(private readonly build: () => object) {}
 
   get(_: object, key: string | symbol): unknown {
-    return Reflect.get(this.resolve(), key);
+    return key === BUILT ? this.resolve() : Reflect.get(this.resolve(), key);
   }
 
   has(_: object, key: string | symbol): boolean {
@@ -65,7 +71,7 @@ class DeferredValue implements ProxyHandler<object> {
   }
 
   /** A write would be lost, so it throws a TypeError instead. */
-  set(): boolean {
+  defineProperty(): boolean {
     return false;
   }
 

@@ -9,7 +9,7 @@ const MIN_FIELD_BYTES = 2;
 
 export interface DecodedItem {
   readonly value: unknown;
-  readonly hasDeferredValues?: true;
+  readonly deferredBytes?: number;
 }
 
 /**
@@ -24,7 +24,7 @@ export function decodeItem(type: Type, bytes: Uint8Array): DecodedItem {
   budget.spend(countValues(outline, bytes));
   const value = decode(outline, bytes);
   deferStructures(value, budget);
-  return { value, hasDeferredValues: true };
+  return { value, deferredBytes: bytes.length };
 }
 
 /** The library enforces the nesting limit, which is the same as that of protoc, for messages and unknown groups. */

@@ -6,6 +6,7 @@ import { SecaggError } from '@secagg/schema';
 import { asList, asObject, asText, type JsonObject } from '../fields';
 import { measureContainer } from '../json/deferred-json';
 import { type ParsedRow, type RowReader } from '../json/json-rows';
+import { MAX_VALUES } from '../json/value-limit';
 import { AI_SDK_SCOPE, CONTEXT_PREFIX, SCOPE_ATTRIBUTE } from './conventions';
 import { hexId, readAttributes } from './format';
 
@@ -27,6 +28,13 @@ const addAttributes = (span: JsonObject, added: readonly unknown[]): JsonObject 
   ...span,
   attributes: [...added, ...asList(span.attributes)],
 });
+
+function measureCall(call: JsonObject, row: ParsedRow): number {
+  // Serializing a deferred value would build it.
+  if ('deferredBytes' in row) return Math.max(row.deferredBytes ?? 0, MIN_LENGTH_PER_VALUE * MAX_VALUES);
+  const json = JSON.stringify(call);
+  return Math.max(json.length, MIN_LENGTH_PER_VALUE * measureContainer(json, 0).values);
+}
 
 /** @param names the attributes that a model call inherits from the runtime context */
 export function withSpanContext(read: RowReader, names: readonly string[]): RowReader {
@@ -73,14 +81,12 @@ class SpanContext {
       asList(span.attributes).filter((attribute) => getKey(attribute) === 'gen_ai.operation.name'),
     ).values();
     if (operation === 'agent_step') return this.addStep(index, value);
-    const mayWait = operation === 'chat' && scope === AI_SDK_SCOPE && !('hasDeferredValues' in row);
-    return mayWait && this.defer(index, value) ? [] : [{ index, value }];
+    const mayWait = operation === 'chat' && scope === AI_SDK_SCOPE;
+    return mayWait && this.defer(index, value, measureCall(value, row)) ? [] : [{ index, value }];
   }
 
-  private defer(index: number, value: JsonObject): boolean {
+  private defer(index: number, value: JsonObject, length: number): boolean {
     const parent = hexId(value.parentSpanId);
-    const json = JSON.stringify(value);
-    const length = Math.max(json.length, MIN_LENGTH_PER_VALUE * measureContainer(json, 0).values);
     if (parent === undefined || this.waitingLength + length > MAX_WAITING_LENGTH) return false;
     const key = `${hexId(value.traceId)}/${parent}`;
     const calls = this.waiting.get(key) ?? [];
