@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { type Due } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
+import { type Finding } from '../../apps/cli/src/doctor/finding';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { type Fleet } from '../support/fleet';
@@ -12,6 +13,8 @@ export interface AdviceCase {
   readonly reason: string;
   /** The node whose status has the condition. Omit it for a condition of the coordinator. */
   readonly node?: string;
+  /** Returns the arguments of `secagg doctor`, if the condition is one of its own findings. */
+  readonly doctor?: (fleet: Fleet) => readonly string[];
   /** The commands to run, in this order. Each is named by its words before the first option or value. */
   readonly commands: readonly string[];
   /** Brings the fleet into the condition, unless an earlier step has done so. */
@@ -45,11 +48,23 @@ export async function listDue(fleet: Fleet, node?: string): Promise<readonly Due
   return (await withCoordinator(fleet.url, { directory: fleet.directory }, (client) => client.overview())).due;
 }
 
+type Advice = Pick<Due, 'reason' | 'remedies'>;
+
+/** Returns the service's problems, or the doctor's own findings in the directory of the node or the fleet. */
+async function listAdvice(fleet: Fleet, { node, doctor }: AdviceCase): Promise<readonly Advice[]> {
+  if (!doctor) return listDue(fleet, node);
+  process.chdir(node === undefined ? fleet.root : fleet.at(node));
+  const { findings } = JSON.parse((await secagg('doctor', '--json', ...doctor(fleet))).out) as { findings: Finding[] };
+  return findings.flatMap(({ check, severity, remedies }) =>
+    severity || !remedies ? [] : { reason: check, remedies },
+  );
+}
+
 export async function followAdvice(fleet: Fleet, advice: AdviceCase): Promise<void> {
-  const { reason, node, commands } = advice;
+  const { reason, commands } = advice;
   await advice.cause?.(fleet);
   let remedies: Remedy[] = [];
-  await waitForStatus(fleet, node, `${reason} to advise ${commands.join(', ')}`, (due) => {
+  await waitForStatus(fleet, advice, `${reason} to advise ${commands.join(', ')}`, (due) => {
     const advised = due.flatMap((problem) => (problem.reason === reason ? (problem.remedies ?? []) : []));
     remedies = commands.flatMap((name) => advised.find((remedy) => isCommand(remedy, name)) ?? []);
     return remedies.length === commands.length;
@@ -61,7 +76,7 @@ export async function followAdvice(fleet: Fleet, advice: AdviceCase): Promise<vo
   try {
     await advice.finish?.(fleet);
     if (advice.isFix)
-      await waitForStatus(fleet, node, `${reason} to clear`, (due) => due.every((other) => other.reason !== reason));
+      await waitForStatus(fleet, advice, `${reason} to clear`, (due) => due.every((other) => other.reason !== reason));
   } finally {
     await stop?.();
   }
@@ -110,13 +125,13 @@ function start(fleet: Fleet, { cwd, args }: Invocation): () => Promise<void> {
 
 async function waitForStatus(
   fleet: Fleet,
-  node: string | undefined,
+  advice: AdviceCase,
   what: string,
-  isReached: (due: readonly Due[]) => boolean,
+  isReached: (due: readonly Advice[]) => boolean,
 ): Promise<void> {
-  let due: readonly Due[] = [];
+  let due: readonly Advice[] = [];
   const check = async (): Promise<boolean> => {
-    due = await listDue(fleet, node);
+    due = await listAdvice(fleet, advice);
     return isReached(due);
   };
   await eventually(what, check, WAIT_LIMIT_MS).catch((cause: unknown) => {

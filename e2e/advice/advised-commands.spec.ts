@@ -2,17 +2,20 @@
 import { type Fleet } from '../support/fleet';
 import { followAdvice, type Scenario } from './advice-case';
 import { type DeclaredCommand, findCommands, listDeclaredCommands } from './declared-commands';
+import { DOCTOR_SCENARIOS } from './doctor-scenarios';
 import { NODE_SCENARIOS } from './node-scenarios';
 
-const SCENARIOS: readonly Scenario[] = [...NODE_SCENARIOS];
+const SCENARIOS: readonly Scenario[] = [...NODE_SCENARIOS, ...DOCTOR_SCENARIOS];
 
 jest.setTimeout(300_000);
 
 function hasCase({ file, reason, name }: DeclaredCommand): boolean {
   const isCoordinator = file.startsWith('apps/coordinator/');
+  const isDoctor = file.startsWith('apps/cli/');
   return SCENARIOS.flatMap(({ cases }) => cases).some(
     (advice) =>
-      (advice.node === undefined) === isCoordinator &&
+      (advice.doctor !== undefined) === isDoctor &&
+      (isDoctor || (advice.node === undefined) === isCoordinator) &&
       (reason === undefined || advice.reason === reason) &&
       advice.commands.includes(name),
   );

@@ -1,5 +1,5 @@
 /** Helpers that make requests to a service and then close the connection. */
-import { CoordinatorClient, type CoordinatorClientOptions, RouterNodeClient } from '@secagg/client';
+import { CoordinatorClient, type CoordinatorClientOptions, parseServiceUrl, RouterNodeClient } from '@secagg/client';
 import { wipe } from '@secagg/crypto';
 import { readCertificates, readTokenFile, settingName, type TypedOption } from '@secagg/host';
 import { signRead } from '@secagg/protocol/internal';
@@ -89,6 +89,19 @@ export const withProofServer = <Reply>(
   withCredentials({ tokenFile: file }, (authentication) =>
     withClient(new RouterNodeClient({ url, ...authentication }), ask),
   );
+
+export interface NodeAddress {
+  readonly url: string;
+  readonly token?: string;
+  /** The arguments with which another command reaches this node. */
+  readonly selection: readonly string[];
+}
+
+/** Returns the arguments that select a service, without any password in its URL. */
+export const listSelection = (url: string | undefined, file: string | undefined): string[] => [
+  ...(url === undefined ? [] : [parseServiceUrl(url).shown]),
+  ...(file === undefined ? [] : ['--token-file', file]),
+];
 
 export const nodeArgument = ['[url]', 'URL of the router-node (default: the local node)', serviceUrl] as const;
 

@@ -1,7 +1,7 @@
 /** Checks the coordinator, and this party against the fleet's documents. */
 import { CoordinatorClient, type Overview } from '@secagg/client';
-import { renderCondition } from '@secagg/conditions';
-import { contactProblem, readCertificates, settingName } from '@secagg/host';
+import { type Condition } from '@secagg/conditions';
+import { CONTACT_CONDITIONS, contactProblem, readCertificates, settingName, toFleetCondition } from '@secagg/host';
 import {
   certificateProblem,
   clusterUnknown,
@@ -15,25 +15,37 @@ import {
 import { SecaggError } from '@secagg/schema';
 import { signRead } from '@secagg/protocol/internal';
 import { isReadDenied } from '@secagg/schema/internal';
-import { listFleetProblems } from '../problems';
+import { listFleetProblems, listFleetRoles } from '../problems';
 import { findReaderKeys } from '../reader-keys';
 import { type SetUp as ServiceSetUp } from '../service-set-up';
 import { withClient } from '../services';
-import { fault, type Finding, ok, toFindings } from './finding';
+import { clockOff, noSpareRouter, type Owner, scheduleDoesNotFit } from './conditions';
+import { type Finding, ok, report, toOwnFinding, toReportedFindings } from './finding';
 
 export const COORDINATOR_TITLE = 'Secagg coordinator';
 const once = { attempts: 1 };
 
 /** The settings of the service that is being checked. Only a node has a cluster. */
-type SetUp = Pick<ServiceSetUp, 'cluster' | 'coordinatorCaFile'>;
+type SetUp = Pick<ServiceSetUp, 'id' | 'cluster' | 'coordinatorCaFile'> & { readonly owner: Owner };
 
 interface Keys {
   readonly identity: Identity | undefined;
   readonly authorityKey: Uint8Array | undefined;
 }
 
-const problemToFinding = ({ reason, detail, action }: { reason: string; detail: string; action: string }): Finding =>
-  fault(reason, detail, action);
+/** What the checks share once the documents are verified. */
+interface Context extends SetUp {
+  readonly view: FleetView;
+}
+
+const reportInFleet = (condition: Condition, { owner, view }: Context): Finding =>
+  report(condition, owner, ...listFleetRoles(view.fleet));
+
+function reportDocuments(problem: Parameters<typeof toFleetCondition>[0], context: Context): Finding {
+  const { id = 'coordinator', owner } = context;
+  const party = { id, owner, clusterSetting: settingName('cluster') };
+  return reportInFleet(toFleetCondition(problem, party), context);
+}
 
 /** Queries the coordinator and checks this party against its responses. */
 export async function checkCoordinator(
@@ -59,8 +71,8 @@ export async function checkCoordinator(
     const { title, version } = await client.service(once);
     const clock = { datedMs, askedMs, answeredMs: Date.now() };
     if (title !== COORDINATOR_TITLE) {
-      const action = `set ${settingName('coordinatorUrl')} to the coordinator's URL`;
-      return [fault('coordinator_not_secagg', `expected a coordinator at this URL, found a ${title}`, action)];
+      const detail = `expected a coordinator at this URL, found a ${title}`;
+      return [report(CONTACT_CONDITIONS.coordinator_not_secagg(detail))];
     }
     const reached = ok('coordinator', `responds with API version ${version}`);
     const documents = await client.fleet();
@@ -70,21 +82,21 @@ export async function checkCoordinator(
       throw error;
     });
     // A node's operator gets the node's problems instead of the fleet's.
-    const problems = overview && setUp.cluster === undefined ? toFindings(listFleetProblems(overview)) : [];
+    const problems = overview && setUp.cluster === undefined ? toReportedFindings(listFleetProblems(overview)) : [];
     if (!authorityKey) return [reached, ...problems];
-    const view = verifyFleet(authorityKey, documents);
+    const context = { ...setUp, view: verifyFleet(authorityKey, documents) };
     return [
       reached,
-      ...checkClock(clock, view),
-      ...checkDocuments(view),
-      ...(identity ? checkMembership(view, identity, setUp) : []),
-      ...(overview && hasEnoughRouters(overview) ? await checkSchedule(client, view, setUp) : []),
-      ...(overview ? checkFleet(overview, setUp) : []),
+      ...checkClock(clock, context),
+      ...checkDocuments(context),
+      ...(identity ? checkMembership(identity, context) : []),
+      ...(overview && hasEnoughRouters(overview) ? await checkSchedule(client, context) : []),
+      ...(overview ? checkFleet(overview, context) : []),
       ...problems,
     ];
   }).catch((error: unknown) => {
     if (!(error instanceof SecaggError)) throw error;
-    return [problemToFinding(renderCondition(contactProblem(error), { actors: ['node_owner'], quote: String }))];
+    return [report(contactProblem(error), setUp.owner)];
   });
 }
 
@@ -92,10 +104,8 @@ export async function checkCoordinator(
 const SECOND_MS = 1000;
 
 /** @param clock the Date header of the coordinator's response, and the local times of the request and the response */
-function checkClock(
-  clock: { datedMs?: number; askedMs: number; answeredMs: number },
-  { policy }: FleetView,
-): Finding[] {
+function checkClock(clock: { datedMs?: number; askedMs: number; answeredMs: number }, context: Context): Finding[] {
+  const { policy } = context.view;
   const { datedMs, askedMs, answeredMs } = clock;
   if (datedMs === undefined) return [];
   const offsetMs = datedMs + SECOND_MS / 2 - (askedMs + answeredMs) / 2;
@@ -104,22 +114,24 @@ function checkClock(
   const ahead = offsetMs < 0 ? 'ahead of' : 'behind';
   const detail = `this clock is ${seconds(Math.abs(offsetMs))} ${ahead} the coordinator's, give or take ${seconds(errorMs)}; the policy tolerates ${seconds(policy.clock_tolerance_ms)}`;
   return Math.abs(offsetMs) - errorMs > policy.clock_tolerance_ms
-    ? [fault('clock_off', detail, 'synchronise both clocks with NTP (timedatectl set-ntp true)')]
+    ? [reportInFleet(clockOff({ owner: context.owner, detail }), context)]
     : [ok('clock', detail)];
 }
 
-function checkDocuments(view: FleetView): Finding[] {
+function checkDocuments(context: Context): Finding[] {
+  const { view } = context;
   // Check only for expiry. The services check the freshness statement, because they store the latest one.
   const ended = documentProblems(view, freshnessOf({ view }, Date.now()), Date.now()).filter(
     ({ reason }) => reason === 'documents_expired',
   );
-  if (ended.length > 0) return ended.map(problemToFinding);
+  if (ended.length > 0) return ended.map((problem) => reportDocuments(problem, context));
   const until = ({ version, not_after_ms: ms }: { version: number; not_after_ms: number }) =>
     `${version} until ${new Date(ms).toISOString().slice(0, 10)}`;
   return [ok('documents', `policy ${until(view.policy)}, roster ${until(view.roster)}`)];
 }
 
-function checkMembership(view: FleetView, identity: Identity, { cluster }: SetUp): Finding[] {
+function checkMembership(identity: Identity, context: Context): Finding[] {
+  const { view, cluster } = context;
   const role = cluster === undefined ? 'coordinator' : 'router';
   const problem = certificateProblem(view, identity, role, Date.now());
   const certificate = view.certificates.get(identity.id);
@@ -127,15 +139,17 @@ function checkMembership(view: FleetView, identity: Identity, { cluster }: SetUp
     ? `from ${new Date(certificate.not_before_ms).toISOString()} until ${new Date(certificate.not_after_ms).toISOString()}`
     : '';
   if (problem)
-    return [problemToFinding(dates ? { ...problem, detail: `${problem.detail}; it is valid ${dates}` } : problem)];
+    return [
+      reportDocuments(dates ? { ...problem, detail: `${problem.detail}; it is valid ${dates}` } : problem, context),
+    ];
   const standing = ok('certificate', `${identity.id} is on the roster with this key, ${dates}`);
   if (cluster === undefined) return [standing];
   const policy = view.policy.clusters.find((each) => each.cluster === cluster);
-  if (!policy) return [standing, problemToFinding(clusterUnknown(view, cluster, settingName('cluster')))];
+  if (!policy) return [standing, reportDocuments(clusterUnknown(view, cluster, settingName('cluster')), context)];
   return [
     standing,
     ok('cluster', 'is listed in the policy'),
-    ...nameProblems(view, policy, Date.now()).map(problemToFinding),
+    ...nameProblems(view, policy, Date.now()).map((problem) => reportDocuments(problem, context)),
   ];
 }
 
@@ -143,33 +157,32 @@ function checkMembership(view: FleetView, identity: Identity, { cluster }: SetUp
 const hasEnoughRouters = ({ clusters }: Overview): boolean => clusters.some(({ routers, needed }) => routers >= needed);
 
 /** Reports problems that the coordinator sees as blocking rounds. Documents and plans are checked separately. */
-function checkFleet({ due, clusters }: Overview, setUp: SetUp): Finding[] {
-  const reported = due.filter(
+function checkFleet(overview: Overview, context: Context): Finding[] {
+  const blocking = listFleetProblems(overview).filter(
     ({ reason, severity }) => reason === 'routers_decline' || (reason === 'members_idle' && severity === 'broken'),
   );
-  const withoutSpare = clusters.filter(
-    ({ cluster, routers, needed }) => routers === needed && (setUp.cluster ?? cluster) === cluster,
+  const withoutSpare = overview.clusters.filter(
+    ({ cluster, routers, needed }) => routers === needed && (context.cluster ?? cluster) === cluster,
   );
   return [
-    ...reported.map(problemToFinding),
-    ...withoutSpare.map(({ needed }) => ({
-      ...ok('no_spare_router', `a round needs all ${needed} routers of the cluster, so it aborts if one node is down`),
-      action: 'add a router, or lower both --min-participants in the policy and minParticipantsPerGroup in the plan',
-    })),
+    ...blocking.map((problem): Finding => ({ ...toOwnFinding(problem), state: 'fault' })),
+    ...withoutSpare.map(({ needed }) => reportInFleet(noSpareRouter({ needed }), context)),
   ];
 }
 
 /** Reports whether the coordinator expects the budget to cover the schedule. */
-async function checkSchedule(client: CoordinatorClient, view: FleetView, { cluster }: SetUp): Promise<Finding[]> {
+async function checkSchedule(client: CoordinatorClient, context: Context): Promise<Finding[]> {
+  const { view, cluster } = context;
   const clusters = view.policy.clusters.filter((each) => cluster === undefined || each.cluster === cluster);
   const budgets = await Promise.all(clusters.map((each) => client.budget(each.cluster)));
   return budgets.flatMap((budget) => {
     if (!budget) return [];
     const { warnings, refusal, rho, outlook } = budget;
-    const action = 'choose a schedule that fits the budget (secagg privacy plan)';
-    if (warnings.length > 0) return warnings.map((warning) => fault('schedule', warning, action));
-    if (refusal)
-      return [fault(refusal.code, `no round before ${refusal.available_at ?? 'the policy changes'}`, action)];
+    if (warnings.length > 0) return warnings.map((detail) => reportInFleet(scheduleDoesNotFit({ detail }), context));
+    if (refusal) {
+      const detail = `no round before ${refusal.available_at ?? 'the policy changes'}`;
+      return [reportInFleet({ ...scheduleDoesNotFit({ detail }), reason: refusal.code }, context)];
+    }
     const left = `${Math.round((100 * rho.remaining) / rho.budget)}% is left`;
     const until = outlook?.runs_out ? `, projected to last until ${outlook.runs_out}` : '';
     return [ok('schedule', `the budget lasts for the configured rounds; ${left}${until}`)];

@@ -1,14 +1,24 @@
+/** The results of the doctor's checks, and the report that lists them. */
 import { type Due } from '@secagg/client';
+import {
+  type Actor,
+  type Condition,
+  formatAction,
+  getVerdict,
+  renderCondition,
+  type Verdict,
+} from '@secagg/conditions';
+import { shellQuote } from '@secagg/host';
 import { CommandResult, ExitWithStatus } from '../output';
-import { formatAction, needsAttention } from '../problems';
+import { OWNERS, withExecutable } from '../problems';
 
-/** The result of one check of `secagg doctor`. */
-export interface Finding {
+/** The result of one check, as it appears in the JSON output. */
+export interface Finding extends Pick<Due, 'remedies'> {
   /** A stable code that identifies the problem or the check. */
   readonly check: string;
   readonly state: 'ok' | 'fault';
   readonly detail: string;
-  /** The suggested fix. */
+  /** The text of all remedies. */
   readonly action?: string;
   /** Present if the running service reported the problem. */
   readonly severity?: Due['severity'];
@@ -16,44 +26,43 @@ export interface Finding {
 
 export const ok = (check: string, detail: string): Finding => ({ check, state: 'ok', detail });
 
-export const fault = (check: string, detail: string, action: string): Finding => ({
-  check,
-  state: 'fault',
-  detail,
-  action,
+/** Treats a problem as the result of the doctor's own check. Unless it is a note, it is a fault. */
+export const toOwnFinding = (problem: Due): Finding => ({
+  check: problem.reason,
+  state: getVerdict([problem]) === 'well' ? 'ok' : 'fault',
+  detail: problem.detail,
+  action: formatAction(problem),
+  remedies: problem.remedies,
 });
 
-/** A reported problem is not a fault of the setup, because it can be temporary or outlast its cause by some minutes. */
-export const toFindings = (problems: readonly Due[]): Finding[] =>
-  problems.map((problem) => ({
-    ...ok(problem.reason, problem.detail),
-    action: formatAction(problem),
-    severity: problem.severity,
-  }));
+/** @param roles the reader's roles, in addition to owning the node and its gateway */
+export const report = (condition: Condition, ...roles: readonly Actor[]): Finding =>
+  toOwnFinding(renderCondition(condition, { actors: [...OWNERS, ...roles], quote: shellQuote }));
 
-/** Omits the reported problems that one of the doctor's own checks has also found. */
-const dropRepeats = (findings: readonly Finding[]): Finding[] =>
-  findings.filter(
-    ({ check, severity }) =>
-      severity === undefined || !findings.some((other) => other.state === 'fault' && other.check === check),
-  );
+/** A reported problem is not a fault of the setup, because it can be temporary or outlast its cause by some minutes. */
+export const toReportedFindings = (problems: readonly Due[]): Finding[] =>
+  problems.map((problem) => ({ ...toOwnFinding(problem), state: 'ok', severity: problem.severity }));
+
+const isFault = ({ state }: Finding): boolean => state === 'fault';
+
+const LABELS: Readonly<Record<Verdict, string>> = { well: 'note', degraded: 'WARN', broken: 'WARN' };
 
 function getLabel(finding: Finding): string {
-  if (finding.state === 'fault') return 'FAULT';
-  if (needsAttention([finding])) return 'WARN';
-  return finding.action ? 'note' : 'ok';
+  if (isFault(finding)) return 'FAULT';
+  return finding.action ? LABELS[getVerdict([finding])] : 'ok';
 }
 
 /** Builds the doctor's output. Only a fault changes the exit status. */
 export function buildReport(all: readonly Finding[]): CommandResult {
-  const findings = dropRepeats(all);
-  const hasFault = findings.some(({ state }) => state === 'fault');
-  const isDegraded = needsAttention(all);
+  const faults = new Set(all.filter(isFault).map(({ check }) => check));
+  // The service's report would repeat a fault that the doctor has found itself.
+  const findings = all.filter(({ check, severity }) => severity === undefined || !faults.has(check));
+  const isServiceWell = getVerdict(all) === 'well';
   const lines = findings.flatMap((finding) => [
     `${getLabel(finding).padEnd(7)}${finding.check}: ${finding.detail}`,
-    ...(finding.action ? [`       -> ${finding.action}`] : []),
+    ...(finding.action ? [`       -> ${withExecutable(finding.action)}`] : []),
   ]);
-  if (isDegraded) lines.push('', 'The service is degraded and needs attention.');
-  const failure = hasFault ? new ExitWithStatus(1) : undefined;
-  return new CommandResult({ well: !hasFault && !isDegraded, findings }, lines.join('\n'), failure);
+  if (!isServiceWell) lines.push('', 'The service is degraded and needs attention.');
+  const failure = faults.size > 0 ? new ExitWithStatus(1) : undefined;
+  return new CommandResult({ well: isServiceWell && !failure, findings }, lines.join('\n'), failure);
 }

@@ -1,23 +1,17 @@
-/**
- * Sends the doctor's requests to a LiteLLM proxy. Findings never quote the proxy's error messages, because those can
- * contain parts of the caller's key or of a provider's key.
- */
+/** Sends the doctor's requests to a LiteLLM proxy. */
 import { randomUUID } from 'node:crypto';
 import { parseServiceUrl } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { readKeyFile } from '@secagg/host';
 import { UsageError } from '../output';
 import { serviceUrl } from '../parse';
-import { fault, type Finding, ok } from './finding';
+import { type Finding, ok, report } from './finding';
+import { callFailed, hookMissing, KEY_ADVICE, keyRejected, notAProxy, proxyUnreachable } from './litellm-conditions';
 
 const LIVENESS_TIMEOUT_MS = 10_000;
 const CALL_TIMEOUT_MS = 120_000;
 /** The smallest limit that OpenAI's Responses API accepts. */
 export const MAX_OUTPUT_TOKENS = 16;
-
-const KEY_ADVICE = 'set LITELLM_KEY, or pass --litellm-key-file';
-const HOOK_ADVICE =
-  "run `secagg litellm init` in the directory of the proxy's config.yaml, add the settings that it prints, and " +
-  'restart the proxy. If the proxy sets ROUTER_NODE_MODEL, pass that name as --litellm-model';
 
 export interface Proxy {
   readonly url: string;
@@ -51,11 +45,9 @@ export async function checkLiveness({ url }: Proxy): Promise<Finding> {
     const response = await fetch(`${url}/health/liveliness`, { redirect: 'manual', signal });
     const isAlive = (await response.text()).includes("I'm alive");
     if (response.ok && isAlive) return ok('litellm', `the proxy at ${url} responds`);
-    const detail = `${url}/health/liveliness did not respond like a LiteLLM proxy (status ${response.status})`;
-    return fault('litellm_not_a_proxy', detail, "pass the proxy's base URL, such as http://127.0.0.1:4000");
+    return report(notAProxy({ url, status: response.status }));
   } catch (error) {
-    const detail = `cannot reach ${url}: ${describeNetworkError(error)}`;
-    return fault('litellm_unreachable', detail, 'start the proxy, or correct the URL in --litellm');
+    return report(proxyUnreachable({ url, cause: describeNetworkError(error) }));
   }
 }
 
@@ -89,31 +81,24 @@ export async function makeTestCall(proxy: Proxy): Promise<TestCall> {
     });
     body = await response.text();
   } catch (error) {
-    const detail = `the call to ${model} did not finish: ${describeNetworkError(error)}`;
-    return { findings: [fault('litellm_call_failed', detail, "see the proxy's log for the cause")] };
+    return { findings: [report(callFailed({ model, stage: 'network', cause: describeNetworkError(error) }))] };
   }
   const [selected, reason, task] = ['model', 'reason', 'task'].map((name) => response.headers.get(`x-secagg-${name}`));
-  if (selected === null || reason === null) return { findings: [explainUnroutedCall(proxy, response.status, body)] };
+  if (selected === null || reason === null)
+    return { findings: [report(explainUnroutedCall(proxy, response.status, body))] };
   const loaded = ok('litellm_hook', `the hook handles calls to ${model}`);
   if (response.ok) return { findings: [loaded], choice: { model: selected, reason, isRanked: Boolean(task) } };
-  const detail = `the call to ${model} went to ${selected} and failed with status ${response.status}`;
-  const action = `check that this key can call ${selected} by name; the proxy's log has the error`;
-  return { findings: [loaded, fault('litellm_call_failed', detail, action)] };
+  return { findings: [loaded, report(callFailed({ model, stage: 'provider', selected, status: response.status }))] };
 }
 
 /** Explains a response that lacks the hook's headers. */
-function explainUnroutedCall({ key, model }: Proxy, status: number, body: string): Finding {
+function explainUnroutedCall({ key, model }: Proxy, status: number, body: string): Condition {
   // A proxy without a database responds to every key except the master key with status 400.
-  if (status === 401 || status === 403 || body.includes('no_db_connection')) {
-    const detail = key === undefined ? 'the proxy requires a key' : `the proxy rejected the key (status ${status})`;
-    return fault('litellm_key_rejected', detail, `${KEY_ADVICE}, with a key that may call ${model} and its candidates`);
-  }
-  if (status === 200) return fault('litellm_hook_missing', `the proxy answered ${model} without the hook`, HOOK_ADVICE);
-  if (/Invalid model name|no healthy deployments/i.test(body))
-    return fault('litellm_hook_missing', `the proxy does not know the model ${model}`, HOOK_ADVICE);
-  const detail = `the call to ${model} failed with status ${status}, and the hook did not route it`;
-  const action = "check the key's budget and rate limits, and see the proxy's log for the cause";
-  return fault('litellm_call_failed', detail, action);
+  if (status === 401 || status === 403 || body.includes('no_db_connection'))
+    return keyRejected({ model, hasKey: key !== undefined, status });
+  if (status === 200) return hookMissing({ model, isModelKnown: true });
+  if (/Invalid model name|no healthy deployments/i.test(body)) return hookMissing({ model, isModelKnown: false });
+  return callFailed({ model, stage: 'proxy', status });
 }
 
 function describeNetworkError(error: unknown): string {

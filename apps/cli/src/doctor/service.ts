@@ -8,11 +8,17 @@ import { ConfigError, HostFault, readIdentityFile, readPublicKey, settingName, t
 import { type PartyId } from '@secagg/schema';
 import { version } from '../../package.json';
 import { checkCoordinator, COORDINATOR_TITLE } from './coordinator';
-import { fault, type Finding, ok, toFindings } from './finding';
-import { type NodeAddress } from './litellm';
+import {
+  badAuthorityKey,
+  badIdentityKey,
+  badSettings,
+  dataDirectoryReadOnly,
+  type Owner,
+  portTaken,
+} from './conditions';
+import { type Finding, ok, report, toReportedFindings } from './finding';
 import { isStandaloneStopped, readLocalSetUp } from '../node/node-directory';
 import { describeFailure } from '../failure';
-import { WHERE_TO_RUN } from '../node/local-node';
 import { findMemberNode, getDefaultFleet, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { serviceUrl } from '../parse';
 import { listNodeProblems } from '../problems';
@@ -25,7 +31,7 @@ import {
   type SetUp,
   setUpSchema,
 } from '../service-set-up';
-import { readToken, withClient } from '../services';
+import { listSelection, type NodeAddress, readToken, withClient } from '../services';
 
 export const DEFAULT_NODE_URL = 'http://127.0.0.1:8500';
 
@@ -44,34 +50,44 @@ export async function examine(
   const fleet = settings.length > 0 || url !== undefined || hasProxy ? [] : await checkFleetDirectory(setUp);
   return [
     ok('versions', `secagg ${version}, Node ${process.versions.node}`),
-    ...(start.length > 0 ? checkSettings(start) : []),
+    ...(start.length > 0 ? checkSettings(start, getOwner(setUp)) : []),
     ...settings,
     ...found,
     ...checkDataDirectory(setUp),
     ...port.found,
-    ...(url === undefined ? [] : await checkCoordinator(url, setUp, keys)),
+    ...(url === undefined ? [] : await checkCoordinator(url, { ...setUp, owner: getOwner(setUp) }, keys)),
     ...fleet,
   ];
 }
+
+/** A configured service that is not a node is a coordinator. */
+const getOwner = (setUp: SetUp): Owner => (isConfigured(setUp) && !isNode(setUp) ? 'operator' : 'node_owner');
 
 /** Checks the coordinator of the fleet directory, unless the environment selects a service. */
 async function checkFleetDirectory(setUp: SetUp): Promise<Finding[]> {
   if (isConfigured(readServiceSetUp(process.env))) return [];
   const url = getDefaultFleet().findRecord()?.coordinator;
-  if (url === undefined) return isConfigured(setUp) ? [] : [nothingSet];
-  return checkCoordinator(url, {}, { identity: undefined, authorityKey: readTrustedKey(undefined) });
+  if (url === undefined) return isConfigured(setUp) ? [] : [reportNothingSet()];
+  return checkCoordinator(url, { owner: 'operator' }, { identity: undefined, authorityKey: readTrustedKey(undefined) });
 }
 
 /** Locates the proxy's node. A token from the environment is used only with the URL from the same source. */
 export function findNode(url: string | undefined, file: string | undefined): NodeAddress {
   const token = file === undefined ? undefined : readToken(file);
-  if (url !== undefined) return { url, token };
+  if (url !== undefined) return { url, token, selection: listSelection(url, file) };
   const { setUp } = readSetUp();
   if (isNode(setUp) && (setUp.port || setUp.socketPath)) {
-    return { url: getServiceUrl(setUp), token: token ?? readOwnToken(setUp) };
+    return {
+      url: getServiceUrl(setUp),
+      token: token ?? readOwnToken(setUp),
+      selection: listSelection(undefined, file),
+    };
   }
-  const { ROUTER_NODE_URL: hookUrl, ROUTER_NODE_TOKEN: hookToken } = process.env;
-  return { url: serviceUrl(hookUrl || DEFAULT_NODE_URL), token: token ?? (hookToken?.trim() || undefined) };
+  const hookUrl = serviceUrl(process.env.ROUTER_NODE_URL || DEFAULT_NODE_URL);
+  const hookToken = process.env.ROUTER_NODE_TOKEN?.trim() || undefined;
+  // No other command reads the hook's token from the environment.
+  const selection = listSelection(hookUrl, file ?? (hookToken && 'TOKEN_FILE'));
+  return { url: hookUrl, token: token ?? hookToken, selection };
 }
 
 // Local checks
@@ -84,39 +100,41 @@ function readSetUp(read: () => SetUp = readLocalSetUp): { readonly setUp: SetUp;
     return { setUp: read(), found: [] };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return { setUp: setUpSchema.parse({}), found: error.message.split('\n').map(settingErrorToFinding) };
+    return { setUp: setUpSchema.parse({}), found: reportInvalidSettings(error.message.split('\n'), 'node_owner') };
   }
 }
 
-const settingErrorToFinding = (line: string): Finding => fault('settings', line.trim(), 'correct this setting');
+const reportInvalidSettings = (lines: readonly string[], owner: Owner): Finding[] =>
+  lines.map((line) => report(badSettings({ owner, cause: 'invalid', detail: line.trim() }), owner));
 
-const nothingSet = fault(
-  'settings',
-  'no service is configured in this environment',
-  `${WHERE_TO_RUN}, set SECAGG_CONFIG=FILE, or pass --coordinator or --litellm`,
-);
+const reportNothingSet = (): Finding =>
+  report(
+    badSettings({ owner: 'node_owner', cause: 'missing', detail: 'no service is configured in this environment' }),
+  );
 
 /** Runs the service's start command with `--check-config`. */
-function checkSettings([program, ...args]: readonly string[]): Finding[] {
+function checkSettings([program, ...args]: readonly string[], owner: Owner): Finding[] {
   const { env } = process;
   const { status, stderr, error } = spawnSync(program, [...args, '--check-config'], { encoding: 'utf8', env });
   if (error)
     return [
-      fault('settings', `${program} cannot be run: ${error.message}`, 'pass the command that starts the service'),
+      report(badSettings({ owner, cause: 'no_program', detail: `${program} cannot be run: ${error.message}` }), owner),
     ];
   if (status === 0) return [ok('settings', 'the service accepts its settings and files')];
   // Skip Node's own warnings, which also go to stderr.
   const reported = stderr.split('\n').filter((line) => line.trim() !== '' && !line.startsWith('('));
-  if (reported.length === 0)
-    return [fault('settings', `the service exited with status ${status}`, 'run the command directly to see why')];
-  return reported.map(settingErrorToFinding);
+  if (reported.length > 0) return reportInvalidSettings(reported, owner);
+  const detail = `the service exited with status ${status}`;
+  return [report(badSettings({ owner, cause: 'silent_exit', detail }), owner)];
 }
 
-async function checkKeys({ id = 'coordinator' as PartyId, groupAccess, ...files }: SetUp) {
+async function checkKeys(setUp: SetUp) {
+  const { id = 'coordinator' as PartyId, groupAccess, ...files } = setUp;
+  const owner = getOwner(setUp);
   const found: Finding[] = [];
   /** Reads a key file and records a finding. Error messages already state the required mode or content. */
   const reading = async <T>(
-    check: string,
+    unusable: typeof badIdentityKey,
     setting: 'identityKeyFile' | 'authorityKeyFile',
     read: (name: string, file: string) => T | Promise<T>,
   ): Promise<T | undefined> => {
@@ -124,20 +142,16 @@ async function checkKeys({ id = 'coordinator' as PartyId, groupAccess, ...files 
     if (file === undefined) return undefined;
     try {
       const value = await read(settingName(setting), file);
-      found.push(ok(check, 'is readable and has safe permissions'));
+      found.push(ok(unusable.declaration.reason, 'is readable and has safe permissions'));
       return value;
     } catch (error) {
       if (!(error instanceof HostFault)) throw error;
       const { code, message } = describeFailure(error);
-      const isMode = code === 'no_permission';
-      const action = isMode
-        ? 'change the file mode as shown above'
-        : 'replace the file, or correct the path in the setting';
-      found.push(fault(check, message, action));
+      found.push(report(unusable({ owner, detail: message, hasWrongMode: code === 'no_permission' }), owner));
       return undefined;
     }
   };
-  const identity = await reading('identity_key', 'identityKeyFile', (name, file) => {
+  const identity = await reading(badIdentityKey, 'identityKeyFile', (name, file) => {
     const { storeKeyFile } = files;
     const variables = { ...process.env };
     const sealedBy = settingName('storeKeyFile');
@@ -145,11 +159,12 @@ async function checkKeys({ id = 'coordinator' as PartyId, groupAccess, ...files 
     const { secretKey, nextKey } = readIdentityFile(name, file, id, storeKey?.sealing, groupAccess);
     return { id, secretKey, nextKey };
   });
-  const authorityKey = await reading('authority_key', 'authorityKeyFile', readPublicKey);
+  const authorityKey = await reading(badAuthorityKey, 'authorityKeyFile', readPublicKey);
   return { keys: { identity, authorityKey }, found };
 }
 
-function checkDataDirectory({ dataDir }: SetUp): Finding[] {
+function checkDataDirectory(setUp: SetUp): Finding[] {
+  const { dataDir } = setUp;
   if (dataDir === undefined) return [];
   let existing = dataDir;
   while (!existsSync(existing)) existing = dirname(existing);
@@ -157,8 +172,8 @@ function checkDataDirectory({ dataDir }: SetUp): Finding[] {
     accessSync(existing, constants.W_OK | constants.X_OK);
     return [ok('data_folder', `${dataDir} is writable`)];
   } catch {
-    const action = `make the service's user its owner (chown), or set ${settingName('dataDir')}`;
-    return [fault('data_folder', `${existing} is not writable by this user`, action)];
+    const owner = getOwner(setUp);
+    return [report(dataDirectoryReadOnly({ owner, path: existing }), owner)];
   }
 }
 
@@ -174,8 +189,9 @@ async function checkPort(setUp: SetUp): Promise<{ readonly runs: boolean; readon
   if (runs) return { runs, found: [ok('port', `the service is running on ${where}`), ...problems] };
   if (code === undefined) return { runs, found: [ok('port', `${where} is free, so the service is not running`)] };
   const detail = isInUse ? `another process is listening on ${where}` : `${where} cannot be used: ${code}`;
-  const action = `stop that process, or change ${settingName(socketPath === undefined ? 'port' : 'socketPath')}`;
-  return { runs, found: [fault('port_taken', detail, action)] };
+  const owner = getOwner(setUp);
+  const setting = socketPath === undefined ? 'port' : 'socketPath';
+  return { runs, found: [report(portTaken({ owner, detail, setting }), owner)] };
 }
 
 /** Returns the code of the error that prevents listening, or undefined if the port is free. */
@@ -215,7 +231,7 @@ function queryService(setUp: SetUp): Promise<Finding[] | undefined> {
       )
     : withClient(new RouterNodeClient({ url, token: readOwnToken(setUp) }), async (client) => {
         const status = await client.status(once);
-        return status.id === setUp.id ? toFindings(listNodeProblems(status)) : undefined;
+        return status.id === setUp.id ? toReportedFindings(listNodeProblems(status)) : undefined;
       });
   return problems.catch(() => undefined);
 }

@@ -9,7 +9,7 @@ import {
 } from '../authority/membership/contacts';
 import { getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, pluralise } from '../output';
-import { formatCluster, listFleetProblems, needsAttention } from '../problems';
+import { formatCluster, listFleetProblems, listFleetRoles } from '../problems';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
@@ -17,12 +17,12 @@ export function reportFleet(overview: Overview): CommandResult {
   const record = overview.contacts && getDefaultFleet().findRecord();
   const [invited, expired] = [listInvited(record, overview), listExpiredInvitees(record, overview)];
   const json = { ...overview, ...(invited.length > 0 && { invited }), ...(expired.length > 0 && { expired }) };
-  return buildReport(!needsAttention(overview.due), json, (state) => formatFleet(json, state));
+  return buildReport(overview.due, json, (state) => formatFleet(json, state));
 }
 
 export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
   buildReport(
-    cohorts.every(({ problem }) => problem === null),
+    cohorts.flatMap(({ problem }) => (problem === null ? [] : [{ severity: 'due' }])),
     { cohorts },
     (state) => [
       `parent of ${pluralise(cohorts.length, 'cohort')}: ${state}`,
@@ -37,6 +37,8 @@ export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =
 function formatFleet(overview: Overview & { invited?: string[]; expired?: string[] }, state: string): string[] {
   const { fleet, documents, routers, committee, epoch, clusters, invited = [], expired = [] } = overview;
   const { seats, to_decide: toDecide, to_open: toOpen } = committee;
+  const problems = listFleetProblems(overview);
+  const needsDirectory = problems.some(({ command }) => command !== null) && listFleetRoles(fleet).length === 0;
   return [
     `fleet ${fleet}: ${state}`,
     '',
@@ -52,7 +54,8 @@ function formatFleet(overview: Overview & { invited?: string[]; expired?: string
       `cluster    ${formatCluster(cluster.cluster)}  ${formatRound(cluster)}${formatBudget(cluster)}`,
       ...formatRegressions(cluster.regressions),
     ]),
-    ...formatProblems(listFleetProblems(overview)),
+    ...formatProblems(problems),
+    ...(needsDirectory ? ['', 'Run these commands next to the fleet directory, or set SECAGG_FLEET_DIR.'] : []),
   ];
 }
 

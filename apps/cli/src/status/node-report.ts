@@ -10,22 +10,23 @@ import {
 import { SecaggError } from '@secagg/schema';
 import { isStandaloneStopped } from '../node/node-directory';
 import { type CommandResult, pluralise } from '../output';
-import { listNodeProblems, needsAttention } from '../problems';
+import { listNodeProblems } from '../problems';
 import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
-import { withClient } from '../services';
+import { listSelection, type NodeAddress, readToken, withClient } from '../services';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
-export async function fetchLocalNodeReport(setUp: SetUp, token?: string): Promise<CommandResult> {
+export async function fetchLocalNodeReport(setUp: SetUp, file?: string): Promise<CommandResult> {
   if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
-  return fetchNodeReport(getServiceUrl(setUp), token ?? readOwnToken(setUp));
+  const token = file === undefined ? readOwnToken(setUp) : readToken(file);
+  return fetchNodeReport({ url: getServiceUrl(setUp), token, selection: listSelection(undefined, file) });
 }
 
-export async function fetchNodeReport(url: string, token?: string): Promise<CommandResult> {
+export async function fetchNodeReport({ url, token, selection }: NodeAddress): Promise<CommandResult> {
   const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
   const { id, standalone, scores, results } = status;
-  const problems = listNodeProblems(status);
+  const problems = listNodeProblems(status, selection);
   const { shown, socketPath } = parseServiceUrl(url);
-  return buildReport(!needsAttention(problems), status, (state) => [
+  return buildReport(problems, status, (state) => [
     `node ${id}: ${state}`,
     '',
     ...formatRequests(status.requests),

@@ -1,26 +1,29 @@
 /** The parts that the status reports of all services share. */
 import { type Due, type Overview } from '@secagg/client';
+import { formatAction, getVerdict } from '@secagg/conditions';
 import { CommandResult, ExitWithStatus } from '../output';
-import { formatAction } from '../problems';
+import { withExecutable } from '../problems';
 
 const DEGRADED = 2;
 
-export const buildReport = (
-  isHealthy: boolean,
+/** The output has two states, so a broken service is also `degraded`. */
+export function buildReport(
+  problems: readonly Pick<Due, 'severity'>[],
   json: object,
   formatLines: (state: string) => string[],
-): CommandResult => {
-  const state = isHealthy ? 'well' : 'degraded';
-  return new CommandResult(
-    { state, ...json },
-    formatLines(state).join('\n'),
-    isHealthy ? undefined : new ExitWithStatus(DEGRADED),
-  );
-};
+): CommandResult {
+  const isWell = getVerdict(problems) === 'well';
+  const state = isWell ? 'well' : 'degraded';
+  const failure = isWell ? undefined : new ExitWithStatus(DEGRADED);
+  return new CommandResult({ state, ...json }, formatLines(state).join('\n'), failure);
+}
 
 export const formatProblems = (problems: readonly Due[]): string[] => [
   ...(problems.length > 0 ? ['', 'To do:'] : []),
-  ...problems.flatMap((problem) => [`  ${problem.reason}: ${problem.detail}`, `    -> ${formatAction(problem)}`]),
+  ...problems.flatMap((problem) => [
+    `  ${problem.reason}: ${problem.detail}`,
+    `    -> ${withExecutable(formatAction(problem))}`,
+  ]),
 ];
 
 type Cluster = Overview['clusters'][number];

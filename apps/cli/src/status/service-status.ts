@@ -4,7 +4,7 @@ import { SecaggError } from '@secagg/schema';
 import { findLocalNode } from '../node/local-node';
 import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
 import { type CommandResult, ExitWithStatus, type Output } from '../output';
-import { readToken, withClient, withCoordinator } from '../services';
+import { listSelection, readToken, withClient, withCoordinator } from '../services';
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
 
@@ -19,7 +19,7 @@ const fetchReport = (url: string, file?: string, token?: string): Promise<Comman
     .catch(
       ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.cohorts()).then(reportParent)),
     )
-    .catch(ifNotFound(() => fetchNodeReport(url, token)));
+    .catch(ifNotFound(() => fetchNodeReport({ url, token, selection: listSelection(url, file) })));
 
 const ifNotFound = (next: () => Promise<CommandResult>) => (error: unknown) => {
   if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
@@ -34,7 +34,7 @@ export async function fetchStatus(
   const token = file === undefined ? undefined : readToken(file);
   const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
   const local = hasFleet ? undefined : findLocalNode();
-  const report = local ? fetchLocalNodeReport(local, token) : fetchReport(coordinatorUrl(url), file, token);
+  const report = local ? fetchLocalNodeReport(local, file) : fetchReport(coordinatorUrl(url), file, token);
   const ignoresConfig = url === undefined && hasFleet && Boolean(process.env.SECAGG_CONFIG);
   const result = await report.catch((error: unknown) => {
     // A failure must remain a single line, because scripts parse it.

@@ -1,0 +1,101 @@
+/** Declares what `secagg doctor` can find in a service's setup. Any severity above `note` is a fault. */
+import { defineCondition } from '@secagg/conditions';
+import { settingName } from '@secagg/host';
+
+/** The party that runs the service. */
+export type Owner = 'node_owner' | 'operator';
+
+interface Facts {
+  readonly owner: Owner;
+  readonly detail: string;
+}
+
+const getDetail = ({ detail }: Pick<Facts, 'detail'>): string => detail;
+
+const SETTINGS_FIXES = {
+  invalid: 'correct this setting',
+  missing:
+    'run the command in the directory where you ran secagg join, set SECAGG_CONFIG=FILE, or pass --coordinator or ' +
+    '--litellm',
+  no_program: 'pass the command that starts the service',
+  silent_exit: 'run the command directly to see why',
+};
+
+export const badSettings = defineCondition<Facts & { readonly cause: keyof typeof SETTINGS_FIXES }>({
+  reason: 'settings',
+  summary: 'A setting is missing or invalid.',
+  severity: 'broken',
+  detail: getDetail,
+  remedies: ({ owner, cause }) => [{ actor: owner, text: SETTINGS_FIXES[cause] }],
+});
+
+const defineKeyCondition = (reason: string, summary: string) =>
+  defineCondition<Facts & { readonly hasWrongMode: boolean }>({
+    reason,
+    summary,
+    severity: 'broken',
+    detail: getDetail,
+    remedies: ({ owner, hasWrongMode }) => [
+      {
+        actor: owner,
+        text: hasWrongMode
+          ? 'change the file mode as shown above'
+          : 'replace the file, or correct the path in the setting',
+      },
+    ],
+  });
+
+export const badIdentityKey = defineKeyCondition('identity_key', 'The identity key is unusable.');
+export const badAuthorityKey = defineKeyCondition('authority_key', "The authority's key is unusable.");
+
+export const dataDirectoryReadOnly = defineCondition<{ readonly owner: Owner; readonly path: string }>({
+  reason: 'data_folder',
+  summary: 'The data directory is not writable.',
+  severity: 'broken',
+  detail: ({ path }) => `${path} is not writable by this user`,
+  remedies: ({ owner }) => [
+    { actor: owner, text: `make the service's user its owner (chown), or set ${settingName('dataDir')}` },
+  ],
+});
+
+export const portTaken = defineCondition<Facts & { readonly setting: 'port' | 'socketPath' }>({
+  reason: 'port_taken',
+  summary: 'The port or socket is unavailable.',
+  severity: 'broken',
+  detail: getDetail,
+  remedies: ({ owner, setting }) => [{ actor: owner, text: `stop that process, or change ${settingName(setting)}` }],
+});
+
+export const clockOff = defineCondition<Facts>({
+  reason: 'clock_off',
+  summary: "The clock differs from the coordinator's.",
+  severity: 'broken',
+  detail: getDetail,
+  remedies: ({ owner }) => [
+    { actor: owner, text: "synchronise this machine's clock with NTP" },
+    { actor: 'operator', text: "synchronise the coordinator's clock if this one is correct" },
+  ],
+});
+
+export const noSpareRouter = defineCondition<{ readonly needed: number }>({
+  reason: 'no_spare_router',
+  summary: 'A cluster has exactly its minimum of routers.',
+  severity: 'note',
+  detail: ({ needed }) => `a round needs all ${needed} routers of the cluster, so it aborts if one node is down`,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text: 'add a router, or lower both --min-participants in the policy and minParticipantsPerGroup in the plan',
+    },
+  ],
+});
+
+export const scheduleDoesNotFit = defineCondition<Pick<Facts, 'detail'>>({
+  reason: 'schedule',
+  summary: 'The budget does not cover the schedule.',
+  severity: 'broken',
+  detail: getDetail,
+  remedies: () => [
+    { actor: 'operator', text: 'choose a schedule that fits the budget', command: ['privacy', 'plan', '--help'] },
+  ],
+});
