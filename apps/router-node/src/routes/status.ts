@@ -11,7 +11,7 @@ import { type StoreStatus } from '../worker/observations/messages';
 import { type Readiness } from '../monitoring/readiness';
 import { predictLateStart } from '../monitoring/late-start';
 import { summariseRequests } from '../monitoring/request-summary';
-import { describeResults } from '../rounds/result-schedule';
+import { describeResults, readScheduleFacts } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
@@ -114,7 +114,10 @@ async function describeRequests(router: Router, status: Status): Promise<Status[
   const isSampled = round
     ? round.privacy.sampling_ppm !== undefined
     : state !== undefined && allowsSampledRounds(state.view);
-  const forecast = await router.observations.forecast(status.periods && Date.parse(status.periods.mark));
+  const forecast = await router.observations.forecast({
+    markMs: status.periods && Date.parse(status.periods.mark),
+    announcedMs: readScheduleFacts(router).verifiedAtMs,
+  });
   const isNew = state !== undefined && last === undefined;
   const hasJoinedLate =
     isNew &&

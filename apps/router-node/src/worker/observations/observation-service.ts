@@ -327,9 +327,9 @@ export class ObservationService {
     });
   }
 
-  /** @param markMs the earliest start that the node accepts, if the cluster has periods */
-  forecast(markMs?: number): Promise<Forecast> {
-    return this.once('other', () => this.requests.describe(markMs, this.verified.rounds.at(0)));
+  /** Takes the times that {@link RequestForecast.describe} explains. */
+  forecast({ markMs, announcedMs }: { readonly markMs?: number; readonly announcedMs?: number }): Promise<Forecast> {
+    return this.once('other', () => this.requests.describe(markMs, this.verified.rounds.at(0), announcedMs));
   }
 
   check(): Promise<void> {

@@ -46,10 +46,12 @@ export class RequestForecast {
   /**
    * @param markMs the earliest start that the node accepts, if the cluster has periods
    * @param latest the fleet's latest published round
+   * @param announcedMs when that round was announced, if the node has stored this
    */
-  describe(markMs: number | undefined, latest: KnownRound | undefined): Forecast {
-    const publishedMs = latest?.timeMs;
-    const { buckets, reservoir } = this.tables;
+  describe(markMs: number | undefined, latest: KnownRound | undefined, announcedMs?: number): Forecast {
+    const { buckets, reservoir, periods } = this.tables;
+    // The next period starts at the announcement, but `timeMs` is the deadline.
+    const publishedMs = latest?.isOurs ? periods.publishedMs : (announcedMs ?? latest?.timeMs);
     const startMs = markMs === undefined ? undefined : Math.max(markMs, publishedMs ?? 0);
     const omitted = { ...this.countDiscarded(), unsampled: reservoir.omitted };
     for (const [reason, before] of Object.entries(this.baseline)) omitted[reason as keyof Discarded] -= before;

@@ -1,0 +1,57 @@
+import { type ObservationRow } from '@secagg/gateway-formats/rows';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { useTestFolder } from '../../../test/support/test-directory';
+import { openObservationTables } from '../../store/observations/observation-tables';
+import { Intake } from './intake';
+
+const NOW_MS = 1_800_000_000_000;
+const LIMITS = { maxObservations: 10, maxUnlistedObservations: 3 };
+const directory = useTestFolder();
+
+const createRow = (model: string, change: Partial<ObservationRow> = {}): ObservationRow => ({
+  kind: 'observation',
+  observation: { model, task: 'general', success: true, latency_s: 1 },
+  ...change,
+});
+
+it('counts nothing for a transaction that is rolled back', async () => {
+  const tables = openObservationTables({ dataDir: directory(), hash: (name) => name });
+  const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
+  tables.periods.setTerms({ minMs: 60_000, layout });
+  tables.reservoir.setSignedPairs(layout.pairs, LIMITS);
+  const intake = new Intake(tables, LIMITS, () => NOW_MS);
+  const rows = [
+    createRow('m', { endedAtMs: 0 }),
+    createRow('m', { unknownReasons: ['odd'], unknownErrorType: 'OddError' }),
+    createRow('m:latest'),
+    ...Array.from({ length: 50 }, () => createRow('unlisted')),
+  ];
+  const listCounts = (): unknown[] => [
+    { ...intake.rows.counts },
+    intake.rows.unknownNames.counts,
+    intake.rows.misnamed.check(NOW_MS),
+    tables.reservoir.unlistedDiscarded,
+    tables.periods.expiredSinceStart,
+  ];
+  const commit = (): Promise<unknown> => {
+    const accepted = intake.acceptRows(rows);
+    intake.flush();
+    return accepted;
+  };
+  try {
+    const before = listCounts();
+    jest.spyOn(tables, 'durably').mockImplementationOnce((_, work) =>
+      tables.transaction(() => {
+        work();
+        throw new Error('disk I/O error');
+      }),
+    );
+    await expect(commit()).rejects.toThrow('disk I/O error');
+    expect(listCounts()).toEqual(before);
+    // The same rows change every count if the commit succeeds.
+    await commit();
+    listCounts().forEach((count, index) => expect(count).not.toEqual(before[index]));
+  } finally {
+    tables.close();
+  }
+});
