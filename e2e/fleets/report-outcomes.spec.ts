@@ -6,7 +6,7 @@ import { Fleet } from '../support/fleet';
 
 const NODE = 'router-0';
 const PAIR_LIMIT = 60;
-const PERIOD_S = 3600;
+const HOUR_MS = 3_600_000;
 const TOKEN = 't'.repeat(64);
 const fleet = new Fleet();
 
@@ -26,7 +26,7 @@ interface Route {
 let ids = 0;
 const createId = (): string => `id-${(ids += 1)}`;
 const chooseModel = (kind: Kind): string => (kind === 'unlisted' ? 'private' : 'm');
-const chooseEnd = (kind: Kind): number => Date.now() - (kind === 'stale' ? 2000 * PERIOD_S : 0);
+const chooseEnd = (kind: Kind): number => Date.now() - (kind === 'stale' ? HOUR_MS : 0);
 
 const observations: Route = {
   path: '/v1/observations',
@@ -85,7 +85,7 @@ async function post(path: string, body: string, headers: Record<string, string> 
 const encode = ({ wrap }: Route, reports: readonly object[]): string => JSON.stringify(wrap ? wrap(reports) : reports);
 
 beforeAll(async () => {
-  await fleet.initialise({ options: `--models m --requests-per-pair ${PAIR_LIMIT} --every-s ${PERIOD_S}` });
+  await fleet.initialise({ options: `--models m --requests-per-pair ${PAIR_LIMIT}` });
   await fleet.startCoordinator();
   await fleet.enrol();
   // The fleet's clients read the token from each node's directory.
