@@ -19,7 +19,8 @@ interface Part {
 }
 
 interface Answer {
-  readonly parts: readonly Part[];
+  /** Most callers need only the finish reasons, and the parts take much longer to read. */
+  readonly readParts: () => readonly Part[];
   /** A gateway may report both its own reason and the provider's. */
   readonly finishReasons: readonly unknown[];
 }
@@ -54,9 +55,9 @@ export const isUnfinished = (status: unknown): boolean => status === 'queued' ||
  * @throws SecaggError `too_large` if JSON in the response is nested too deeply
  */
 export function isUseless(response: unknown, expected: RequestExpectations): boolean {
-  const isUselessAnswer = ({ finishReasons, parts }: Answer): boolean => {
+  const isUselessAnswer = ({ finishReasons, readParts }: Answer): boolean => {
     const verdict = judgeFinishReasons(finishReasons);
-    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(parts, expected));
+    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), expected));
   };
   return parseAnswers(response)?.every(isUselessAnswer) ?? false;
 }
@@ -91,9 +92,11 @@ function parseAnswers(response: unknown): Answer[] | undefined {
   // An empty list is inconclusive, because the logger may have omitted the answers.
   if (Array.isArray(answers)) return answers.length === 0 ? undefined : answers.map(parseAnswer);
   // The steps of a Gemini interaction are absent from the log of a stream, so only its status is judged.
-  if (asObject(response)?.object === 'interaction') return [{ parts: [{}], finishReasons: [status] }];
+  if (asObject(response)?.object === 'interaction') return [{ readParts: () => [{}], finishReasons: [status] }];
   const parts = [output, content].find(Array.isArray) as unknown[] | undefined;
-  return parts && [{ parts: parts.flatMap(parseParts), finishReasons: [stop, status, asObject(details)?.reason] }];
+  return (
+    parts && [{ readParts: () => parts.flatMap(parseParts), finishReasons: [stop, status, asObject(details)?.reason] }]
+  );
 }
 
 /** Parses a chat completion choice, or a message in OpenTelemetry's conventions. */
@@ -105,7 +108,7 @@ function parseAnswer(value: unknown): Answer {
   const native = choice.native_finish_reason ?? asObject(choice.provider_specific_fields)?.native_finish_reason;
   return {
     finishReasons: [choice.finish_reason, native],
-    parts: [
+    readParts: () => [
       ...[content, refusal].flatMap((text) =>
         typeof text === 'string' ? [{ text }] : asList(text).flatMap(parseParts),
       ),

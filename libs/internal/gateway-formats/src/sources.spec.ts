@@ -61,6 +61,11 @@ describe('a span', () => {
     ['an output limit in parse, without a type', 'success', {}, { status: limitMessage }],
     ['an output limit that the caller did not set', 'failure', { ...limitError, [PARAMETERS]: '{}' }],
     ['a content filter in parse', 'success', { 'error.type': 'openai.ContentFilterFinishReasonError' }],
+    [
+      "Langfuse's timeout with a type, but no message",
+      'failure',
+      { [SCOPE]: 'langfuse-sdk', 'langfuse.observation.status_message': '', 'error.type': 'TimeoutError' },
+    ],
     ["Semantic Kernel's chat", 'success', { [OPERATION]: 'chat.completions' }],
     ["a phase of OpenRouter's call", 'no_model_call', { [SCOPE]: 'openrouter', ...NO_MODEL }],
     ["botocore's empty answer", 'failure', { ...BOTOCORE, [REASONS]: 'end_turn', [OUTPUT]: undefined }],

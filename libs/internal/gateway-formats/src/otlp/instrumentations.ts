@@ -25,7 +25,7 @@ export interface Instrumentation {
   /** Returns true for a span that looks like a model call, but is not one. */
   readonly isAuxiliary?: (span: JsonObject, attributes: Attributes) => boolean;
   /** Returns true if the span's error is the caller's cancellation, although it is not named so. */
-  readonly isCancelled?: (attributes: Attributes) => boolean;
+  readonly isCancelled?: (span: JsonObject, attributes: Attributes) => boolean;
   /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */
   readonly isStopped?: (call: CallSpan) => boolean;
   /** Returns true if such a call was not stopped, but accepted for the background. */
@@ -161,7 +161,8 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   Langfuse: {
     scopes: ['langfuse-sdk'],
     // It records only an error's message, which is empty for Python's `CancelledError` and `GeneratorExit`.
-    isCancelled: (attributes) => attributes.get('langfuse.observation.status_message') === '',
+    isCancelled: (span, attributes) =>
+      attributes.get('langfuse.observation.status_message') === '' && readErrorType(span, attributes) === undefined,
     mayHaveResponded: (attributes) => attributes.has('langfuse.observation.completion_start_time'),
   },
   'Spring AI': {

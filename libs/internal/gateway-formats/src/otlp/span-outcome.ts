@@ -34,7 +34,7 @@ export function judgeSpan(
   if (isCacheHit(attributes)) return { skip: 'cache_hit' };
   const rules = findSpanRules(attributes);
   if (!hasError(span, attributes)) return judgeResponse({ span, attributes, usage }, rules, settings);
-  if (rules.isCancelled?.(attributes)) return { skip: 'client_gone' };
+  if (rules.isCancelled?.(span, attributes)) return { skip: 'client_gone' };
   return judgeError(readFailure(span, attributes), attributes, settings);
 }
 
