@@ -21,7 +21,7 @@ import {
 } from './owners/pair-minimum';
 import { checkFleetTerms, reviewPairTerms } from './owners/review';
 import { checkPlanFits, findLocalPlan, readConfiguredBounds } from './signed-terms/configured-terms';
-import { describeLayout, describePeriods, warnAboutNewTerms } from './signed-terms/describe';
+import { describeLayout, describePeriods, warnAboutNewTerms, warnAboutReleases } from './signed-terms/describe';
 import { applySignedTerms, type SignedTermOptions, hasOptions } from './signed-terms/options';
 import { applyMinimums, listCountedRouters } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
@@ -69,6 +69,7 @@ export function applyPolicyOptions(
   const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
   const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
   if (changed) warnings.push(...warnAboutNewTerms(earlier, changed));
+  if (before && !before.readers && options.readers === 'members') warnings.push(warnAboutReleases('before 0.7.0'));
   // The threshold applies to every cluster, but `describePolicy` reviews only the selected one.
   if (threshold !== undefined)
     for (const other of next.terms.clusters.filter(({ cluster }) => cluster !== next.cluster?.hash))

@@ -255,7 +255,8 @@ export function policyWarnings(policy: PolicyTerms, cluster: ClusterHash | undef
         "user sends; each owner must set their node's budgetProtects (SECAGG_BUDGET_PROTECTS) to event, or the node " +
         'can exhaust its budget and skip rounds for a whole window',
     terms.verified_inputs &&
-      'parties whose release does not support verified inputs reject this policy; upgrade them before you publish it',
+      'parties whose release does not support verified inputs reject this policy, including the maintainer; ' +
+        'upgrade them before you publish it',
     scoreLimit >= LOOSE_SCORE_LIMIT &&
       `a malicious router can still invent ${scoreLimit} quality scores per round; to protect routing, pass ` +
         '--verified-inputs <requests>,<scored> with about twice the scores of a typical gateway',

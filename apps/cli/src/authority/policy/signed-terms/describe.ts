@@ -45,18 +45,21 @@ export const EPSILON_IS_A_LIMIT =
   "--epsilon only raises the policy's limit; to spend more in each round, set privacy.epsilon in the coordinator's " +
   'plan with secagg cluster apply';
 
+/** No command can check the maintainer's version, and rounds continue for days after it has stopped renewing. */
+export const warnAboutReleases = (releases: string): string =>
+  `nodes, committee members, maintainers, auditors and parents ${releases} reject this policy; upgrade the ` +
+  'maintainer too, because rounds stop when its last freshness statement expires';
+
 /** States what the other parties must do after a cluster's terms change. */
 export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: ClusterPolicy): string[] {
   const warnings: string[] = [];
   if (after.layout?.pairs && !before?.layout?.pairs)
     warnings.push(
-      'nodes, committee members, auditors and parents whose release has no --owners reject this policy',
+      warnAboutReleases('whose release has no --owners'),
       `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
     );
-  else if (after.layout && !before?.layout)
-    warnings.push('nodes, committee members, auditors and parents before 0.6.0 reject this policy');
-  if (after.layout?.version && !before?.layout?.version)
-    warnings.push('nodes, committee members, auditors and parents before 0.8.0 reject this policy');
+  else if (after.layout && !before?.layout) warnings.push(warnAboutReleases('before 0.6.0'));
+  if (after.layout?.version && !before?.layout?.version) warnings.push(warnAboutReleases('before 0.8.0'));
   if (before && hasSpeed(after) && !hasSpeed(before))
     warnings.push(
       'speed is derived from the lengths of answers, which nodes did not share before; each node notifies its owner',
