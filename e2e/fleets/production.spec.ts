@@ -185,7 +185,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       const [problem] = (await expectStatus(SURVIVORS, ['members_silent'], DEAD)).due;
       expect(problem).toMatchObject({ severity: 'broken', detail: expect.stringContaining(DEAD.join(', ')) });
       const remedy = /members_silent.*\n.*\(secagg (.+)\)/.exec((await fleet.run('status')).out)?.[1];
-      await fleet.succeed(String(remedy).replace('<names>', SURVIVORS.slice(0, 4).join()));
+      await fleet.succeed(String(remedy).replace('NAMES', SURVIVORS.slice(0, 4).join()));
       // A round needs all seven survivors, so the replaced node must have some budget left.
       await expectResult(SURVIVORS, MODELS);
       await expectStatus(SURVIVORS, [], DEAD);

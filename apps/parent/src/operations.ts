@@ -33,6 +33,7 @@ import {
 } from '@secagg/schema';
 import { hasVersion2Fields, LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Cohort } from './cohort';
+import { cohortLeftOut, storeUnwritable, toNotReady } from './conditions';
 import { type ParentStore } from './store';
 
 /** @param logins The readers, if the parent requires a token. */
@@ -132,21 +133,16 @@ export const listProblems = (store: ParentStore, cohorts: readonly Cohort[]): No
 
 /** Lists the cohorts that have problems. Totals are still produced without them. */
 const notReady = (cohorts: readonly Cohort[]): NotReady[] =>
-  cohorts
-    .filter(({ problem }) => problem !== undefined)
-    .map(({ config: { fleet }, problem }) => ({
-      reason: 'cohort_left_out',
-      detail: `${fleet}: ${problem}`,
-      action: "check the cohort's coordinator and its entry under `cohorts`",
-    }));
+  cohorts.flatMap(({ config: { fleet }, problem }) =>
+    problem === undefined ? [] : toNotReady(cohortLeftOut({ fleet, cause: problem })),
+  );
 
 function storeProblems(store: ParentStore): NotReady[] {
   try {
     store.check();
     return [];
   } catch (error) {
-    const detail = error instanceof Error ? error.message : 'unknown error';
-    return [{ reason: 'store_unwritable', detail, action: 'check the disk and the permissions of dataDir' }];
+    return [toNotReady(storeUnwritable({ cause: error instanceof Error ? error.message : 'unknown error' }))];
   }
 }
 

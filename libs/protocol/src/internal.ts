@@ -39,7 +39,13 @@ export {
 } from './core/round/sampling';
 export { applySignedLayout } from './core/round/signed-layout';
 export { findScheduleProblem } from './core/round/schedule-advice';
-export { countRouters, describeMissingPeriods, getPeriodMinimum, listRouters } from './core/round/periods';
+export {
+  countRouters,
+  describeMissingPeriods,
+  findPeriodsConflict,
+  getPeriodMinimum,
+  listRouters,
+} from './core/round/periods';
 export { checkMark, findMark } from './core/router/mark';
 export { type AssumedCharge, boundPredecessor, getLatestChargeDate, limitsSpending } from './core/router/predecessor';
 export { screenResult } from './local/withheld-advice';

@@ -2,14 +2,18 @@
  * Decides whether the fleet can produce its next result on time. Every problem with the severity `broken` comes from
  * here, so `secagg status`, the dashboard and the paging alert agree. Nothing here reads the store.
  */
-import { type Due, type Overview } from '@secagg/client';
+import { type Overview } from '@secagg/client';
+import { type Condition, getVerdict } from '@secagg/conditions';
 import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
 import { countRouters } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
+import { formatTime } from '../conditions/format';
+import { inCluster } from '../conditions/render';
+import { checkAdvancingMarks } from '../rounds/advancing-marks';
 import { budgetReport } from '../rounds/budget';
-import { type NextFacts, obstacles } from '../rounds/next-round';
+import { explainWait, listObstacles, type NextFacts } from '../rounds/obstacles';
 import { checkOverdue } from '../rounds/overdue';
 import { checkParticipantLimit } from '../rounds/participant-limit';
 import { hasPeriods, listExpectedRouters, withPeriodMinimum } from '../rounds/periods';
@@ -17,26 +21,28 @@ import { listScheduleProblems } from '../rounds/plan-problems';
 import { checkClosedPairs } from '../rounds/quiet-schedule';
 import { type RouteParts } from '../routes/route';
 import { type Attendance, checkAttendance } from './attendance';
-import { formatTime, toDue } from './due';
-import { listFleetActions } from './fleet-actions';
+import { checkFleet } from './fleet-actions';
 import { eligibleRouters } from './routers';
 
-type Sources = Pick<RouteParts, 'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'triggers' | 'waiting'>;
+type Sources = Pick<
+  RouteParts,
+  'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'routerActivity' | 'triggers' | 'waiting'
+>;
 
 export interface ClusterHealth extends NextFacts {
   readonly policy: ClusterPolicy;
-  readonly due: readonly Due[];
+  readonly conditions: readonly Condition[];
   /** True if the next result cannot be produced or is overdue. */
   readonly isBlocked: boolean;
 }
 
 interface Health extends Pick<Overview, 'committee' | 'epoch'> {
-  /** The problems of the whole fleet. */
-  readonly due: readonly Due[];
+  /** The conditions of the whole fleet. */
+  readonly conditions: readonly Condition[];
   readonly clusters: readonly ClusterHealth[];
 }
 
-const isBroken = ({ severity }: Partial<Due>): boolean => severity === 'broken';
+const isBroken = (conditions: readonly Condition[]): boolean => getVerdict(conditions) === 'broken';
 
 /** @param withParties Whether the caller may see which parties are present and which are missing. */
 export function assessHealth(state: CoordinatorState, sources: Sources, withParties: boolean, nowMs: number): Health {
@@ -45,23 +51,25 @@ export function assessHealth(state: CoordinatorState, sources: Sources, withPart
   const committee = { seats: size, to_decide: quorum(size, threshold), to_open: threshold };
   const epoch = describeCommittee(state, sources, nowMs);
   const facts = {
-    notReady: sources.readiness.problems(),
     approvals: waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id),
     absentCandidates: candidates.filter((id) => !sources.memberLiveness.get(id, nowMs).isAnswering),
     freshness: freshnessOf(state, nowMs),
   };
-  const due = listFleetActions({ ...facts, view, epoch, committee, nowMs }, withParties);
+  const conditions = [
+    ...sources.readiness.listConditions(),
+    ...checkFleet({ ...facts, view, epoch, committee, nowMs }, withParties),
+  ];
   const clusters = view.policy.clusters.map((policy) => {
-    const isBlockedByFleet = due.some(
-      (problem) => isBroken(problem) && affectsCluster(state, sources, problem, policy),
+    const isBlockedByFleet = isBroken(
+      conditions.filter(({ reason }) => affectsCluster(state, sources, reason, policy)),
     );
     return assessCluster(state, sources, policy, { withParties, isBlockedByFleet, nowMs });
   });
-  return { committee, epoch, due, clusters };
+  return { committee, epoch, conditions, clusters };
 }
 
 /** Some readiness problems concern only certain clusters, and the others continue to run rounds. */
-function affectsCluster({ view }: CoordinatorState, sources: Sources, { reason }: Due, policy: ClusterPolicy): boolean {
+function affectsCluster({ view }: CoordinatorState, sources: Sources, reason: string, policy: ClusterPolicy): boolean {
   switch (reason) {
     case 'plan_conflict':
       return Boolean(sources.readiness.getPlanProblems(view).get(policy.cluster)?.length);
@@ -86,34 +94,35 @@ function assessCluster(
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
   const next = sources.triggers.next(cluster);
   const { announced, ended } = pastRounds(state, cluster);
+  const budget = planned && budgetReport(state, planned, [], nowMs);
+  const isInProgress = announced > ended;
   const facts: NextFacts = {
     cluster,
     isPlanned: planned !== undefined,
-    isInProgress: announced > ended,
-    budget: planned && budgetReport(state, planned, [], nowMs),
+    canStart:
+      plan !== undefined && !isInProgress && !budget?.refusal && nowMs >= sources.triggers.findManualStart(plan),
+    budget,
     scheduleProblems: planned ? listScheduleProblems(state, planned) : [],
     next,
     waiting: withParties ? sources.waiting.countWaiting(cluster) : null,
     needed: plan ? plan.minParticipantsPerGroup * plan.groups : policy.min_participants_per_group,
   };
-  const found = obstacles(facts);
+  const found = listObstacles(facts);
   if (planned && next && next.finishedAfter === undefined) {
     const attendance = countAttendance(state, sources, planned, facts.needed, nowMs);
-    if (facts.budget?.refusal?.code !== 'policy') found.unshift(...checkAttendance(attendance, withParties));
+    if (budget?.refusal?.code !== 'policy') found.unshift(...checkAttendance(attendance, withParties));
     // If several clusters admit every router, only the polls show which routers belong to this one.
     const routers = Math.max(countRouters(state.view, policy), attendance.connected);
     found.push(...checkParticipantLimit(state.view, planned.plan, routers), ...checkClosedPairs(state, planned));
+    found.push(...checkAdvancingMarks(state, planned.plan, sources.routerActivity, withParties, nowMs));
     // A known cause has a better remedy than its symptom.
-    if (!isBlockedByFleet && !found.some(isBroken)) found.unshift(...checkOverdue(state, planned, next, nowMs));
+    if (!isBlockedByFleet && !isBroken(found))
+      found.unshift(...checkOverdue(state, planned, next, facts.canStart, nowMs));
   }
-  const isBlocked = isBlockedByFleet || found.some(isBroken);
-  // Omit the advice to start a round, which would fail or repeat the remedy.
-  const superseded = isBlocked ? ['ready_for_round', next?.deferral?.reason] : [];
-  if (found.some(({ reason }) => reason === 'pairs_closed')) superseded.push('all_withheld');
-  const due = found
-    .filter((problem) => isBroken(problem) || !superseded.includes(problem.reason))
-    .map((problem) => toDue({ ...problem, cluster }));
-  return { ...facts, policy, due, isBlocked };
+  const isBlocked = isBlockedByFleet || isBroken(found);
+  // A blocked cluster waits for its remedy, and not for its schedule.
+  if (!isBlocked) found.push(...explainWait(facts));
+  return { ...facts, policy, conditions: inCluster(cluster, found), isBlocked };
 }
 
 function countAttendance(

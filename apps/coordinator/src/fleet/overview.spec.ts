@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { type ListedRound } from '@secagg/client';
 import { LocalFleet } from '@secagg/protocol';
-import { type NextFacts, obstacles } from '../rounds/next-round';
-import { type FleetFacts, listFleetActions } from './fleet-actions';
-import { type ClusterFacts, listClusterActions } from './overview';
+import { listDue } from '../conditions/render';
+import { lowTraffic } from '../conditions/schedule-conditions';
+import { explainWait, listObstacles, type NextFacts } from '../rounds/obstacles';
+import { type ClusterFacts, listClusterFindings } from './cluster-findings';
+import { checkFleet, type FleetFacts } from './fleet-actions';
 
 const DAY_MS = 86_400_000;
 const nowMs = Date.UTC(2026, 0, 1);
@@ -11,7 +13,6 @@ const { view } = new LocalFleet({ routers: 4, committee: { size: 4, threshold: 2
 
 const member = (party: string, answers: boolean | null) => ({ party, last_seen: null, answers });
 const fleet = (changes: Partial<FleetFacts> = {}): FleetFacts => ({
-  notReady: [],
   view,
   epoch: { epoch: 1, not_after: '', members: ['a', 'b', 'c', 'd'].map((id) => member(id, true)) },
   committee: { seats: 4, to_decide: 3, to_open: 2 },
@@ -25,6 +26,7 @@ const createEpoch = (...answers: (boolean | null)[]): FleetFacts['epoch'] => ({
   not_after: '',
   members: answers.map((each, i) => member('abcd'[i], each)),
 });
+const listFleetActions = (facts: FleetFacts, withNames: boolean) => listDue(checkFleet(facts, withNames));
 const found = (changes: Partial<FleetFacts>) =>
   listFleetActions(fleet(changes), true).map(({ reason, severity }) => [reason, severity]);
 
@@ -42,7 +44,7 @@ it('distinguishes a degraded committee from a broken one', () => {
 it('shows how to replace dead candidates, also after their epoch expires', () => {
   for (const epoch of [createEpoch(true, true, false, false), null])
     expect(listFleetActions(fleet({ epoch }), true)).toMatchObject([
-      { command: 'secagg fleet policy --candidates <names>' },
+      { command: 'secagg fleet policy --candidates NAMES' },
     ]);
 });
 
@@ -62,7 +64,12 @@ describe.each([7 * DAY_MS, 3_600_000])('with a freshness statement that lasts %i
 
   it('warns from four sevenths of its lifetime until rounds stop', () => {
     const warning = [['freshness_ends', 'due']];
-    expect([0, 3.9, 4.1, 7.5, 8.1].map(findAtAge)).toEqual([[], [], warning, warning, []]);
+    expect([4.1, 7.5, 8.1].map(findAtAge)).toEqual([warning, warning, []]);
+  });
+
+  it('notes missing renewals from two sevenths of its lifetime', () => {
+    const note = [['renewals_missing', 'note']];
+    expect([0, 1.9, 2.1, 3.9].map(findAtAge)).toEqual([[], [], note, note]);
   });
 });
 
@@ -88,7 +95,7 @@ it('lists the documents and certificates that are due for renewal', () => {
 
 function cluster(changes: Partial<ClusterFacts & NextFacts> = {}): string[] {
   const facts = {
-    isInProgress: false,
+    canStart: true,
     cluster: 'c0ffee',
     isPlanned: true,
     rounds: [],
@@ -99,7 +106,9 @@ function cluster(changes: Partial<ClusterFacts & NextFacts> = {}): string[] {
     needed: 3,
     ...changes,
   };
-  return [...listClusterActions(facts), ...obstacles(facts)].map(({ reason }) => reason);
+  return listDue([...listClusterFindings(facts), ...listObstacles(facts), ...explainWait(facts)]).map(
+    ({ reason }) => reason,
+  );
 }
 const round = (changes: Partial<ListedRound>): ListedRound => ({
   round: 1,
@@ -113,8 +122,10 @@ const round = (changes: Partial<ListedRound>): ListedRound => ({
 });
 
 describe('after a round without a result', () => {
-  const list = (facts: Partial<ClusterFacts>) =>
-    listClusterActions({ cluster: 'c', rounds: [round({})], budget: undefined, suspects: [], ...facts });
+  const find = (facts: Partial<ClusterFacts>) =>
+    listClusterFindings({ cluster: 'c', rounds: [round({})], budget: undefined, suspects: [], ...facts });
+  const list = (facts: Partial<ClusterFacts>) => listDue(find(facts));
+  const empty = round({ phase: 'published', result: { keys: 0 } as ListedRound['result'] });
   const absent = { round: 1, count: 3, ids: ['lima', 'osaka'] };
 
   it.each([[[]], [['limits.round_cost']]])('names the absent routers if nodes report the limits %j', (limits) =>
@@ -134,16 +145,15 @@ describe('after a round without a result', () => {
     expect(list({ absent: { ...absent, round: 2 } })[0].detail).not.toContain('lima'));
 
   it.each([
-    [true, 'note'],
-    [false, 'due'],
-  ])('rates an empty round by whether it was manual (%s)', (isManual, severity) => {
-    const rounds = [round({ phase: 'published', advice: { reason: 'all_withheld', detail: '', action: '' } })];
-    expect(list({ rounds, isManual })).toMatchObject([{ severity }]);
+    ['manual', 'note'],
+    [undefined, 'due'],
+  ] as const)('rates an empty round by its excuse (%s)', (excuse, severity) => {
+    expect(list({ rounds: [empty], excuse })).toMatchObject([{ severity }]);
   });
 
   it('leaves the advice about closed pairs to the schedule', () => {
-    const rounds = [round({ phase: 'published', advice: { reason: 'all_withheld', detail: '', action: '' } })];
-    expect(list({ rounds, isQuiet: true })).toEqual([]);
+    const quiet = lowTraffic({ cluster: 'c', canStart: true, cause: '' });
+    expect(listDue([...find({ rounds: [empty] }), quiet])).toMatchObject([{ reason: 'low_traffic' }]);
   });
 });
 
@@ -180,8 +190,8 @@ it('explains why no round is starting', () => {
   expect(cluster({ next: undefined })).toEqual(['ready_for_round']);
   expect(cluster({ next: undefined, waiting: 2 })).toEqual([]);
   expect(cluster({ next: undefined, waiting: null })).toEqual([]);
-  expect(cluster({ isPlanned: false })).toEqual(['not_planned']);
-  // Do not suggest starting a round that the budget would reject.
+  expect(cluster({ isPlanned: false, canStart: false })).toEqual(['not_planned']);
+  expect(cluster({ next: undefined, canStart: false })).toEqual([]);
   const budget = { refusal: { code: 'budget_exhausted', available_at: null }, warnings: [] } as never;
-  for (const waiting of [2, 4]) expect(cluster({ next: undefined, waiting, budget })).toEqual(['budget_exhausted']);
+  expect(cluster({ next: undefined, canStart: false, budget })).toEqual(['budget_exhausted']);
 });

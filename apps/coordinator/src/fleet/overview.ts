@@ -1,18 +1,21 @@
 /** Builds the overview of the fleet that the dashboard and `secagg status` display. */
-import { type ClusterBudget, type Due, type ListedRound, type Overview } from '@secagg/client';
+import { type ClusterBudget, type Overview } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { type CoordinatorState, documentsReport, pastRounds } from '@secagg/protocol';
-import { describeMissingPeriods, listAbsent } from '@secagg/protocol/internal';
-import { LAYOUT_V2_ROUND_VERSION, MIN_ROUTERS_WITHOUT_SAMPLING, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
+import { listAbsent } from '@secagg/protocol/internal';
+import { LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION } from '@secagg/schema/internal';
+import { type TriggeredCluster } from '../cluster-config';
+import { formatTime } from '../conditions/format';
+import { inCluster, listDue } from '../conditions/render';
+import { type Excuse } from '../conditions/round-conditions';
 import { describeRegressions } from '../regressions/regression-overview';
 import { type RuntimeState } from '../runtime-state';
-import { type Found, type NextFacts } from '../rounds/next-round';
 import { withPeriodMinimum } from '../rounds/periods';
-import { roundAdvice } from '../rounds/results';
 import { isTooSmallForRouting } from '../rounds/sampling';
 import { type RouteParts } from '../routes/route';
+import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { listNodes } from './contacts';
-import { formatNames, formatTime, toDue } from './due';
-import { withFirstSteps } from './first-steps';
+import { checkFirstSteps } from './first-steps';
 import { assessHealth, type ClusterHealth } from './health';
 import { listInvalidSenders } from './invalid-inputs';
 import { eligibleRouters, listRosterRouters } from './routers';
@@ -20,8 +23,6 @@ import { quarantineRounds, suspicionReport } from './scores';
 
 /** Two rounds cover both the latest round and the last finished round. */
 const RECENT_ROUNDS = 2;
-
-const SEVERITIES: readonly Due['severity'][] = ['broken', 'due', 'note'];
 
 const supportsSignedLayouts = (version = ''): boolean => version.localeCompare('0.6.0', 'en', { numeric: true }) >= 0;
 
@@ -42,9 +43,8 @@ export async function buildOverview(
     health.clusters.map((cluster) => describeCluster(state, sources, cluster, withParties, nowMs)),
   );
   const routers = listRosterRouters(view).length;
-  const due = [...health.due, ...clusters.flatMap((cluster) => cluster.due)].sort(
-    (a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity),
-  );
+  const needed = Math.max(1, ...health.clusters.map((cluster) => cluster.needed));
+  const conditions = [...health.conditions, ...clusters.flatMap((cluster) => cluster.conditions)];
   const contacts = listNodes(view).map((party) => {
     const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
     return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null };
@@ -53,7 +53,7 @@ export async function buildOverview(
     id: context.identity.id,
     fleet: view.fleet,
     now: iso(nowMs),
-    due: withFirstSteps(state, Math.max(1, ...health.clusters.map(({ needed }) => needed)), due),
+    due: listDue([...checkFirstSteps(state, needed, conditions), ...conditions]),
     documents: {
       ...documentsReport(state, nowMs),
       ends: iso(Math.min(view.policy.not_after_ms, view.roster.not_after_ms)),
@@ -101,17 +101,21 @@ function findFailingRound({ rounds }: CoordinatorState, cluster: string): Cluste
   return undefined;
 }
 
+function findExcuse(planned: TriggeredCluster | undefined): Excuse | undefined {
+  if (planned?.trigger.kind === 'manual') return 'manual';
+  return planned?.plan.watch ? 'watching' : undefined;
+}
+
 async function describeCluster(
   state: CoordinatorState,
   sources: RouteParts,
-  { policy, budget, next, waiting, needed, due }: ClusterHealth,
+  { policy, budget, next, waiting, needed, canStart, conditions }: ClusterHealth,
   withParties: boolean,
   nowMs: number,
-): Promise<{ shown: Overview['clusters'][number]; due: Overview['due'] }> {
+): Promise<{ shown: Overview['clusters'][number]; conditions: Condition[] }> {
   const { cluster } = policy;
   const planned = sources.clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
-  const note = sources.config.localFleet ? undefined : describeMissingPeriods(policy);
   const { ended, aborted } = pastRounds(state, cluster);
   const rounds = await sources.rounds.list(cluster, Number.MAX_SAFE_INTEGER, RECENT_ROUNDS);
   const regressions = await describeRegressions(state, sources, cluster);
@@ -134,9 +138,7 @@ async function describeCluster(
     invalidSenders: listInvalidSenders(state, cluster),
     declined,
     isTooNoisy,
-    isWatching: plan?.watch !== undefined,
-    isManual: planned?.trigger.kind === 'manual',
-    isQuiet: due.some(({ reason }) => reason === 'low_traffic' || reason === 'pairs_closed'),
+    excuse: findExcuse(planned),
     failingRound: failing?.round,
     absent: withParties ? absent : undefined,
   };
@@ -148,126 +150,18 @@ async function describeCluster(
       routers,
       waiting,
       needed,
+      can_start: canStart,
       latest: rounds[0] ?? null,
       published: published ?? null,
       regressions: regressions.status,
       budget_left: hasPromise ? (budget.rho.budget > 0 ? budget.rho.remaining / budget.rho.budget : 0) : null,
       next: next?.atMs !== undefined ? formatNextStart(next.atMs, budget?.refusal ?? null) : null,
     },
-    due: [
-      ...listClusterActions({ cluster, rounds, budget, ...findings }),
-      ...due,
-      ...regressions.problems.map((problem) => toDue({ ...problem, cluster })),
-      ...(note ? [toDue({ ...note, cluster })] : []),
-    ],
+    conditions: inCluster(cluster, [
+      ...listClusterFindings({ cluster, rounds, budget, ...findings }),
+      ...conditions,
+      ...regressions.conditions,
+      ...(sources.config.localFleet ? [] : checkPeriods(policy)),
+    ]),
   };
-}
-
-export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
-  /** Recent rounds, latest first. */
-  readonly rounds: readonly ListedRound[];
-  readonly suspects: readonly string[];
-  /** The routers that are proven to have sent an invalid input. */
-  readonly invalidSenders?: readonly string[];
-  /** The names of the local limits that cause active nodes to decline rounds. */
-  readonly declined?: ReadonlySet<string>;
-  /** True if the rounds have too much noise to improve routing. */
-  readonly isTooNoisy?: boolean;
-  readonly isWatching?: boolean;
-  /** True if only an operator starts rounds. */
-  readonly isManual?: boolean;
-  /** True if the schedule's own advice explains why pairs are closed. */
-  readonly isQuiet?: boolean;
-  /** A round that is being aborted, because too few routers contributed. */
-  readonly failingRound?: number | undefined;
-  /** The routers that did not contribute to a round that had too few. `ids` may omit some of them. */
-  readonly absent?: { readonly round: number; readonly count: number; readonly ids: readonly string[] } | undefined;
-}
-
-/** Maps the name of each limit check to an explanation that names the node's setting. */
-const LIMITS: Readonly<Record<string, string>> = {
-  'limits.round_cost': 'its cost exceeds `maxRoundRho`',
-  'limits.sampling':
-    'it is sampled, which their `maxDrawnEpsilon`, `sampledRounds`, `budgetDelta` or `budgetRho` does not allow',
-  'limits.honest_quorum': 'its groups have fewer honest routers than `minHonestPerGroup`',
-  'limits.noise': 'it has no noise, and `unsafeNoNoise` is not set',
-  'limits.privacy_unit': 'its privacy unit differs from `privacyUnit`',
-};
-
-function formatAbsent({ absent }: ClusterFacts, round: number | undefined): string {
-  if (!absent || absent.round !== round) return '';
-  const { count, ids } = absent;
-  return ` (no contribution from ${ids.join(', ')}${count > ids.length ? ` and ${count - ids.length} more` : ''})`;
-}
-
-/** Returns advice for an empty round that is no fault of the fleet. */
-function excuseEmptyRound({ isWatching, isManual }: ClusterFacts): Partial<Found> {
-  if (isManual) return { action: 'report more traffic to the nodes before you start the next round', severity: 'note' };
-  if (!isWatching) return {};
-  return {
-    action: 'keep the schedule, because the detection of regressions also uses withheld values',
-    severity: 'note',
-  };
-}
-
-export function listClusterActions(facts: ClusterFacts): Due[] {
-  const { cluster, rounds, budget, suspects, invalidSenders = [] } = facts;
-  const found: Found[] = [];
-  const last =
-    facts.failingRound === undefined
-      ? rounds.find(({ finished_at: at }) => at !== null)
-      : {
-          round: facts.failingRound,
-          advice: roundAdvice({ phase: 'aborted', result: null }, 'insufficient_participants'),
-        };
-  const limits = [...(facts.declined ?? [])].flatMap((check) => LIMITS[check] ?? []);
-  if (limits.length > 0)
-    found.push({
-      reason: 'routers_decline',
-      detail: `nodes declined the last round because of their local limits: ${limits.join('; ')}${formatAbsent(facts, last?.round)}`,
-      action: "change the plan to fit these limits, or ask the nodes' owners to relax them",
-    });
-  // Omit the advice about missing participants if the nodes have already reported why they declined.
-  const superseded = [limits.length > 0 && 'insufficient_participants', facts.isQuiet && 'all_withheld'];
-  if (last?.advice && !superseded.includes(last.advice.reason))
-    found.push({
-      ...last.advice,
-      detail: `round ${last.round}: ${last.advice.detail}${formatAbsent(facts, last.round)}`,
-      ...(last.advice.reason === 'all_withheld' && excuseEmptyRound(facts)),
-    });
-  if (invalidSenders.length > 0)
-    found.push({
-      reason: 'invalid_inputs',
-      detail:
-        `${invalidSenders.length === 1 ? '1 router' : `${invalidSenders.length} routers`} sent an invalid input, ` +
-        `which was excluded from the result: ${formatNames(invalidSenders)}`,
-      action: 'revoke the router, because its software was modified or its key was stolen',
-      command: `secagg routers revoke ${invalidSenders.join(' ')}`,
-    });
-  if (suspects.length > 0)
-    found.push({
-      reason: 'suspects',
-      detail:
-        `${suspects.length === 1 ? '1 router was' : `${suspects.length} routers were`} flagged ` +
-        `in too many rounds: ${formatNames(suspects)}`,
-      action: 'check the scores and ask the operator what the gateway reports; it may be faulty or malicious',
-      command: `secagg suspicion --cluster ${cluster}`,
-    });
-  if (typeof budget?.without_noise === 'number')
-    found.push({
-      reason: 'no_noise',
-      detail: `round ${budget.without_noise} published exact values without noise, so there is no privacy guarantee`,
-      action: 'set an epsilon in the plan, unless this is a trial',
-      severity: 'note',
-    });
-  if (facts.isTooNoisy)
-    found.push({
-      reason: 'too_small_for_routing',
-      detail: `with ordinary rounds and fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers, gateways route no better than alone`,
-      action:
-        'with LiteLLM, watch models for regressions instead; if the gateways only report, set `sampled` to false for the cluster',
-      command: 'secagg cluster watch <models>',
-      severity: 'note',
-    });
-  return found.map((each) => toDue({ ...each, cluster }));
 }

@@ -2,7 +2,8 @@
  * Determines whether this coordinator is ready to run rounds. The result appears in `/readyz`, the log and a metric
  * (docs/reference/troubleshooting.md, "Readiness and what to do").
  */
-import { ReadinessLog, Watch } from '@secagg/host';
+import { type Condition } from '@secagg/conditions';
+import { ReadinessLog, toFleetCondition, Watch } from '@secagg/host';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import {
   certificateProblem,
@@ -15,11 +16,17 @@ import {
 import { type CoordinatorReason, type NotReady } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
+import { summarise } from '../conditions/render';
+import { planConflict, shuttingDown, storeUnwritable } from '../conditions/service-conditions';
 import { type RuntimeState } from '../runtime-state';
 import { planProblems, planProblemText } from '../rounds/plan-problems';
 import { type JoiningPeriod } from './joining';
 
 type Problem = NotReady<CoordinatorReason>;
+
+const toProblem = (condition: Condition): Problem => summarise(condition) as Problem;
+
+const CLUSTER_SETTING = 'clusters in the configuration file';
 
 /** A store check is a write that any client can trigger, so requests within this interval share one check. */
 const STORE_CHECK_MS = 500;
@@ -31,7 +38,7 @@ export class Readiness extends Watch {
   private isWritable = true;
   private storeCheck: { readonly atMs: number; readonly done: Promise<void> } | undefined;
   /** The cached problems with each cluster's plan, and the fleet documents that they were checked against. */
-  private planCache: { readonly view: FleetView; readonly problems: ReadonlyMap<string, Problem[]> } | undefined;
+  private planCache: { readonly view: FleetView; readonly problems: ReadonlyMap<string, Condition[]> } | undefined;
 
   constructor(
     private readonly runtime: RuntimeState,
@@ -55,13 +62,17 @@ export class Readiness extends Watch {
 
   /** Returns the known readiness problems without checking the store. */
   problems(): Problem[] {
+    return this.listConditions().map(toProblem);
+  }
+
+  listConditions(): Condition[] {
     const { journal, context, now } = this.runtime;
     const { state } = journal;
     const certificate = certificateProblem(state.view, context.identity, 'coordinator', now());
     return [
       ...this.getServiceProblems(),
-      ...documentProblems(state.view, freshnessOf(state, now()), now()),
-      ...(certificate ? [certificate] : []),
+      ...documentProblems(state.view, freshnessOf(state, now()), now()).map(this.addRemedies),
+      ...(certificate ? [this.addRemedies(certificate)] : []),
       ...[...this.getPlanProblems(state.view).values()].flat(),
       ...this.getNameProblems(state.view),
     ];
@@ -77,11 +88,11 @@ export class Readiness extends Watch {
     } catch {
       this.isWritable = false;
     }
-    return this.getServiceProblems();
+    return this.getServiceProblems().map(toProblem);
   }
 
-  private getServiceProblems(): Problem[] {
-    return [...(this.closing.aborted ? [shuttingDown] : []), ...(this.isWritable ? [] : [unwritable])];
+  private getServiceProblems(): Condition[] {
+    return [...(this.closing.aborted ? [shuttingDown()] : []), ...(this.isWritable ? [] : [storeUnwritable()])];
   }
 
   plansChanged(): void {
@@ -89,41 +100,32 @@ export class Readiness extends Watch {
   }
 
   /** Returns the problems with the plan of each configured cluster. */
-  getPlanProblems(view: FleetView): ReadonlyMap<string, Problem[]> {
+  getPlanProblems(view: FleetView): ReadonlyMap<string, Condition[]> {
     if (this.planCache?.view !== view)
       this.planCache = {
         view,
-        problems: new Map(this.clusters.map(({ plan }) => [plan.cluster, checkPlan(view, plan)])),
+        problems: new Map(this.clusters.map(({ plan }) => [plan.cluster, this.checkPlan(view, plan)])),
       };
     return this.planCache.problems;
   }
 
-  private getNameProblems(view: FleetView): Problem[] {
+  private getNameProblems(view: FleetView): Condition[] {
     const planned = new Set<string>(this.clusters.map(({ plan }) => plan.cluster));
     const members = view.policy.clusters.flatMap((cluster) => (planned.has(cluster.cluster) ? cluster.members : []));
-    return nameProblems(view, { members }, this.runtime.now());
+    return nameProblems(view, { members }, this.runtime.now()).map(this.addRemedies);
   }
-}
 
-function checkPlan(view: FleetView, plan: ClusterPlan): Problem[] {
-  const known = view.policy.clusters.some(({ cluster }) => cluster === plan.cluster);
-  if (!known) return [clusterUnknown(view, plan.cluster, 'clusters in the configuration file')];
-  return planProblems(view, plan).map((problem) => ({
-    reason: 'plan_conflict',
-    detail: `the plan for cluster ${plan.cluster} violates the fleet policy: ${planProblemText(problem)}`,
-    action:
-      'change the plan in the configuration file and reload it (SIGHUP), or publish a policy that allows it; ' +
-      'the cluster runs no rounds until then',
-  }));
-}
+  private checkPlan(view: FleetView, plan: ClusterPlan): Condition[] {
+    const { cluster } = plan;
+    if (!view.policy.clusters.some((entry) => entry.cluster === cluster))
+      return [this.addRemedies(clusterUnknown(view, cluster, CLUSTER_SETTING))];
+    return planProblems(view, plan).map((problem) => planConflict({ cluster, violation: planProblemText(problem) }));
+  }
 
-const shuttingDown: Problem = {
-  reason: 'shutting_down',
-  detail: 'the service is shutting down',
-  action: 'wait, or use another replica',
-};
-const unwritable: Problem = {
-  reason: 'store_unwritable',
-  detail: 'the journal is not writable',
-  action: 'check the disk, or the database and its connection',
-};
+  private readonly addRemedies = (problem: Parameters<typeof toFleetCondition>[0]): Condition =>
+    toFleetCondition(problem, {
+      id: this.runtime.context.identity.id,
+      owner: 'operator',
+      clusterSetting: CLUSTER_SETTING,
+    });
+}

@@ -74,6 +74,22 @@ function selectMark(held: PolledMark | undefined, polled: PolledMark): PolledMar
   return held && held.markMs < polled.markMs && Math.abs(polled.atMs - held.atMs) < MARK_HOLD_MS ? held : polled;
 }
 
+/** The first and the latest of a series of marks that lag equally far behind the clock. */
+interface MarkSeries {
+  readonly first: PolledMark;
+  readonly last: PolledMark;
+}
+
+/** Allows for the delay of a poll, and for clocks that drift. */
+const LAG_TOLERANCE_MS = 30_000;
+
+/** Only a mark that follows a node's retention continues a series. Every other mark jumps, and then stays the same. */
+function extendSeries(series: MarkSeries | undefined, polled: PolledMark): MarkSeries {
+  const getLag = ({ atMs, markMs }: PolledMark): number => atMs - markMs;
+  const continues = series && Math.abs(getLag(polled) - getLag(series.first)) <= LAG_TOLERANCE_MS;
+  return { first: continues ? series.first : polled, last: polled };
+}
+
 interface Activity {
   readonly lastMs?: number;
   /** The time of the last poll that the router's certified key signed. */
@@ -87,6 +103,7 @@ interface Activity {
   /** The name of the local limit check that made the node decline the last round. */
   readonly declines?: string | undefined;
   readonly mark?: PolledMark | undefined;
+  readonly markSeries?: MarkSeries;
   readonly refusals: number;
   readonly lastRejection?: { readonly code: string; readonly detail: string; readonly atMs: number };
 }
@@ -160,7 +177,8 @@ export class RouterActivity {
   }
 
   recordMark(router: string, polled: PolledMark): void {
-    this.update(router, { mark: selectMark(this.get(router).mark, polled) });
+    const { mark, markSeries } = this.get(router);
+    this.update(router, { mark: selectMark(mark, polled), markSeries: extendSeries(markSeries, polled) });
   }
 
   /** Returns the marks of a cluster's active routers. */

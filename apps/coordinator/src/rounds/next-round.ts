@@ -3,7 +3,7 @@
  * own set of reasons:
  * - {@link nextDue} gives the start time, and the reason if it is later than the interval.
  * - {@link waitsFor} feeds the metric that alerts are based on.
- * - {@link obstacles} gives the advice shown by the overview and `secagg status`.
+ * - obstacles.ts gives the advice shown by the overview and `secagg status`.
  *
  * The decision uses only what the coordinator already knows: recent results, the number of waiting routers, and the
  * remaining budget. It reveals nothing about a gateway's load beyond the published results (see
@@ -12,7 +12,6 @@
  * A round is not skipped merely because few routers are waiting. They may be between polls, and a failed round costs no
  * budget.
  */
-import { type ClusterBudget, type Due } from '@secagg/client';
 import { availableAt, windowMs } from '@secagg/dp-noise';
 import { type RoundWait } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol';
@@ -253,91 +252,5 @@ function deferForBudget(
     detail:
       `the privacy budget covers ${rounds} more rounds until ${new Date(returnsMs).toISOString()}, ` +
       'when earlier spending leaves the window',
-  };
-}
-
-export interface NextFacts {
-  readonly cluster: string;
-  readonly isPlanned: boolean;
-  readonly isInProgress: boolean;
-  readonly budget: ClusterBudget | undefined;
-  readonly scheduleProblems?: readonly Found[];
-  readonly next: Partial<NextRound> | undefined;
-  /** The number of waiting routers, or null if the caller may not see it. */
-  readonly waiting: number | null;
-  readonly needed: number;
-}
-
-export type Found = Pick<Due, 'reason' | 'detail' | 'action'> & Partial<Due>;
-
-/** Describes what prevents or will prevent the next round, with a suggested action for each problem. */
-export function obstacles(facts: NextFacts): Found[] {
-  const { budget, next, scheduleProblems = [] } = facts;
-  if (next?.finishedAfter !== undefined)
-    return [
-      {
-        reason: 'schedule_finished',
-        detail: `the schedule has stopped, because its ${next.finishedAfter} rounds are published`,
-        action: 'to continue with the remaining budget, raise the total number of rounds',
-        command: 'secagg cluster set-vector --rounds <n>',
-        severity: 'note',
-      },
-    ];
-  // Policy violations are reported by the readiness check, or as an overdue result.
-  if (budget?.refusal?.code === 'policy') return [];
-  const found: Found[] = [];
-  if (budget?.refusal) {
-    const { code, available_at: at } = budget.refusal;
-    found.push({
-      reason: code,
-      detail:
-        `${code === 'budget_exhausted' ? 'the privacy budget is spent: ' : ''}` +
-        `no round can be announced${at === null ? '' : ` before ${at.slice(0, 10)}`}`,
-      action: 'wait, plan cheaper rounds, or sign a policy with a larger budget',
-      command: 'secagg privacy plan --help',
-      // The budget may refill before the next round is due.
-      severity: next?.waitsFor?.has('budget') ? 'broken' : 'due',
-    });
-  }
-  found.push(...scheduleProblems);
-  // Skip this note if there is already a warning about the schedule.
-  if (budget?.outlook?.runs_out && !budget.refusal && scheduleProblems.length === 0)
-    found.push({
-      reason: 'budget_ends',
-      detail: `the privacy budget is projected to run out on ${budget.outlook.runs_out}`,
-      action: 'start fewer rounds, plan cheaper ones, or sign a policy with a larger budget',
-      command: 'secagg privacy plan --help',
-      severity: 'note',
-    });
-  const why = explainNoRound(facts);
-  return why ? [...found, why] : found;
-}
-
-function explainNoRound(facts: NextFacts): Found | undefined {
-  const { cluster, isPlanned, isInProgress, budget, next, waiting, needed } = facts;
-  if (!isPlanned)
-    return {
-      reason: 'not_planned',
-      detail: 'the policy lists a cluster that this coordinator has no plan for',
-      action: "add the cluster under `clusters` in the coordinator's configuration file",
-      command: 'secagg cluster apply --help',
-    };
-  if (next?.deferral)
-    return {
-      reason: next.deferral.reason,
-      detail: `the next round is deferred, because ${next.deferral.detail}`,
-      ...(next.deferral.reason === 'low_traffic'
-        ? { action: 'wait for it; the period becomes shorter again when the traffic grows', severity: 'note' }
-        : { action: 'wait for it, or start a round now', command: `secagg round start --cluster ${cluster}` }),
-    };
-  // If the budget blocks the round, the number of waiting routers is irrelevant.
-  if (budget?.refusal || next?.atMs !== undefined || waiting === null || isInProgress) return undefined;
-  if (waiting < needed || next?.waitsFor?.has('routers')) return undefined;
-  return {
-    reason: 'ready_for_round',
-    detail: `${waiting} routers are waiting for a round, but none is scheduled`,
-    action: 'start a round, or set a `trigger` for the cluster in the configuration file',
-    command: `secagg round start --cluster ${cluster}`,
-    severity: 'note',
   };
 }

@@ -23,6 +23,7 @@ it.each([
     coordinator.state,
     planned,
     { expectedMs: nowMs, waitsFor: new Set() },
+    true,
     nowMs + minutes * MINUTE_MS,
   );
   expect(found.map(({ reason }) => reason)).toEqual(reasons);
@@ -37,7 +38,7 @@ describe.each([
     const state = { ...coordinator.state, pastRounds: new Map([[cluster, past]]) };
     const planned = { plan, trigger: { kind: 'interval' } } as unknown as TriggeredCluster;
     const next = { expectedMs: nowMs + 360 * MINUTE_MS, waitsFor: new Set<never>() };
-    return checkOverdue(state, planned, next, nowMs + minutes * MINUTE_MS).map(({ reason }) => reason);
+    return checkOverdue(state, planned, next, true, nowMs + minutes * MINUTE_MS).map(({ reason }) => reason);
   }
 
   it('reports no problem if every pair was withheld', () => expect(listReasons('all_withheld')).toEqual([]));
@@ -45,4 +46,18 @@ describe.each([
   it.each(['too_few_routers', 'no_decision'] as const)('reports an overdue result after %s', (why) =>
     expect(listReasons(why)).toEqual(['result_overdue']),
   );
+});
+
+describe('when a round is late', () => {
+  const planned = { plan, trigger: { kind: 'interval' } } as unknown as TriggeredCluster;
+
+  it.each([
+    ['advises starting it', 'interval', true, ['round', 'start', '--cluster', cluster]],
+    ['does not advise a start that would come too early', 'interval', false, undefined],
+    ['does not advise a start that has just been rejected', 'policy', true, undefined],
+  ] as const)('%s', (_, wait, canStart, command) => {
+    const next = { expectedMs: nowMs, waitsFor: new Set([wait]) };
+    const [{ remedies }] = checkOverdue(coordinator.state, planned, next, canStart, nowMs + 60 * MINUTE_MS);
+    expect(remedies.map((remedy) => remedy.command)).toEqual([command]);
+  });
 });

@@ -5,11 +5,12 @@
  * round. It is at least 1,000 if that fits, so that small fleets retain their word sizes and deadlines. A configured
  * value is honoured, because closing a round early can be deliberate.
  */
+import { type Condition } from '@secagg/conditions';
 import { type FleetView } from '@secagg/protocol';
 import { unlessRefused } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
+import { roundTooSmall } from '../conditions/service-conditions';
 import { eligibleRouters } from '../fleet/routers';
-import { type Found } from './next-round';
 import { withPeriodMinimum } from './periods';
 import { predictRoundSize } from './round-size';
 
@@ -25,32 +26,13 @@ export function withRosterLimit(view: FleetView, plan: ClusterPlan): ClusterPlan
 }
 
 /** Reports if a round cannot include this many routers. */
-export function checkParticipantLimit(view: FleetView, plan: ClusterPlan, routers: number): Found[] {
+export function checkParticipantLimit(view: FleetView, plan: ClusterPlan, routers: number): Condition[] {
   const capacity = getCapacity(view, plan);
   const limit = plan.followsRoster ? capacity : Math.min(capacity, plan.maxParticipants);
   // A capacity of 0 means that the plan has another problem, which the readiness check reports.
   if (routers <= limit || capacity === 0) return [];
-  const reason = 'round_too_small';
-  const effect = `a round can include only ${limit} of the cluster's ${routers} routers`;
-  if (limit < capacity)
-    return [
-      {
-        reason,
-        detail: `${effect}, because the coordinator's configuration sets maxParticipants`,
-        action: 'remove `maxParticipants` so that it follows the roster, and restart the coordinator or send it SIGHUP',
-        severity: 'note',
-      },
-    ];
-  const remedy = plan.vector
-    ? 'use a shorter vector'
-    : 'list fewer models or tasks (for the transcript), lower the limit on requests (for the words)';
-  return [
-    {
-      reason,
-      detail: `${effect}, because more contributions would not fit in its transcript or its words`,
-      action: `${remedy}, or divide the routers among several clusters`,
-    },
-  ];
+  if (limit < capacity) return [roundTooSmall({ limit, routers, cause: 'setting' })];
+  return [roundTooSmall({ limit, routers, cause: plan.vector ? 'vector' : 'requests' })];
 }
 
 function getCapacity(view: FleetView, plan: ClusterPlan): number {

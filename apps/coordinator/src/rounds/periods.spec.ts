@@ -132,6 +132,72 @@ describe('when a round needs three of four routers', () => {
   });
 });
 
+describe('when a newcomer could replace the absent one of four founders', () => {
+  const FOUNDERS = [0, 0, 0];
+
+  /** Returns a function that connects routers with these marks, and returns the delays of both kinds of start. */
+  function createSchedule() {
+    const { cluster, coordinator, routers } = createFleet(5);
+    const { state } = coordinator;
+    const period = { endMs: START_MS, participants: 4 };
+    state.pastRounds.set(cluster, { announced: 1, announcedAtMs: START_MS, ended: 1, fruitless: 0, period });
+    const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
+    const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
+    const waiting = new WaitingRouters();
+    let marks = new Map<string, number>();
+    let nowMs = START_MS;
+    const runtime = { journal: memoryJournal(state), now: () => nowMs } as RuntimeState;
+    const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
+    return (elapsedMs: number, marksMs: readonly number[]) => {
+      nowMs = START_MS + elapsedMs;
+      marks = new Map(marksMs.map((markMs, i) => [routers[i].identity.id, START_MS + markMs]));
+      waiting.setElsewhere(cluster, [...marks.keys()]);
+      const scheduledMs = (triggers.next(cluster)?.atMs ?? Infinity) - nowMs;
+      const manualMs = Math.max(0, triggers.findManualStart(plan) - nowMs);
+      return { scheduledMs, manualMs, startMs: (findNextPeriod(state, plan, marks)?.startMs ?? NaN) - START_MS };
+    };
+  }
+
+  it('waits ten minutes before it moves the start', () => {
+    expect(createSchedule()(9 * HOUR_MS, [...FOUNDERS, 3 * HOUR_MS]).scheduledMs).toBe(600_000);
+  });
+
+  it('waits 45 seconds after an outage, and advises no earlier start', () => {
+    const connect = createSchedule();
+    const delays = [0, 30_000, 45_000].map((ms) => connect(10 * HOUR_MS + ms, [...FOUNDERS, 3 * HOUR_MS]));
+    expect(delays).toEqual([45_000, 15_000, 0].map((ms) => ({ scheduledMs: ms, manualMs: ms, startMs: 3 * HOUR_MS })));
+  });
+
+  it('starts the whole period as soon as the founder returns', () => {
+    const connect = createSchedule();
+    connect(10 * HOUR_MS, [...FOUNDERS, 3 * HOUR_MS]);
+    expect(connect(10 * HOUR_MS + 8000, [...FOUNDERS, 3 * HOUR_MS, 0])).toMatchObject({ scheduledMs: 0, startMs: 0 });
+  });
+
+  it('does not wait for an absent newcomer', () => {
+    expect(createSchedule()(10 * HOUR_MS, [...FOUNDERS, 0]).scheduledMs).toBe(0);
+  });
+
+  it('does not extend the wait for a mark that keeps advancing', () => {
+    const connect = createSchedule();
+    const minutes = Array.from({ length: 11 }, (_, minute) => minute * 60_000);
+    const delays = minutes.map((ms) => connect(9 * HOUR_MS + ms, [...FOUNDERS, 3 * HOUR_MS + ms]).scheduledMs);
+    expect(delays).toEqual(minutes.map((ms) => 600_000 - ms));
+  });
+
+  it('does not restart the wait after a mark has postponed the round', () => {
+    const connect = createSchedule();
+    connect(9 * HOUR_MS, [...FOUNDERS, 3 * HOUR_MS]);
+    const minutes = Array.from({ length: 15 }, (_, minute) => (minute + 1) * 60_000);
+    const delays = minutes.map((ms) => connect(9 * HOUR_MS + ms, [...FOUNDERS, 3.25 * HOUR_MS]).scheduledMs);
+    expect(delays.at(-1)).toBe(0);
+  });
+
+  it('advises no start before the period is long enough', () => {
+    expect(createSchedule()(HOUR_MS, [...FOUNDERS, 0]).manualMs).toBe(5 * HOUR_MS);
+  });
+});
+
 it('ignores a forged later mark while the node polls', () => {
   const activity = new RouterActivity();
   activity.recordPoll('router', 'cluster', undefined, 1000);

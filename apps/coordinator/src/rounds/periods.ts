@@ -15,8 +15,6 @@ import { isFinal } from './live-rounds';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
 const MAX_WAIT_MS = 600_000;
-/** The time that the remaining nodes get to reconnect once an overdue round has enough nodes. */
-const RECONNECT_MS = 45_000;
 
 /** The connected routers, each with its mark if it has reported one. */
 export type Marks = ReadonlyMap<string, number | undefined>;
@@ -27,6 +25,8 @@ export interface NextPeriod {
   readonly dueMs: number;
   /** The routers whose marks allow the start. */
   readonly routers: readonly string[];
+  /** True if the start is later than the last round, so that every node loses the requests in between. */
+  readonly isMoved: boolean;
   /** The number of routers that a scheduled round waits for, and for how long. */
   readonly expected: number;
   readonly maxWaitMs: number;
@@ -78,16 +78,12 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
     neededMs <= consumedMs ? consumedMs : Math.max(...sorted.filter((markMs) => markMs < neededMs + maxWaitMs));
   const routers = eligible.filter((router) => (findMark(router) ?? Infinity) <= startMs);
   const declining = sorted.length - routers.length;
-  const expected = Math.min(Math.max(last?.participants ?? Infinity, routers.length), eligible.length - declining);
-  return { startMs, dueMs: startMs + minMs, routers, expected, maxWaitMs };
+  const isMoved = last !== undefined && startMs > consumedMs;
+  // Any absent router may allow an earlier start, so a newcomer must not take its place in the count.
+  const wanted = last && !isMoved ? Math.max(last.participants, routers.length) : Infinity;
+  const expected = Math.min(wanted, eligible.length - declining);
+  return { startMs, dueMs: startMs + minMs, routers, isMoved, expected, maxWaitMs };
 }
-
-/**
- * Returns until when a round that is due at `dueMs` waits for absent routers, which would lose their period.
- * @param readyAtMs When the round became possible. After an outage, that is later than `dueMs`.
- */
-export const findWaitEnd = ({ maxWaitMs }: NextPeriod, dueMs: number, readyAtMs: number): number =>
-  Math.max(dueMs + maxWaitMs, readyAtMs + Math.min(maxWaitMs, RECONNECT_MS));
 
 /**
  * Returns the start of a round that is announced now, or undefined if the cluster has no periods.

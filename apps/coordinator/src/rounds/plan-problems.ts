@@ -2,6 +2,7 @@
  * Checks a cluster's configuration against the active fleet policy. Reports each plan field that violates the policy,
  * and warns about schedules that do not fit. This lets operators see problems before a round is due.
  */
+import { type Condition } from '@secagg/conditions';
 import { DAY_MS, rhoToEpsilon, unitsToRho, windowMs } from '@secagg/dp-noise';
 import { ConfigError } from '@secagg/host';
 import {
@@ -15,11 +16,12 @@ import {
 import { findScheduleProblem } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
-import { describeSmallRoster } from '../fleet/attendance';
+import { summarise } from '../conditions/render';
+import { rosterTooSmall } from '../conditions/router-conditions';
+import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, requireCluster } from '../fleet/routers';
 import { plannedCost, targetUnits } from './budget';
 import { getActiveDuration } from './duration';
-import { type Found } from './next-round';
 import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
 import { predictRoundSize } from './round-size';
@@ -158,29 +160,21 @@ export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCl
   const routers = eligibleRouters(state.view, plan.cluster).length;
   const needed = plan.groups * plan.minParticipantsPerGroup;
   return [
-    ...(routers < needed && !isJoining ? [describeSmallRoster(needed, routers).detail] : []),
-    ...listSamplingWarnings(state.view, triggered.plan).map(({ detail, action }) => `${detail}; ${action}`),
-    ...checkBudget(state, triggered).map(({ detail, action }) => (action ? `${detail}. ${action}` : detail)),
+    ...(routers < needed && !isJoining ? [rosterTooSmall({ needed, admitted: routers }).detail] : []),
+    ...listSamplingWarnings(state.view, triggered.plan)
+      .map(summarise)
+      .map(({ detail, action }) => `${detail}; ${action}`),
+    ...checkBudget(state, triggered).map(({ detail, options }) => (options ? `${detail}. ${options}` : detail)),
   ];
 }
 
 /** Returns the problems with a cluster's sampling and budget, for the overview. */
-export const listScheduleProblems = (state: CoordinatorState, triggered: TriggeredCluster): Found[] => [
-  ...listSamplingWarnings(state.view, triggered.plan).map((warning) => ({ reason: 'schedule', ...warning })),
-  ...checkBudget(state, triggered).map(({ detail, action = 'plan rounds that fit the policy' }) => ({
-    reason: 'schedule',
-    detail,
-    action,
-    command: 'secagg privacy plan --help',
-  })),
+export const listScheduleProblems = (state: CoordinatorState, triggered: TriggeredCluster): Condition[] => [
+  ...listSamplingWarnings(state.view, triggered.plan),
+  ...checkBudget(state, triggered).map(scheduleExceedsBudget),
 ];
 
-interface BudgetWarning {
-  readonly detail: string;
-  readonly action?: string | undefined;
-}
-
-function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluster): BudgetWarning[] {
+function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluster): ScheduleMisfit[] {
   const policy = requireCluster(state.view, plan.cluster);
   const { rho, unit, deltaInverse } = plan.privacy;
   const { maxRounds = Infinity } = plan;
@@ -208,7 +202,7 @@ function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluste
     const advice = findScheduleProblem({ budget, unit, delta: 1 / deltaInverse, ...cost, everyMs });
     if (!advice || advice.rounds_possible >= maxRounds) return [];
     const condition = trigger.kind === 'waiting' ? 'at the highest rate that the trigger allows: ' : '';
-    return [{ detail: condition + advice.detail, action: advice.action }];
+    return [{ detail: condition + advice.detail, options: advice.action }];
   } catch (error) {
     if (error instanceof SecaggError) return [{ detail: `cannot plan a round: ${error.message}` }];
     throw error;
@@ -216,7 +210,7 @@ function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluste
 }
 
 /** Warns if the schedule has more rounds per window than the `horizon` allocation funds. */
-function checkHorizon(rounds: number, { window }: ReturnType<typeof clusterBudget>, everyMs: number): BudgetWarning[] {
+function checkHorizon(rounds: number, { window }: ReturnType<typeof clusterBudget>, everyMs: number): ScheduleMisfit[] {
   const wanted = window === 'lifetime' ? Infinity : Math.ceil(windowMs(window.days) / everyMs);
   if (rounds >= wanted) return [];
   const days = Number(((rounds * everyMs) / DAY_MS).toPrecision(2));

@@ -3,17 +3,17 @@
  * the remedy if that is not enough (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md). It reads only the counts
  * that rounds have published.
  */
-import { type Due } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
 import { DAY_MS } from '@secagg/dp-noise';
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { isAsLong, type PairTraffic, type Traffic, wouldOpen } from '@secagg/protocol/internal';
 import { type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
+import { formatLength } from '../conditions/format';
+import { pairsClosed, periodCutShort } from '../conditions/schedule-conditions';
 
 type Interval = Extract<Trigger, { kind: 'interval' }>;
-type Remedy = Pick<Due, 'action' | 'command'>;
 
-const HOUR_MS = 3_600_000;
 /** A node deletes its data after a week by default, and a round may be late. */
 const MAX_PERIOD_MS = 6 * DAY_MS;
 /** Allows for noise and for changes of the traffic, if a longer period is available. */
@@ -106,53 +106,27 @@ const describeGap = ({ lengthMs, gapMs }: Traffic): string =>
   'which left every model–task pair closed';
 
 /** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */
-export function checkClosedPairs(
-  state: CoordinatorState,
-  { plan, trigger }: TriggeredCluster,
-): (Remedy & Pick<Due, 'reason' | 'detail' | 'severity'>)[] {
+export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: TriggeredCluster): Condition[] {
   const options = trigger.kind === 'interval' ? findOptions(state, plan, trigger) : undefined;
   if (!options) return [];
-  const { traffic, longestMs, isAllClosed, isCutShort } = options;
-  if (isCutShort && countRequests(traffic.pairs) > 0) {
-    const hours = Math.ceil((2 * longestMs) / HOUR_MS);
-    const action = `unless routers have just joined, set observationRetentionHours to at least ${hours} on every node`;
-    return [{ reason: 'pairs_closed', detail: describeGap(traffic), action, command: null, severity: 'due' }];
-  }
+  const { traffic, longestMs, hasPeriods, isAllClosed, isCutShort } = options;
+  if (isCutShort && countRequests(traffic.pairs) > 0) return [periodCutShort({ gap: describeGap(traffic), longestMs })];
   if (2 * countOpen(traffic, longestMs) >= countRequests(traffic.pairs)) return [];
   // The schedule tries its longest period next, and one quiet night proves nothing.
   if (isAllClosed && !isAsLong(traffic.lengthMs, longestMs)) return [];
+  const neededMs = plan.watch ? undefined : findOpeningPeriod(options);
+  const isUseless = isAllClosed && !plan.watch;
   return [
-    {
-      reason: 'pairs_closed',
-      detail:
-        `most requests are lost in closed pairs, even with a period of ${formatLength(longestMs)}; ` +
-        `a pair needs about ${traffic.threshold} requests from several routers`,
-      ...findRemedy(plan, options),
-      severity: isAllClosed && !plan.watch ? 'due' : 'note',
-    },
+    pairsClosed({ cluster: plan.cluster, longestMs, threshold: traffic.threshold, neededMs, hasPeriods, isUseless }),
   ];
 }
 
-function findRemedy(plan: ClusterPlan, { traffic, longestMs, hasPeriods }: Options): Remedy {
+/** Returns a period beyond the schedule's longest that would open the pairs of most requests, if there is one. */
+function findOpeningPeriod({ traffic, longestMs }: Options): number | undefined {
   // A pair that failed to grow with the period has too few routers, whatever its count suggests.
   const pairs = traffic.pairs.filter(({ failure }) => !failure || !isAsLong(failure.lengthMs, longestMs));
-  const neededMs = listDoublings(longestMs, MAX_PERIOD_MS).find(
+  return listDoublings(longestMs, MAX_PERIOD_MS).find(
     (lengthMs) =>
       lengthMs > longestMs && 2 * countOpen({ ...traffic, pairs }, lengthMs, MARGIN) >= countRequests(traffic.pairs),
   );
-  if (neededMs === undefined || plan.watch)
-    return {
-      action: 'ask more routers to use the same models, list fewer tasks, or lower --min-routers-per-pair',
-      command: null,
-    };
-  if (!hasPeriods) return { action: `set \`everyMs\` of the cluster's trigger to ${neededMs}`, command: null };
-  return {
-    action: `sign a period of ${formatLength(neededMs)}, and then run \`secagg fleet publish\``,
-    command: `secagg fleet policy --cluster ${plan.cluster} --every-s ${Math.ceil(neededMs / 1000)}`,
-  };
-}
-
-function formatLength(ms: number): string {
-  const [unit, unitMs] = ms >= HOUR_MS ? ['h', HOUR_MS] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
-  return `${Number((ms / unitMs).toFixed(1))} ${unit}`;
 }

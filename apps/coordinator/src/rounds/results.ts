@@ -14,6 +14,7 @@ import { decisionMessage, type MemberIndex, type PartyId, voteBodyMessage } from
 import { type RuntimeState } from '../runtime-state';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { isFinal, getRoundStatus, waitOfPhase } from './live-rounds';
+import { roundAdvice } from './round-advice';
 
 type Result = ListedRound['result'];
 
@@ -100,65 +101,6 @@ function getAbortReason({ phase, decision }: FinishedRound): string | null {
   if (phase !== 'aborted' || !decision) return null;
   const body = voteBodyMessage.decode(decisionMessage.decode(decision).body);
   return body.kind === 'abort' ? body.reason : null;
-}
-
-type Advice = NonNullable<ListedRound['advice']>;
-
-const aborts: Readonly<Record<string, Pick<Advice, 'detail' | 'action'>>> = {
-  insufficient_participants: {
-    detail: 'fewer routers contributed than the round required',
-    action:
-      'ask the owners of the missing nodes to run `secagg status` where they ran `secagg join`, which shows the cause; ' +
-      'a longer `durationMs` or fewer groups may also help',
-  },
-  policy: {
-    detail: 'committee members rejected the round because of their policy or limits',
-    action: "check the members' logs for the name of the check that failed",
-  },
-  no_valid_proposal: {
-    detail: 'the committee did not agree on a set of contributions in time',
-    action: 'check that the committee members are reachable and that their clocks are correct',
-  },
-  coordinator_restored: {
-    detail: 'the coordinator was restored from a backup',
-    action: 'no action is needed; the next round will run normally',
-  },
-};
-
-/**
- * Explains a round that produced no usable result. Returns null for any other round.
- * @param abortReason The reason code that the committee signed.
- */
-export function roundAdvice(
-  { phase, result }: Pick<ListedRound, 'phase' | 'result'>,
-  abortReason: string | null,
-): Advice | null {
-  if (result?.implausible === true)
-    return {
-      reason: 'implausible',
-      detail: 'the result was withheld because honest nodes could not have produced these sums',
-      action: 'check the suspects, and contact the operators of the gateways in the outlying groups',
-    };
-  if (result?.keys === 0 && result.closed)
-    return {
-      reason: 'all_withheld',
-      detail: 'no model–task pair had enough requests from enough routers to be decrypted',
-      action: 'collect for longer between rounds, list fewer tasks, or lower --min-routers-per-pair',
-    };
-  if (result?.keys === 0)
-    return {
-      reason: 'all_withheld',
-      detail: 'no model had enough requests to stand out from the noise',
-      action: 'collect for longer between rounds, or list fewer models and tasks',
-    };
-  if (phase === 'undecided')
-    return {
-      reason: 'undecided',
-      detail: 'the committee did not reach a quorum in time',
-      action: 'restart the unreachable members',
-    };
-  if (abortReason === null) return null;
-  return { reason: abortReason, ...(aborts[abortReason] ?? { detail: abortReason, action: 'see the logs' }) };
 }
 
 /** Tracks the result served for each cluster, including results published by another replica or before startup. */

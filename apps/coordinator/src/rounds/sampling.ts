@@ -1,4 +1,5 @@
 /** Decides whether a cluster's rounds are sampled. This follows the active policy, so it can change without a reload. */
+import { type Condition } from '@secagg/conditions';
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds, applySignedLayout, findSamplingObstacle } from '@secagg/protocol/internal';
 import {
@@ -9,6 +10,7 @@ import {
   getModes,
 } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
+import { notSampled } from '../conditions/schedule-conditions';
 
 type View = Pick<FleetView, 'policy'>;
 type Interval = Extract<Trigger, { kind: 'interval' }>;
@@ -35,11 +37,9 @@ export function withActiveFields(view: View, plan: ClusterPlan): ClusterPlan {
 }
 
 /** Warns if the policy enables sampled rounds, but the cluster has to run ordinary rounds. */
-export function listSamplingWarnings(view: View, plan: ClusterPlan): { detail: string; action: string }[] {
+export function listSamplingWarnings(view: View, plan: ClusterPlan): Condition[] {
   const obstacle = wantsSampling(view, plan) ? findObstacle(view, plan) : undefined;
-  return obstacle === undefined
-    ? []
-    : [{ detail: `rounds are not sampled: ${obstacle}`, action: 'set `sampled` to false' }];
+  return obstacle === undefined ? [] : [notSampled({ obstacle })];
 }
 
 /** Returns the trigger with the interval that applies to the cluster's type of round. */

@@ -5,7 +5,7 @@ import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
-import { ACTIVE_WINDOW_MS, type WaitingRouters } from '../fleet/routers';
+import { type WaitingRouters } from '../fleet/routers';
 import { type UsedNonce } from '../store/journal-log';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';
@@ -13,7 +13,8 @@ import { getActiveDuration } from './duration';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
 import { withRosterLimit } from './participant-limit';
-import { findNextPeriod, findWaitEnd, hasPeriods, type Marks, requireStart, withPeriodMinimum } from './periods';
+import { PeriodWaits } from './period-wait';
+import { findNextPeriod, type Marks, requireStart, withPeriodMinimum } from './periods';
 import { assertPlanAllowed } from './plan-problems';
 import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
@@ -28,8 +29,7 @@ export class RoundTriggers extends Watch {
   /** How many routers were waiting at each cluster's last announcement. Unknown for rounds before startup. */
   private readonly waitedAtAnnouncement = new Map<string, number>();
   private readonly reportedDeferrals = new Map<string, Deferral['reason'] | undefined>();
-  /** When each cluster's due round first and last had enough routers. */
-  private readonly readiness = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
+  private readonly waits: PeriodWaits;
   private readonly startedAtMs: number;
 
   constructor(
@@ -44,6 +44,7 @@ export class RoundTriggers extends Watch {
   ) {
     super(100);
     this.startedAtMs = runtime.now();
+    this.waits = new PeriodWaits(() => runtime.now(), waiting, listMarks);
     runtime.journal.onEvent((event) => {
       if (event.type !== 'round-announced') return;
       const { cluster } = roundConfigMessage.decode(event.announcement.body);
@@ -62,7 +63,7 @@ export class RoundTriggers extends Watch {
     const plan = withPeriodMinimum(state.view, found.plan);
     const next = nextRound(state, { ...found, plan }, this.situation(state, cluster));
     if (next.atMs === undefined) return next;
-    const atMs = this.delayForPeriod(state, plan, next.atMs);
+    const atMs = this.waits.findScheduledStart(state, plan, next.atMs);
     if (atMs === Infinity)
       return {
         waitsFor: new Set(
@@ -71,6 +72,11 @@ export class RoundTriggers extends Watch {
       };
     const expectedMs = this.findExpectedStart(state, plan, next.atMs);
     return { ...next, atMs: next.deferral ? atMs : Math.max(now(), atMs), expectedMs };
+  }
+
+  /** Returns from when `secagg round start` is good advice, or Infinity if too few routers are connected. */
+  findManualStart(plan: ClusterPlan): number {
+    return this.waits.findManualStart(this.runtime.journal.state, plan);
   }
 
   /** Allows for one period that the nodes had to begin again, but not for marks that keep advancing. */
@@ -128,33 +134,7 @@ export class RoundTriggers extends Watch {
       trigger.kind === 'interval'
         ? nextDue(state, withPeriodMinimum(state.view, plan), trigger, situation).atMs
         : situation.lastMs + trigger.atMostEveryMs;
-    return now() >= atMs && now() >= this.delayForPeriod(state, plan, atMs);
-  }
-
-  /** Returns when a round that is scheduled for `atMs` starts, or Infinity if too few routers accept any period. */
-  private delayForPeriod(state: CoordinatorState, plan: ClusterPlan, atMs: number): number {
-    if (!hasPeriods(state.view, plan)) return atMs;
-    const period = findNextPeriod(state, plan, this.listMarks(plan.cluster));
-    if (!period) return Infinity;
-    const dueMs = Math.max(atMs, period.dueMs);
-    if (this.runtime.now() < dueMs) return dueMs;
-    const present = period.routers.filter((router) => this.waiting.isWaiting(plan.cluster, router)).length;
-    // The wait counts from the end of the period, so that a retry does not wait for the same routers again.
-    const isRetry = pastRounds(state, plan.cluster).aborted !== undefined;
-    const readyAtMs = this.recordReadiness(plan.cluster);
-    return present >= period.expected ? dueMs : findWaitEnd(period, isRetry ? period.dueMs : dueMs, readyAtMs);
-  }
-
-  /**
-   * Records that a cluster's due round has enough routers, and returns since when. Short gaps are ignored, because a
-   * forged poll for another cluster hides a router until its next poll, and must not restart the wait.
-   */
-  private recordReadiness(cluster: string): number {
-    const nowMs = this.runtime.now();
-    const known = this.readiness.get(cluster);
-    const firstMs = known && nowMs - known.lastMs <= ACTIVE_WINDOW_MS ? Math.min(known.firstMs, nowMs) : nowMs;
-    this.readiness.set(cluster, { firstMs, lastMs: nowMs });
-    return firstMs;
+    return now() >= atMs && now() >= this.waits.findScheduledStart(state, plan, atMs);
   }
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {

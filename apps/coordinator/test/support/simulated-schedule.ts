@@ -18,8 +18,9 @@ import { type FleetPolicy, type RandomBytes, type RoundConfig } from '@secagg/sc
 import { findPresence, isClosed, limitPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { cluster as clusterSchema, type TriggeredCluster } from '../../src/cluster-config';
+import { listDue } from '../../src/conditions/render';
 import { assessHealth } from '../../src/fleet/health';
-import { WaitingRouters } from '../../src/fleet/routers';
+import { RouterActivity, WaitingRouters } from '../../src/fleet/routers';
 import { type NextRound } from '../../src/rounds/next-round';
 import { createAnnouncementStep, RoundTriggers } from '../../src/rounds/start-rounds';
 import { type RuntimeState } from '../../src/runtime-state';
@@ -101,11 +102,12 @@ export class SimulatedSchedule {
         hasObservedFullWindow: () => true,
         isIdle: () => false,
       },
-      readiness: { problems: () => [] },
+      readiness: { listConditions: () => [] },
+      routerActivity: new RouterActivity(),
       triggers: this.createTriggers(state),
       waiting: this.waiting,
     };
-    return assessHealth(state, sources as never, true, this.nowMs).clusters[0].due;
+    return listDue(assessHealth(state, sources as never, true, this.nowMs).clusters[0].conditions);
   }
 
   private get marks(): Map<string, number> {

@@ -18,7 +18,7 @@ interface Props {
  */
 const StartRound = ({ cluster }: Pick<Props, 'cluster'>) =>
   // If no round is scheduled, the headline already shows this command as a required action.
-  cluster?.next ? (
+  cluster?.next && cluster.can_start !== false ? (
     <div class="note">
       To start a round now, run this command on the machine that has your operator key:
       <Command>{`secagg round start --cluster ${cluster.cluster}`}</Command>

@@ -121,6 +121,8 @@ export const overviewSchema = z.looseObject({
       routers: z.int().min(0),
       waiting: z.int().min(0).nullable(),
       needed: z.int().min(1),
+      /** False if `secagg round start` would fail now, or cut short the wait for a node. Absent before 0.9.0. */
+      can_start: z.boolean().optional(),
       /** Null before the first round. */
       latest: listedRoundSchema.nullable(),
       /** The round whose result is being served, which may not be the latest. Earlier releases omit this field. */

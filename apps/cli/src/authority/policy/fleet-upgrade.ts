@@ -14,7 +14,9 @@ type UpgradeOptions = Parameters<typeof applyPolicyOptions>[0] & {
 };
 
 export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOptions, output: CommandOutput) {
-  const { dir: directory, owners, readers, cluster = clusterName(onlyCluster(directory), directory) } = options;
+  const { dir: directory, owners, readers } = options;
+  // A coordinator's advice names the cluster by its hash.
+  const cluster = clusterName(options.cluster ?? onlyCluster(directory), directory);
   const changesRounds = Boolean(
     owners ?? options.input ?? options.measures ?? options.periods ?? options.minRoutersPerPair,
   );

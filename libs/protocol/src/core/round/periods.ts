@@ -46,12 +46,16 @@ export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config:
   );
 }
 
+/** Explains why a cluster cannot be upgraded to periods, or returns undefined if it can. */
+export const findPeriodsConflict = (policy: ClusterPolicy): string | undefined =>
+  findConflict({ ...getModes(policy), layout: true, periods: true }, 'layout', 'periods');
+
 /** Returns a note for a cluster of requests that has no periods. The unit `router` and vectors do not need them. */
 export function describeMissingPeriods(
   policy: ClusterPolicy | undefined,
 ): { reason: string; detail: string; action: string; severity: 'note' } | undefined {
   if (!policy || policy.periods || !policy.privacy_units.includes('request')) return undefined;
-  const conflict = findConflict({ ...getModes(policy), layout: true, periods: true }, 'layout', 'periods');
+  const conflict = findPeriodsConflict(policy);
   return {
     reason: 'no_periods',
     detail: "the cluster has no periods, so an extra round can publish one router's own totals",

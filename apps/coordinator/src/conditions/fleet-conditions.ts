@@ -1,0 +1,201 @@
+/** The conditions of the fleet's membership, committee and documents. */
+import { defineCondition, type Remedy } from '@secagg/conditions';
+import { formatDate, formatList, formatMissing, formatNames } from './format';
+
+interface FirstSteps {
+  /** The number of admitted routers. */
+  readonly routers: number;
+  readonly needed: number;
+  /** The nodes that the policy names, but the roster lacks. */
+  readonly absent: readonly string[];
+}
+
+/** The problems that every fleet has until its nodes are admitted. */
+const CONSEQUENCES = [
+  'members_unknown',
+  'too_few_candidates',
+  'no_epoch',
+  'roster_too_small',
+  'schedule',
+  'no_periods',
+];
+
+const FIRST_STEPS: readonly Remedy[] = [
+  {
+    actor: 'node_owner',
+    text: 'join with the invitation while the maintainer runs',
+    command: ['join', 'URL', '@FILE', '--start'],
+  },
+  {
+    actor: 'authority',
+    text: 'invite each node that has no invitation',
+    command: ['routers', 'invite', 'NAME', '--preapprove'],
+  },
+];
+
+const describeNeed = ({ needed, absent }: FirstSteps): string =>
+  `a round needs ${needed}${absent.length > 0 ? `; the nodes that have yet to join include ${formatNames(absent)}` : ''}`;
+
+export const noRouters = defineCondition({
+  reason: 'no_routers',
+  summary: 'No router has joined yet.',
+  severity: 'broken',
+  detail: (facts: FirstSteps) => `no router has been admitted yet, and ${describeNeed(facts)}`,
+  remedies: () => FIRST_STEPS,
+  supersedes: CONSEQUENCES,
+});
+
+export const fleetForming = defineCondition({
+  reason: 'fleet_forming',
+  summary: 'A new fleet is waiting for more of its nodes to join.',
+  severity: 'broken',
+  detail: (facts: FirstSteps) =>
+    `${facts.routers} ${facts.routers === 1 ? 'router has' : 'routers have'} joined, and ${describeNeed(facts)}`,
+  remedies: () => FIRST_STEPS,
+  supersedes: CONSEQUENCES,
+});
+
+export const approval = defineCondition({
+  reason: 'approval',
+  summary: 'A party is waiting for approval.',
+  severity: 'due',
+  detail: ({ names }: { names: readonly string[] }) =>
+    `${names.length === 1 ? '1 party is' : `${names.length} parties are`} waiting for approval: ${formatNames(names)}`,
+  remedies: () => [
+    {
+      actor: 'authority',
+      text:
+        'if the party is preapproved, wait up to one period for the maintainer, because approving it now can discard ' +
+        "the current period; otherwise, confirm the party's key with its owner, then approve it",
+      command: ['routers', 'list'],
+    },
+  ],
+});
+
+/** The authority chooses the names, because a malicious coordinator would suggest the nodes that it controls. */
+const REPLACE_CANDIDATES: Remedy = {
+  actor: 'authority',
+  text: 'if a node will not return, name other candidates and publish the policy',
+  command: ['fleet', 'policy', '--candidates', 'NAMES'],
+};
+
+export const noEpoch = defineCondition({
+  reason: 'no_epoch',
+  summary: 'Too few candidates are running to form a committee.',
+  severity: 'broken',
+  detail: ({ missing }: { missing: readonly string[]; needed: number }) =>
+    `there is no committee, so no round can start${formatMissing(missing)}`,
+  remedies: ({ needed }) => [
+    {
+      actor: 'operator',
+      text:
+        'start the nodes that the policy lists as committee candidates, each with a store key; ' +
+        `an epoch begins once ${needed} of them have taken a seat`,
+    },
+    REPLACE_CANDIDATES,
+  ],
+});
+
+interface FailingMembers {
+  readonly count: number;
+  /** Empty if the caller may not see the names. */
+  readonly names: readonly string[];
+  readonly members: number;
+  /** Whether the other members can still decide a round. */
+  readonly canDecide: boolean;
+}
+
+export const membersSilent = defineCondition({
+  reason: 'members_silent',
+  summary: 'Committee members have stopped polling.',
+  severity: ({ canDecide }: FailingMembers) => (canDecide ? 'due' : 'broken'),
+  detail: ({ count, members, names }) =>
+    `${count} of ${members} committee members are not responding${formatList(names)}`,
+  remedies: ({ canDecide }) =>
+    canDecide
+      ? [{ actor: 'operator', text: 'restart them; rounds continue, but fewer additional failures can be tolerated' }]
+      : [
+          { actor: 'operator', text: 'restart them, because too few members remain to decide a round' },
+          REPLACE_CANDIDATES,
+        ],
+});
+
+export const membersIdle = defineCondition({
+  reason: 'members_idle',
+  summary: 'Committee members poll, but do not report on rounds.',
+  severity: ({ canDecide }: FailingMembers) => (canDecide ? 'due' : 'broken'),
+  detail: ({ count, members, names }) =>
+    `${count} of ${members} committee members are online but not reporting on rounds${formatList(names)}`,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text: 'start a new epoch if they have lost their seat data; if they reject the round, their logs give the reason',
+      command: ['epoch', 'start'],
+    },
+  ],
+});
+
+export const seatEmpty = defineCondition({
+  reason: 'seat_empty',
+  summary: 'The committee has [an empty seat](rounds.md).',
+  severity: 'due',
+  detail: ({ seats, missing, isAtQuorum }: { seats: number; missing: readonly string[]; isAtQuorum: boolean }) =>
+    `1 of ${seats} committee seats is empty${formatMissing(missing)}` +
+    (isAtQuorum ? '; rounds stop if another member fails' : ''),
+  remedies: () => [
+    { actor: 'operator', text: 'start the missing node, which takes its seat automatically' },
+    REPLACE_CANDIDATES,
+  ],
+});
+
+const START_MAINTAINER: Remedy = {
+  actor: 'authority',
+  text:
+    "start the maintainer on the machine with the authority's key; if it is running, check its log, " +
+    'and that it has been upgraded with the fleet',
+  command: ['fleet', 'maintain'],
+};
+
+export const renewalsMissing = defineCondition({
+  reason: 'renewals_missing',
+  summary: '[The maintainer](fleet.md#the-maintainer) has missed a renewal of the freshness statement.',
+  severity: 'note',
+  detail: ({ issuedAtMs, stopsAtMs }: { issuedAtMs: number; stopsAtMs: number }) =>
+    `no maintainer has renewed the freshness statement since ${new Date(issuedAtMs).toISOString()}; ` +
+    `without a new statement, all rounds stop at ${new Date(stopsAtMs).toISOString()}`,
+  remedies: () => [START_MAINTAINER],
+});
+
+export const freshnessEnds = defineCondition({
+  reason: 'freshness_ends',
+  summary: 'The freshness statement expires soon, which stops all rounds.',
+  severity: 'due',
+  detail: ({ stopsAtMs }: { stopsAtMs: number }) =>
+    `the freshness statement has not been renewed, so all rounds stop at ${new Date(stopsAtMs).toISOString()}`,
+  remedies: () => [START_MAINTAINER],
+});
+
+export const endsSoon = defineCondition({
+  reason: 'ends_soon',
+  summary: 'The policy or the roster expires soon.',
+  severity: 'due',
+  detail: ({ document, endsMs }: { document: string; endsMs: number }) =>
+    `the ${document} expires on ${formatDate(endsMs)}`,
+  remedies: () => [{ actor: 'authority', text: 'sign and publish the next version', command: ['fleet', 'renew'] }],
+});
+
+export const certificateEnds = defineCondition({
+  reason: 'certificate_ends',
+  summary: 'Certificates have expired, or expire soon.',
+  severity: 'due',
+  detail: ({ ending }: { ending: readonly { id: string; not_after_ms: number }[] }) =>
+    'certificates have expired or will expire soon: ' +
+    formatNames(ending.map(({ id, not_after_ms: endsMs }) => `${id} on ${formatDate(endsMs)}`)),
+  remedies: () => [
+    {
+      actor: 'authority',
+      text: 'renew all certificates that are due, or revoke those of parties that have left',
+      command: ['fleet', 'renew'],
+    },
+  ],
+});

@@ -1,0 +1,134 @@
+/** The conditions of a cluster's last round, and of the terms under which its rounds run. */
+import { defineCondition } from '@secagg/conditions';
+import { MIN_ROUTERS_WITHOUT_SAMPLING } from '@secagg/schema/internal';
+import { CHECK_NODE_STATUS } from './router-conditions';
+
+export const insufficientParticipants = defineCondition({
+  reason: 'insufficient_participants',
+  summary: 'The last round aborted, because too few routers contributed.',
+  severity: 'due',
+  detail: () => 'fewer routers contributed than the round required',
+  remedies: () => [
+    CHECK_NODE_STATUS,
+    { actor: 'operator', text: 'also consider a longer `durationMs` or fewer groups' },
+  ],
+});
+
+export const rejectedByCommittee = defineCondition({
+  reason: 'policy',
+  summary: 'The committee rejected the last round.',
+  severity: 'due',
+  detail: () => 'committee members rejected the round because of their policy or limits',
+  remedies: () => [{ actor: 'operator', text: "check the members' logs for the name of the check that failed" }],
+});
+
+export const noValidProposal = defineCondition({
+  reason: 'no_valid_proposal',
+  summary: 'The committee did not agree on the contributions of the last round.',
+  severity: 'due',
+  detail: () => 'the committee did not agree on a set of contributions in time',
+  remedies: () => [
+    { actor: 'operator', text: 'check that the committee members are reachable and that their clocks are correct' },
+  ],
+});
+
+export const coordinatorRestored = defineCondition({
+  reason: 'coordinator_restored',
+  summary: 'The last round aborted, because the coordinator was restored.',
+  severity: 'due',
+  detail: () => 'the coordinator was restored from a backup',
+  remedies: () => [{ actor: 'operator', text: 'no action is needed; the next round will run normally' }],
+});
+
+export const undecided = defineCondition({
+  reason: 'undecided',
+  summary: 'Too few committee members voted on the last round.',
+  severity: 'due',
+  detail: () => 'the committee did not reach a quorum in time',
+  remedies: () => [{ actor: 'operator', text: 'restart the unreachable members' }],
+});
+
+export const implausible = defineCondition({
+  reason: 'implausible',
+  summary: 'The last result was withheld, because honest nodes could not have produced it.',
+  severity: 'due',
+  detail: () => 'the result was withheld because honest nodes could not have produced these sums',
+  remedies: () => [
+    { actor: 'operator', text: 'check the suspects, and contact the operators of the gateways in the outlying groups' },
+  ],
+});
+
+/** The reasons for which an empty round is no fault of the fleet. */
+export type Excuse = 'manual' | 'watching';
+
+interface EmptyRound {
+  /** True if pairs stayed encrypted, and false if their counts were below the noise. */
+  readonly isClosed: boolean;
+  readonly excuse: Excuse | undefined;
+}
+
+function adviseOnEmptyRound({ isClosed, excuse }: EmptyRound): string {
+  if (excuse === 'manual') return 'report more traffic to the nodes before you start the next round';
+  if (excuse === 'watching') return 'keep the schedule, because the detection of regressions also uses withheld values';
+  return isClosed
+    ? 'collect for longer between rounds, list fewer tasks, or lower --min-routers-per-pair'
+    : 'collect for longer between rounds, or list fewer models and tasks';
+}
+
+export const allWithheld = defineCondition({
+  reason: 'all_withheld',
+  summary: 'No model–task pair had enough requests in the last round.',
+  severity: ({ excuse }: EmptyRound) => (excuse ? 'note' : 'due'),
+  detail: ({ isClosed }) =>
+    isClosed
+      ? 'no model–task pair had enough requests from enough routers to be decrypted'
+      : 'no model had enough requests to stand out from the noise',
+  remedies: (facts) => [{ actor: 'operator', text: adviseOnEmptyRound(facts) }],
+});
+
+export const noNoise = defineCondition({
+  reason: 'no_noise',
+  summary: 'A round published exact values, so there is no privacy guarantee.',
+  severity: 'note',
+  detail: ({ round }: { round: number }) =>
+    `round ${round} published exact values without noise, so there is no privacy guarantee`,
+  remedies: () => [{ actor: 'operator', text: 'set an epsilon in the plan, unless this is a trial' }],
+});
+
+export const tooSmallForRouting = defineCondition({
+  reason: 'too_small_for_routing',
+  summary: 'The fleet is too small for its ordinary rounds to improve routing.',
+  severity: 'note',
+  detail: () =>
+    `with ordinary rounds and fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers, gateways route no better than alone`,
+  remedies: ({ cluster }: { cluster: string }) => [
+    {
+      actor: 'operator',
+      text: 'with LiteLLM, watch models for regressions instead; if the gateways only report, set `sampled` to false for the cluster',
+      command: ['cluster', 'watch', 'MODELS', '--cluster', cluster],
+    },
+  ],
+});
+
+interface MissingPeriods {
+  readonly cluster: string;
+  readonly detail: string;
+  /** Explains why the cluster cannot have periods, if that is so. */
+  readonly obstacle: string | undefined;
+}
+
+export const noPeriods = defineCondition({
+  reason: 'no_periods',
+  summary: "The cluster has no [periods](rounds.md#periods), so an extra round can publish one router's totals.",
+  severity: 'note',
+  detail: ({ detail }: MissingPeriods) => detail,
+  remedies: ({ cluster, obstacle }) => [
+    obstacle === undefined
+      ? {
+          actor: 'authority',
+          text: 'allow only one round per period, unless this is a trial',
+          command: ['fleet', 'upgrade', '--cluster', cluster, '--periods'],
+        }
+      : { actor: 'authority', text: obstacle },
+  ],
+});

@@ -1,0 +1,130 @@
+/** The conditions of a cluster's routers. A list of names is empty if the caller may not see the names. */
+import { defineCondition, type Remedy } from '@secagg/conditions';
+import { formatLength, formatList, formatMissing, formatNames } from './format';
+
+export const CHECK_NODE_STATUS: Remedy = {
+  actor: 'node_owner',
+  text: 'find the cause in the status of a node that is running, but not taking part',
+  command: ['status'],
+};
+
+export const rosterTooSmall = defineCondition({
+  reason: 'roster_too_small',
+  summary: 'The cluster has fewer routers than a round needs.',
+  severity: 'broken',
+  detail: ({ needed, admitted }: { needed: number; admitted: number }) =>
+    `a round needs ${needed} routers, but the cluster has only ${admitted}, so no round can produce a result`,
+  remedies: ({ needed, admitted }) => [
+    {
+      actor: 'authority',
+      text: `let ${needed - admitted} more join while the maintainer runs; each node needs an invitation`,
+      command: ['routers', 'invite', 'NAME', '--preapprove'],
+    },
+  ],
+});
+
+interface Shortage {
+  readonly needed: number;
+  readonly admitted: number;
+  readonly connected: number;
+  readonly missing: readonly string[];
+}
+
+const describeShortage = ({ needed, connected, admitted, missing }: Shortage): string =>
+  `a round needs ${needed} routers, but ${connected} of ${admitted} are connected${formatMissing(missing)}`;
+
+export const tooFewRouters = defineCondition({
+  reason: 'too_few_routers',
+  summary: 'Fewer routers are connected than a round needs.',
+  severity: 'broken',
+  detail: describeShortage,
+  remedies: () => [
+    { actor: 'operator', text: 'start the missing nodes, or revoke and replace those that will not return' },
+    CHECK_NODE_STATUS,
+  ],
+});
+
+export const routersConnecting = defineCondition({
+  reason: 'routers_connecting',
+  summary: 'The coordinator has just started, and too few routers have reconnected.',
+  severity: 'due',
+  detail: describeShortage,
+  remedies: () => [{ actor: 'operator', text: 'check again in two minutes, because the coordinator has just started' }],
+});
+
+export const routersMissing = defineCondition({
+  reason: 'routers_missing',
+  summary: 'Some routers are not connected, but rounds continue.',
+  severity: 'note',
+  detail: ({ needed, connected, admitted, missing }: Shortage) =>
+    `${connected} of ${admitted} routers are connected, and a round needs ${needed}${formatMissing(missing)}`,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text: 'start the missing nodes, because results lack their requests; revoke those that will not return',
+    },
+  ],
+});
+
+export const nodesRetainTooLittle = defineCondition({
+  reason: 'nodes_retain_too_little',
+  summary: 'No round becomes due, because some nodes retain their data for less than [a period](rounds.md#periods).',
+  severity: 'due',
+  detail: ({ count, names, periodMs }: { count: number; names: readonly string[]; periodMs: number }) =>
+    `no round has become due for over a period of ${formatLength(periodMs)}, because ` +
+    `${count === 1 ? '1 node retains its' : `${count} nodes retain their`} data for less than that${formatList(names)}`,
+  remedies: ({ periodMs }) => [
+    {
+      actor: 'node_owner',
+      text: `set observationRetentionHours to at least ${getRetentionHours(periodMs)}, and restart the node`,
+    },
+  ],
+});
+
+/** Returns a retention that covers a period, even if its round is late. */
+export const getRetentionHours = (periodMs: number): number => Math.ceil((2 * periodMs) / 3_600_000);
+
+export const routersDecline = defineCondition({
+  reason: 'routers_decline',
+  summary: "Nodes declined the last round, because it exceeds their owners' limits.",
+  severity: 'due',
+  detail: ({ limits, absent }: { limits: readonly string[]; absent: string }) =>
+    `nodes declined the last round because of their local limits: ${limits.join('; ')}${absent}`,
+  remedies: () => [
+    { actor: 'operator', text: 'change the plan to fit these limits' },
+    { actor: 'node_owner', text: 'relax them if the plan must stay' },
+  ],
+  supersedes: ['insufficient_participants'],
+});
+
+export const invalidInputs = defineCondition({
+  reason: 'invalid_inputs',
+  summary: 'A router [sent an invalid input](malicious-routers.md#respond-to-an-invalid-input).',
+  severity: 'due',
+  detail: ({ names }: { names: readonly string[] }) =>
+    `${names.length === 1 ? '1 router' : `${names.length} routers`} sent an invalid input, ` +
+    `which was excluded from the result: ${formatNames(names)}`,
+  remedies: ({ names }) => [
+    {
+      actor: 'authority',
+      text: 'revoke the router, because its software was modified or its key was stolen',
+      command: ['routers', 'revoke', ...names],
+    },
+  ],
+});
+
+export const suspects = defineCondition({
+  reason: 'suspects',
+  summary: 'A router was in [an outlying group](malicious-routers.md) in too many rounds.',
+  severity: 'due',
+  detail: ({ names }: { names: readonly string[]; cluster: string }) =>
+    `${names.length === 1 ? '1 router was' : `${names.length} routers were`} flagged ` +
+    `in too many rounds: ${formatNames(names)}`,
+  remedies: ({ cluster }) => [
+    {
+      actor: 'operator',
+      text: "check the scores and ask the gateway's owner what it reports; it may be faulty or malicious",
+      command: ['suspicion', '--cluster', cluster],
+    },
+  ],
+});

@@ -1,0 +1,123 @@
+/** The conditions of the coordinator's own process and configuration. */
+import { defineCondition } from '@secagg/conditions';
+import { DAY_MS } from '@secagg/dp-noise';
+
+export const shuttingDown = defineCondition({
+  reason: 'shutting_down',
+  summary: 'The coordinator is shutting down.',
+  severity: 'broken',
+  detail: () => 'the service is shutting down',
+  remedies: () => [{ actor: 'operator', text: 'wait, or use another replica' }],
+});
+
+export const storeUnwritable = defineCondition({
+  reason: 'store_unwritable',
+  summary: 'The coordinator cannot write its journal. Check the disk or the database.',
+  severity: 'broken',
+  detail: () => 'the journal is not writable',
+  remedies: () => [{ actor: 'operator', text: 'check the disk, or the database and its connection' }],
+});
+
+export const planConflict = defineCondition({
+  reason: 'plan_conflict',
+  summary: "A cluster's plan violates the policy, so that cluster runs no rounds.",
+  severity: 'broken',
+  detail: ({ cluster, violation }: { cluster: string; violation: string }) =>
+    `the plan for cluster ${cluster} violates the fleet policy: ${violation}`,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text:
+        'change the plan in the configuration file, and restart the coordinator or send it SIGHUP, ' +
+        'because the cluster runs no rounds until then',
+    },
+    { actor: 'authority', text: 'alternatively, publish a policy that allows the plan' },
+  ],
+});
+
+export const notPlanned = defineCondition({
+  reason: 'not_planned',
+  summary: "The coordinator's configuration lacks a cluster of the policy.",
+  severity: 'due',
+  detail: () => 'the policy lists a cluster that this coordinator has no plan for',
+  remedies: () => [
+    {
+      actor: 'operator',
+      text: "add the cluster under `clusters` in the coordinator's configuration file",
+      command: ['cluster', 'apply', '--help'],
+    },
+  ],
+});
+
+interface RoundLimit {
+  readonly limit: number;
+  readonly routers: number;
+  /** `setting` if `maxParticipants` is the limit, and otherwise what the round sums. */
+  readonly cause: 'setting' | 'vector' | 'requests';
+}
+
+const SMALLER_ROUND = {
+  vector: 'use a shorter vector',
+  requests: 'list fewer models or tasks (for the transcript), lower the limit on requests (for the words)',
+};
+
+export const roundTooSmall = defineCondition({
+  reason: 'round_too_small',
+  summary: 'A round cannot include every router, because of `maxParticipants` or its size.',
+  severity: ({ cause }: RoundLimit) => (cause === 'setting' ? 'note' : 'due'),
+  detail: ({ limit, routers, cause }) =>
+    `a round can include only ${limit} of the cluster's ${routers} routers, because ` +
+    (cause === 'setting'
+      ? "the coordinator's configuration sets maxParticipants"
+      : 'more contributions would not fit in its transcript or its words'),
+  remedies: ({ cause }) => [
+    {
+      actor: 'operator',
+      text:
+        cause === 'setting'
+          ? 'remove `maxParticipants` so that it follows the roster, and restart the coordinator or send it SIGHUP'
+          : `${SMALLER_ROUND[cause]}, or divide the routers among several clusters`,
+    },
+  ],
+});
+
+interface Retention {
+  readonly setting: string;
+  readonly retentionMs: number;
+  readonly purpose: string;
+  /** The number of rounds that the purpose needs. */
+  readonly rounds: number;
+  readonly intervalMs: number;
+}
+
+export const retentionTooShort = defineCondition({
+  reason: 'retention_too_short',
+  summary: 'The coordinator deletes rounds that the detection of regressions needs.',
+  severity: 'note',
+  detail: ({ setting, retentionMs, purpose, rounds, intervalMs }: Retention) =>
+    `${purpose} needs ${rounds} rounds, but \`${setting}\` covers only ${Math.floor(retentionMs / intervalMs)}`,
+  remedies: ({ setting, rounds, intervalMs }) => {
+    // The extra third allows for rounds that fail.
+    const days = Math.ceil((4 * rounds * intervalMs) / (3 * DAY_MS));
+    return [{ actor: 'operator', text: `set \`${setting}\` to ${days * DAY_MS}, and restart the coordinator` }];
+  },
+});
+
+export const historyRecovering = defineCondition({
+  reason: 'regression_history_incomplete',
+  summary: 'The coordinator is still reading the rounds of an earlier release.',
+  severity: 'note',
+  detail: () =>
+    'regressions are not known yet, because the coordinator is reading the transcripts of an earlier release',
+  remedies: () => [{ actor: 'operator', text: 'check again in a few minutes' }],
+});
+
+export const historyRestored = defineCondition({
+  reason: 'regression_history_incomplete',
+  summary: "The regression report may lack rounds, because the coordinator's database was restored.",
+  severity: 'note',
+  detail: ({ firstRound }: { firstRound: number }) =>
+    `the regression report may lack rounds and baselines from before round ${firstRound}, ` +
+    "because the coordinator's database was replaced or restored",
+  remedies: () => [{ actor: 'operator', text: "check a node's report for regressions that began before that round" }],
+});

@@ -1,0 +1,81 @@
+/** Detects the conditions that follow from a cluster's past rounds and its terms. None of them blocks a result. */
+import { type ListedRound } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
+import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
+import { type ClusterPolicy } from '@secagg/schema';
+import {
+  type Excuse,
+  insufficientParticipants,
+  noNoise,
+  noPeriods,
+  tooSmallForRouting,
+} from '../conditions/round-conditions';
+import { invalidInputs, routersDecline, suspects } from '../conditions/router-conditions';
+import { type NextFacts } from '../rounds/obstacles';
+import { explainRound } from '../rounds/round-advice';
+
+export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
+  /** Recent rounds, latest first. */
+  readonly rounds: readonly ListedRound[];
+  readonly suspects: readonly string[];
+  /** The routers that are proven to have sent an invalid input. */
+  readonly invalidSenders?: readonly string[];
+  /** The names of the local limits that cause active nodes to decline rounds. */
+  readonly declined?: ReadonlySet<string>;
+  /** True if the rounds have too much noise to improve routing. */
+  readonly isTooNoisy?: boolean;
+  readonly excuse?: Excuse | undefined;
+  /** A round that is being aborted, because too few routers contributed. */
+  readonly failingRound?: number | undefined;
+  /** The routers that did not contribute to a round that had too few. `ids` may omit some of them. */
+  readonly absent?: { readonly round: number; readonly count: number; readonly ids: readonly string[] } | undefined;
+}
+
+/** Maps the name of each limit check to an explanation that names the node's setting. */
+const LIMITS: Readonly<Record<string, string>> = {
+  'limits.round_cost': 'its cost exceeds `maxRoundRho`',
+  'limits.sampling':
+    'it is sampled, which their `maxDrawnEpsilon`, `sampledRounds`, `budgetDelta` or `budgetRho` does not allow',
+  'limits.honest_quorum': 'its groups have fewer honest routers than `minHonestPerGroup`',
+  'limits.noise': 'it has no noise, and `unsafeNoNoise` is not set',
+  'limits.privacy_unit': 'its privacy unit differs from `privacyUnit`',
+};
+
+function formatAbsent({ absent }: ClusterFacts, round: number | undefined): string {
+  if (!absent || absent.round !== round) return '';
+  const { count, ids } = absent;
+  return ` (no contribution from ${ids.join(', ')}${count > ids.length ? ` and ${count - ids.length} more` : ''})`;
+}
+
+function checkLastRound(facts: ClusterFacts): Condition[] {
+  const { failingRound, rounds, excuse } = facts;
+  const finished = rounds.find(({ finished_at: at }) => at !== null);
+  const round = failingRound ?? finished?.round;
+  const absent = formatAbsent(facts, round);
+  const found: Condition[] = [];
+  const limits = [...(facts.declined ?? [])].flatMap((check) => LIMITS[check] ?? []);
+  if (limits.length > 0) found.push(routersDecline({ limits, absent }));
+  const outcome =
+    failingRound === undefined
+      ? finished && explainRound(finished, finished.advice?.reason ?? null, excuse)
+      : insufficientParticipants();
+  if (outcome) found.push({ ...outcome, detail: `round ${round}: ${outcome.detail}${absent}` });
+  return found;
+}
+
+export function listClusterFindings(facts: ClusterFacts): Condition[] {
+  const { cluster, budget, invalidSenders = [] } = facts;
+  const found = checkLastRound(facts);
+  if (invalidSenders.length > 0) found.push(invalidInputs({ names: invalidSenders }));
+  if (facts.suspects.length > 0) found.push(suspects({ cluster, names: facts.suspects }));
+  if (typeof budget?.without_noise === 'number') found.push(noNoise({ round: budget.without_noise }));
+  if (facts.isTooNoisy) found.push(tooSmallForRouting({ cluster }));
+  return found;
+}
+
+export function checkPeriods(policy: ClusterPolicy): Condition[] {
+  const note = describeMissingPeriods(policy);
+  if (!note) return [];
+  const obstacle = findPeriodsConflict(policy) && note.action;
+  return [noPeriods({ cluster: policy.cluster, detail: note.detail, obstacle })];
+}

@@ -1,0 +1,44 @@
+/** Explains a round that produced no usable result. */
+import { type ListedRound } from '@secagg/client';
+import { type Condition, type ConditionType } from '@secagg/conditions';
+import { type AbortReason } from '@secagg/schema';
+import { summarise } from '../conditions/render';
+import {
+  allWithheld,
+  coordinatorRestored,
+  type Excuse,
+  implausible,
+  insufficientParticipants,
+  noValidProposal,
+  rejectedByCommittee,
+  undecided,
+} from '../conditions/round-conditions';
+
+type Outcome = Pick<ListedRound, 'phase' | 'result'>;
+
+const ABORTS: Readonly<Record<AbortReason, ConditionType<void>>> = {
+  insufficient_participants: insufficientParticipants,
+  policy: rejectedByCommittee,
+  no_valid_proposal: noValidProposal,
+  coordinator_restored: coordinatorRestored,
+};
+
+/**
+ * Returns undefined if the round has a usable result, or has not finished.
+ * @param abortReason The reason code that the committee signed, if it aborted the round.
+ */
+export function explainRound(
+  { phase, result }: Outcome,
+  abortReason: string | null,
+  excuse?: Excuse,
+): Condition | undefined {
+  if (result?.implausible === true) return implausible();
+  if (result?.keys === 0) return allWithheld({ isClosed: Boolean(result.closed), excuse });
+  if (phase === 'undecided') return undecided();
+  return abortReason !== null && abortReason in ABORTS ? ABORTS[abortReason as AbortReason]() : undefined;
+}
+
+export function roundAdvice(outcome: Outcome, abortReason: string | null): ListedRound['advice'] {
+  const condition = explainRound(outcome, abortReason);
+  return condition ? { ...summarise(condition) } : null;
+}
