@@ -21,6 +21,8 @@ export interface AdviceCase {
   readonly cause?: (fleet: Fleet) => Promise<unknown> | void;
   /** Returns the values that the reader fills in for placeholders such as `NAMES`. */
   readonly fillIn?: (fleet: Fleet) => Readonly<Record<string, string>>;
+  /** Returns options that only the test needs, such as a free port. */
+  readonly addOptions?: (fleet: Fleet) => readonly string[];
   /** The node in whose directory an owner's command runs, if the condition is the coordinator's. */
   readonly owner?: string;
   /** True if the last command runs until it is stopped. It then runs as a process, until the condition has cleared. */
@@ -95,7 +97,7 @@ const isCommand = ({ command = [] }: Remedy, name: string): boolean =>
 /** Only the operator and the authority work next to the fleet directory. */
 function toInvocation(fleet: Fleet, advice: AdviceCase, { actor, command = [] }: Remedy): Invocation {
   const values = advice.fillIn?.(fleet) ?? {};
-  const args = command.map((argument) => values[argument] ?? argument);
+  const args = [...command.map((argument) => values[argument] ?? argument), ...(advice.addOptions?.(fleet) ?? [])];
   if (actor === 'operator' || actor === 'authority') return { cwd: fleet.root, args };
   const owner = advice.owner ?? advice.node;
   if (owner === undefined) throw new Error(`the case for ${advice.reason} does not name the owner`);
@@ -105,7 +107,9 @@ function toInvocation(fleet: Fleet, advice: AdviceCase, { actor, command = [] }:
 async function run({ cwd, args }: Invocation): Promise<void> {
   process.chdir(cwd);
   const { status, out, err } = await secagg(...args);
-  if (status !== 0) throw new Error(`secagg ${args.join(' ')} exited with ${status}: ${out}${err}`);
+  // `status` exits with 2 if it has found a problem.
+  const hasSucceeded = status === 0 || (status === 2 && args[0] === 'status' && err === '');
+  if (!hasSucceeded) throw new Error(`secagg ${args.join(' ')} exited with ${status}: ${out}${err}`);
 }
 
 /** Returns a function that stops the process, and fails if the process has already exited. */

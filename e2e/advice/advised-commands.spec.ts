@@ -1,11 +1,18 @@
 /** Runs every command that a condition advises, as the party that it addresses, in a fleet that has the condition. */
 import { type Fleet } from '../support/fleet';
 import { followAdvice, type Scenario } from './advice-case';
+import { EARLIER_FLEET_SCENARIOS } from './coordinator-earlier-scenarios';
+import { COORDINATOR_SCENARIOS } from './coordinator-scenarios';
 import { type DeclaredCommand, findCommands, listDeclaredCommands } from './declared-commands';
 import { DOCTOR_SCENARIOS } from './doctor-scenarios';
 import { NODE_SCENARIOS } from './node-scenarios';
 
-const SCENARIOS: readonly Scenario[] = [...NODE_SCENARIOS, ...DOCTOR_SCENARIOS];
+const SCENARIOS: readonly Scenario[] = [
+  ...COORDINATOR_SCENARIOS,
+  ...EARLIER_FLEET_SCENARIOS,
+  ...NODE_SCENARIOS,
+  ...DOCTOR_SCENARIOS,
+];
 
 jest.setTimeout(300_000);
 
@@ -34,6 +41,7 @@ it('notices a new command that has no case', () => {
 for (const { name, createFleet, start, cases } of SCENARIOS)
   describe(name, () => {
     let fleet: Fleet;
+    let isIntact = true;
     beforeAll(() => {
       fleet = createFleet();
       return start(fleet);
@@ -41,5 +49,11 @@ for (const { name, createFleet, start, cases } of SCENARIOS)
     afterAll(() => fleet.close());
 
     for (const advice of cases)
-      it(`${advice.reason}: ${advice.commands.join(', ')}`, () => followAdvice(fleet, advice));
+      it(`${advice.reason}: ${advice.commands.join(', ')}`, async () => {
+        // A case depends on those before it, and would otherwise wait minutes for its condition.
+        if (!isIntact) throw new Error('an earlier case of this scenario has failed');
+        isIntact = false;
+        await followAdvice(fleet, advice);
+        isIntact = true;
+      });
   });

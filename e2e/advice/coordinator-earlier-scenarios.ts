@@ -1,0 +1,113 @@
+/** The coordinator's advice that applies only to fleets without `--owners`. */
+import { rmSync } from 'node:fs';
+import { eventually } from '@secagg/test-support/wait';
+import Database from 'libsql';
+import { Fleet } from '../support/fleet';
+import { listDue, type Scenario } from './advice-case';
+import { changePlan, SHORT_POLLS } from './coordinator-scenarios';
+
+const TWO_NODES = '--cluster eu --min-participants 2 --candidates a --committee 1 --threshold 1 --assumed-colluders 0';
+
+/** Stores the score that a router has after many rounds in outlying groups, which take too long to run here. */
+async function storeSuspect(fleet: Fleet): Promise<void> {
+  await fleet.coordinator?.stop();
+  const database = new Database(fleet.directory.at('parties', 'coordinator', 'data', 'coordinator.db'));
+  database.prepare('insert or replace into suspicion_clusters values (?, 20, 20)').run(fleet.cluster);
+  database
+    .prepare(
+      'insert or replace into suspicion (cluster, router, rounds, flagged, expected, named_in_round) values (?, ?, 20, 20, 4, 18)',
+    )
+    .run(fleet.cluster, 'b');
+  database.close();
+  await fleet.startCoordinator();
+}
+
+/** Lets a round wait for the report of a member that has lost its seat's secrets. */
+async function loseSeat(fleet: Fleet): Promise<void> {
+  await fleet.stopNode('a');
+  for (const suffix of ['', '-wal', '-shm']) rmSync(fleet.at('a', 'data', `committee.db${suffix}`), { force: true });
+  await fleet.startNodes(SHORT_POLLS);
+  const round = await fleet.startRound('--max-participants 2');
+  await round.send(fleet.ids.map((id) => fleet.node(id).client));
+  await eventually('the round to close', async () => {
+    const status = await fleet.client.roundStatus(fleet.cluster, round.number);
+    return status?.phase !== 'collecting';
+  });
+  // The coordinator notices the missing report when it assesses the committee, and is certain 30 seconds later.
+  await listDue(fleet);
+  fleet.clock.advance(31_000);
+}
+
+export const EARLIER_FLEET_SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'the coordinator of a fleet without periods',
+    createFleet: () => new Fleet(['a', 'b']),
+    start: async (fleet) => {
+      await fleet.initialise({ policy: `${TWO_NODES} --models m,n --tasks chat` });
+      fleet.configure({ fields: { quality: true } }, { autoEpochs: false, timings: { proposalTimeoutMs: 300_000 } });
+      await fleet.startCoordinator();
+      await fleet.enrol();
+      await fleet.startNodes(SHORT_POLLS);
+      await fleet.operate('epoch start');
+    },
+    cases: [
+      {
+        reason: 'too_small_for_routing',
+        commands: ['cluster watch'],
+        cause: async (fleet) => {
+          for (const id of fleet.ids) await fleet.observe(id, 1000);
+          await fleet.runRound();
+        },
+        fillIn: () => ({ MODELS: 'm,n' }),
+        isFix: true,
+      },
+      {
+        reason: 'members_idle',
+        commands: ['epoch start'],
+        cause: async (fleet) => {
+          await changePlan(fleet, { trigger: { kind: 'manual' } });
+          await loseSeat(fleet);
+        },
+        isFix: true,
+      },
+      { reason: 'no_periods', commands: ['fleet upgrade'], isFix: true },
+      {
+        reason: 'schedule',
+        commands: ['privacy plan'],
+        cause: async (fleet) => {
+          for (const id of fleet.ids) await fleet.stopNode(id);
+          await changePlan(fleet, { trigger: { kind: 'interval', everyMs: 60_000 } });
+        },
+        isFix: false,
+      },
+      { reason: 'suspects', commands: ['suspicion'], cause: storeSuspect, isFix: false },
+      {
+        reason: 'not_planned',
+        commands: ['cluster apply'],
+        cause: async (fleet) => {
+          await fleet.operate('fleet policy --cluster eu --members a,b');
+          await fleet.operate('fleet policy --cluster us --min-participants 2');
+          await fleet.operate('fleet publish');
+        },
+        isFix: false,
+      },
+    ],
+  },
+  {
+    name: 'the coordinator of a vector cluster',
+    createFleet: () => new Fleet(['a', 'b']),
+    start: (fleet) => fleet.start({ policy: `${TWO_NODES} --vector-length 4 --l2-bound 1 --max-participants 2` }),
+    cases: [
+      {
+        reason: 'schedule_finished',
+        commands: ['cluster set-vector'],
+        cause: async (fleet) => {
+          await fleet.operate('cluster set-vector --every-s 1 --rounds 1');
+          await fleet.finishRound(await fleet.waitForRound());
+        },
+        fillIn: () => ({ N: '2' }),
+        isFix: true,
+      },
+    ],
+  },
+];

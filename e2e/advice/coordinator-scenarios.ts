@@ -1,0 +1,212 @@
+/** The coordinator's advice over the life of a recommended fleet. */
+import { mkdirSync, readFileSync } from 'node:fs';
+import { buildContribution, verifyAnnouncement, verifyEpoch, verifyFleet } from '@secagg/protocol';
+import { type OpenRound, partyId } from '@secagg/schema';
+import { freePort } from '@secagg/test-support/ports';
+import { random } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
+import { waitUntilPrepared } from '@secagg/testbed/held-round';
+import { type Coordinator } from '../../apps/coordinator/src/handle';
+import { Fleet } from '../support/fleet';
+import { type AdviceCase, listDue, type Scenario } from './advice-case';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+/** Nodes poll often, because they count as absent after the clock has skipped two minutes. */
+export const SHORT_POLLS = { SECAGG_POLL_WAIT_MS: '2000' };
+
+/** Applies changes to the plan of the running coordinator. */
+export async function changePlan(fleet: Fleet, plan: object): Promise<void> {
+  fleet.configure(plan);
+  await (fleet.coordinator?.handle as Coordinator).reload();
+}
+
+async function observeAll(fleet: Fleet, count: number): Promise<void> {
+  for (const id of fleet.nodes.keys()) await fleet.observe(id, count);
+}
+
+const finishOpenRound = async (fleet: Fleet): Promise<number> => fleet.finishRound(await fleet.waitForRound());
+
+/** The port of the node whose owner runs commands. */
+let port = '';
+
+const JOINING: readonly AdviceCase[] = [
+  { reason: 'no_routers', commands: ['routers invite'], fillIn: () => ({ NAME: 'router-5' }), isFix: false },
+  {
+    reason: 'no_routers',
+    commands: ['join'],
+    owner: 'router-0',
+    cause: async (fleet) => {
+      port = String(await freePort());
+      mkdirSync(fleet.at('router-0'));
+    },
+    fillIn: ({ url, directory }) => ({ URL: url, '@FILE': `@${directory.at('invitations', 'router-0.txt')}` }),
+    addOptions: (fleet) => ['--port', port, '--dir', fleet.at('router-0')],
+    keepsRunning: true,
+    finish: (fleet) =>
+      eventually('the admission', async () =>
+        ((await fleet.operate('fleet maintain --once')).events as string[]).includes('approved router-0'),
+      ),
+    isFix: true,
+  },
+  {
+    reason: 'approval',
+    commands: ['routers list'],
+    cause: async (fleet) => {
+      for (const id of fleet.ids.slice(1)) await fleet.operate((await fleet.invite(id)).join(' '));
+    },
+    finish: async (fleet) => {
+      await fleet.operate('routers approve --all');
+      await fleet.startNode('router-0', { ...SHORT_POLLS, SECAGG_PORT: port });
+      await fleet.startNodes(SHORT_POLLS);
+    },
+    isFix: true,
+  },
+];
+
+/** Admits a router, and sends an invalid proof with its key. The round aborts before any node has sent. */
+async function forgeProof(fleet: Fleet): Promise<void> {
+  await fleet.operate('fleet issue forger --roles router');
+  await fleet.operate('fleet roster');
+  await fleet.operate('fleet publish');
+  const round = await fleet.startRound();
+  const { client, cluster, directory } = fleet;
+  const secretKey = readFileSync(directory.at('parties', 'forger', 'identity.key'));
+  const identity = { id: partyId.parse('forger'), secretKey };
+  const view = verifyFleet(directory.publicKey(), directory.documents());
+  const open = (await client.openRound(cluster, { after: 0, router: 'held-round', waitMs: 0 })) as OpenRound;
+  const epoch = verifyEpoch(view, open.epoch_certificate, round.config.round_time_ms);
+  const verified = verifyAnnouncement(view, epoch, open.announcement);
+  const vector = new Float64Array(verified.dimension).fill(1e6);
+  const { bytes } = buildContribution(verified, identity, vector, random, Date.now(), 'invalid-proof');
+  await expect(client.contribute(cluster, round.number, bytes)).rejects.toMatchObject({ code: 'bad_proof' });
+  await waitUntilPrepared(
+    fleet.ids.map((id) => fleet.node(id).client),
+    round.number,
+  );
+  await round.close();
+  await round.waitForOutcome();
+  // A node settles a round only after its slot has passed.
+  fleet.clock.releaseSlots();
+  for (const id of fleet.ids) await fleet.waitUntilSettled(id, round.number);
+}
+
+const ROUNDS: readonly AdviceCase[] = [
+  {
+    reason: 'ready_for_round',
+    commands: ['round start'],
+    cause: ({ clock }) => clock.advance(HOUR_MS),
+    finish: finishOpenRound,
+    isFix: true,
+  },
+  {
+    reason: 'all_withheld',
+    commands: ['round start'],
+    cause: async (fleet) => {
+      await changePlan(fleet, { trigger: { kind: 'interval', everyMs: 6 * HOUR_MS } });
+      const deferral = (await listDue(fleet)).find(({ detail }) => detail.startsWith('the next round is deferred'));
+      expect(deferral).toMatchObject({ reason: 'all_withheld', action: 'wait for it', command: null });
+      await observeAll(fleet, 700);
+      fleet.clock.advance(HOUR_MS);
+    },
+    finish: finishOpenRound,
+    isFix: true,
+  },
+  {
+    reason: 'invalid_inputs',
+    commands: ['routers revoke'],
+    cause: forgeProof,
+    isFix: true,
+  },
+  {
+    reason: 'insufficient_participants',
+    commands: ['status'],
+    owner: 'router-0',
+
+    isFix: false,
+  },
+  {
+    reason: 'result_overdue',
+    commands: ['round start'],
+    cause: ({ clock }) => clock.advance(20 * MINUTE_MS),
+    // The next case finishes the round.
+    isFix: false,
+  },
+  {
+    reason: 'result_overdue',
+    commands: ['round status'],
+    finish: finishOpenRound,
+    isFix: true,
+  },
+  {
+    reason: 'pairs_closed',
+    commands: ['fleet policy'],
+    cause: async (fleet) => {
+      await changePlan(fleet, { trigger: { kind: 'manual' } });
+      await observeAll(fleet, 50);
+      await fleet.runRound();
+      await changePlan(fleet, { trigger: { kind: 'interval', everyMs: HOUR_MS, maxSkippedIntervals: 0 } });
+    },
+    finish: (fleet) => fleet.operate('fleet publish'),
+    isFix: true,
+  },
+];
+
+const UPKEEP: readonly AdviceCase[] = [
+  {
+    reason: 'seat_empty',
+    commands: ['fleet policy'],
+    cause: async (fleet) => {
+      await changePlan(fleet, { trigger: { kind: 'manual' } });
+      await fleet.stopNode('router-3');
+      await fleet.operate('epoch start');
+    },
+    fillIn: () => ({ NAMES: 'router-0,router-1,router-2,router-4' }),
+    finish: async (fleet) => {
+      await fleet.operate('fleet publish');
+      await eventually('a full committee', async () => (await fleet.client.overview()).epoch?.members.length === 4);
+    },
+    isFix: true,
+  },
+  {
+    reason: 'roster_too_small',
+    commands: ['routers invite'],
+    cause: async (fleet) => {
+      for (const id of [...fleet.nodes.keys()]) await fleet.stopNode(id);
+      await changePlan(fleet, { minParticipantsPerGroup: 6 });
+    },
+    fillIn: () => ({ NAME: 'router-6' }),
+    finish: (fleet) => fleet.enrol(['router-6']),
+    isFix: true,
+  },
+  ...[
+    { reason: 'renewals_missing', days: 2.5 },
+    { reason: 'freshness_ends', days: 5 },
+  ].map(({ reason, days }): AdviceCase => ({
+    reason,
+    commands: ['fleet maintain'],
+    cause: ({ clock }) => clock.advance(days * DAY_MS),
+    keepsRunning: true,
+    isFix: true,
+  })),
+  ...['ends_soon', 'certificate_ends'].map((reason): AdviceCase => ({
+    reason,
+    commands: ['fleet renew'],
+    cause: ({ clock }) => clock.advance(345 * DAY_MS),
+    isFix: true,
+  })),
+];
+
+export const COORDINATOR_SCENARIOS: readonly Scenario[] = [
+  {
+    name: 'the coordinator of a recommended fleet',
+    createFleet: () => new Fleet(),
+    start: async (fleet) => {
+      const candidates = fleet.ids.slice(0, 4).join();
+      await fleet.initialise({ options: `--models m --tasks chat --every-s 3600 --candidates ${candidates}` });
+      await fleet.startCoordinator();
+    },
+    cases: [...JOINING, ...ROUNDS, ...UPKEEP],
+  },
+];
