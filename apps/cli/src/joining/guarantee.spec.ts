@@ -1,0 +1,25 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type ClusterPolicy } from '@secagg/schema';
+import { createSignedLayout, type SignedPairs } from '@secagg/schema/internal';
+import { describePairs } from '../authority/policy/owners/describe';
+import { saveGuarantee, warnAboutLowerMinimum } from './guarantee';
+
+const directory = mkdtempSync(join(tmpdir(), 'secagg-guarantee-'));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+function createPolicy(routers: number): ClusterPolicy {
+  const minimum = routers > 1 ? { routers, requests: 400 } : undefined;
+  return { layout: createSignedLayout({ pairs: { models: ['m'], maxRequests: 2500, minimum } }) } as ClusterPolicy;
+}
+
+it.each([
+  [3, 1, 1],
+  [4, 3, 1],
+  [3, 3, 0],
+  [1, 3, 0],
+])('compares a recorded minimum of %i with %i', (recorded, routers, warnings) => {
+  saveGuarantee(directory, 1, [describePairs(createPolicy(recorded).layout?.pairs as SignedPairs)], {});
+  expect(warnAboutLowerMinimum(directory, createPolicy(routers))).toHaveLength(warnings);
+});
