@@ -74,7 +74,7 @@ it('names the lone model only in the status of its user', async () => {
     );
   await eventually('the note', async () => (await listNotes('a')).length > 0, 60_000);
   expect(await listNotes('a')).toEqual([
-    expect.stringMatching(/lone stayed encrypted.* 2,000 of this node's 2,600 requests.* 3 routers have \d+ requests/),
+    expect.stringMatching(/decrypt lone, so.* 2,000 of this node's 2,600 requests.* 3 routers have \d+ requests/),
   ]);
   expect(await listNotes('b')).toEqual([]);
   await report(urls[0], 'lone', 10);

@@ -42,7 +42,7 @@ export const requestsEncrypted = defineCondition<Encrypted>({
   summary: "In this node's latest published round, some of its pairs [stayed encrypted](fleet.md#a-minimum-per-pair).",
   severity: 'note',
   detail: ({ round, names, lost, total, minimum }) =>
-    `in round ${round}, ${formatList(names)} stayed encrypted, so the result omits ${lost.toLocaleString('en-US')} ` +
+    `round ${round} did not decrypt ${formatList(names)}, so its result omits ${lost.toLocaleString('en-US')} ` +
     `of this node's ${total.toLocaleString('en-US')} requests${minimum ? `; ${describePairMinimum(minimum)}` : ''}`,
   remedies: () => [
     { actor: 'node_owner', text: "see your own values on the node's page" },

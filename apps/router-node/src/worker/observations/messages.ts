@@ -65,7 +65,7 @@ export interface StoreStatus {
   readonly nearMatch?: NearMatch | undefined;
   readonly claims: readonly Claim[];
   readonly names: NameCounts;
-  /** What the published sums reveal about this node's contributions, or omit from them. */
+  /** Reports the values of this node that the published sums reveal or omit. */
   readonly notes: readonly Condition[];
   /** Reports if this node's latest published contribution differs grossly from those of the other routers. */
   readonly warnings: readonly Condition[];

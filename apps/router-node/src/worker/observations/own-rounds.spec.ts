@@ -113,7 +113,7 @@ describe('when some pairs remain closed', () => {
     expect(checkClosedPairs(rounds, contributed, minimum)).toMatchObject([
       {
         severity: 'note',
-        detail: expect.stringMatching(/b, a:y stayed encrypted.* 2,005 of this node's 2,705 requests/),
+        detail: expect.stringMatching(/decrypt b, a:y, so.* 2,005 of this node's 2,705 requests/),
       },
     ]);
   });
