@@ -33,7 +33,7 @@ interface Keys {
   readonly authorityKey: Uint8Array | undefined;
 }
 
-/** What the checks share once the documents are verified. */
+/** The service's settings, and the fleet's verified documents. */
 interface Context extends SetUp {
   readonly view: FleetView;
 }

@@ -55,7 +55,7 @@ export const hookMissing = defineCondition<{ readonly model: string; readonly is
     },
     {
       actor: 'gateway_owner',
-      text: "install the hook in the directory of the proxy's config.yaml, add the printed settings, and restart the proxy",
+      text: "install the hook next to the proxy's config.yaml, add the printed settings, and restart the proxy",
       command: ['litellm', 'init'],
     },
   ],
