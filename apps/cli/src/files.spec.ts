@@ -66,9 +66,11 @@ describe('when a path is of the wrong kind', () => {
     ['audit ./file', 74, '/file is not a directory'],
     ['fleet init trial --cluster eu --dir ./file', 74, '/file is not a directory'],
     ['restore ./file ./file/data', 74, '/file/data is a file instead of a directory'],
-  ])('explains the failure of %s', async (line, status, text) =>
-    expect(await run(line)).toMatchObject({ status, err: expect.stringContaining(text) }),
-  );
+  ])('explains the failure of %s', async (line, status, text) => {
+    const result = await run(line);
+    expect(result.status).toBe(status);
+    expect(result.err.replaceAll('\\', '/')).toContain(text);
+  });
 
   it("does not rotate the authority's key", async () => {
     await run('fleet init trial --owners one --models m --nodes a,b,c --dir ./fleet');

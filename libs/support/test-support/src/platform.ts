@@ -1,4 +1,5 @@
 /** Lets the quick specs run on Linux, macOS and Windows. */
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readlinkSync, realpathSync, rmSync, statSync } from 'node:fs';
 
 export const isWindows = process.platform === 'win32';
@@ -22,6 +23,10 @@ export const needsPosix = <T extends Declare>(declare: T, feature: string): T =>
 /** Skips tests on macOS and Windows. */
 export const needsLinux = <T extends Declare>(declare: T, feature: string): T =>
   skipIf(process.platform !== 'linux', declare, `only Linux has ${feature}`);
+
+/** Skips tests if a program that accepts `--version` is not on the `PATH`. */
+export const needsProgram = <T extends Declare>(declare: T, program: string): T =>
+  skipIf(spawnSync(program, ['--version']).error !== undefined, declare, `${program} is not installed`);
 
 /** Checks a file's permission bits. Windows has none, so there the file only has to exist. */
 export function expectMode(path: string, mode: number): void {

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { needsProgram } from '@secagg/test-support/platform';
 import { identityPublicKey } from '@secagg/crypto';
 import { verifyFleet } from '@secagg/protocol';
 import { lockedBy } from '@secagg/test-support/lock';
@@ -128,7 +129,7 @@ it("merges another copy's documents correctly after a crash at any write", async
   }
 });
 
-it('keeps private keys out of git', () => {
+needsProgram(it, 'git')('keeps private keys out of git', () => {
   const git = (...args: string[]) => execFileSync('git', args, { cwd: folder, encoding: 'utf8' });
   git('init', '--quiet');
   git('add', '.');
