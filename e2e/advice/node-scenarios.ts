@@ -33,6 +33,7 @@ async function discardSignal(fleet: Fleet): Promise<void> {
     schema_version: 1,
     cluster_hash: fleet.cluster,
     participant_count: 1,
+    request_bounds: { latency_s: 60 },
     aggregation_round: 1,
     timestamp: new Date().toISOString(),
     reward_signals: { 'unknown:chat': { success_rate: 1, avg_latency: 1, total_samples: 10 } },

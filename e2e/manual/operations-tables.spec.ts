@@ -30,31 +30,21 @@ const sections = pages.flatMap((page) =>
 interface Entry {
   readonly codes: readonly string[];
   readonly text: string;
-  /** The bold label that the entry is listed under. */
-  readonly of: string;
 }
 
 /** Parses the list under a heading. Entries have the form "- `code`, `another`: Meaning. Fix." */
 function listUnder(heading: string): { page: string; entries: Entry[] } {
   const found = sections.find(({ text }) => text.startsWith(`${heading}\n`) && text.includes('\n- `'));
   if (found === undefined) throw new Error(`there is no section ${heading} with a list`);
-  const entries = found.text.split(/^\*\*/m).flatMap((group) =>
-    [...group.matchAll(/^- (`[\w-]+`(?:, `[\w-]+`)*): (.+)$/gm)].map(([, codes, text]) => ({
-      codes: [...codes.matchAll(/`([\w-]+)`/g)].map(([, code]) => code),
-      text,
-      of: group.split('**')[0],
-    })),
-  );
+  const entries = [...found.text.matchAll(/^- (`[\w-]+`(?:, `[\w-]+`)*): (.+)$/gm)].map(([, codes, text]) => ({
+    codes: [...codes.matchAll(/`([\w-]+)`/g)].map(([, code]) => code),
+    text,
+  }));
   return { page: found.page, entries };
 }
 
 const states = routerNodeStatusSchema.shape.participations.element.shape.state.options;
 it.each<[string, string, readonly string[]]>([
-  [
-    'readiness reasons',
-    'Readiness and what to do',
-    [...new Set([...coordinatorReasons, ...routerNodeReasons, ...parentReasons])],
-  ],
   ['round phases', 'Phases of a round', roundPhase.options],
   ['abort reasons', 'Abort reasons', abortReason.options],
   ['participation states', 'Participation states', states],
@@ -95,13 +85,17 @@ it('lists each problem code under its status in docs/design/protocol.md', () => 
   expect(listed.sort()).toEqual(wanted.sort());
 });
 
-it('lists each readiness reason under the services that report it', () => {
-  const { entries } = listUnder('Readiness and what to do');
-  const of = (...who: string[]) => entries.filter((each) => who.includes(each.of)).flatMap(({ codes }) => codes);
-  const [all, both] = ['Any service', 'Coordinator or router-node'];
-  expect(of(all, both, 'Coordinator').sort()).toEqual([...coordinatorReasons].sort());
-  expect(of(all, both, 'Router-node').sort()).toEqual([...routerNodeReasons].sort());
-  expect(of(all, 'Parent').sort()).toEqual([...parentReasons].sort());
+it.each<[string, readonly string[], readonly string[]]>([
+  ['Coordinator', coordinatorReasons, ['Coordinator or router-node']],
+  ['Router-node', routerNodeReasons, ['Coordinator or router-node']],
+  ['Parent', parentReasons, []],
+])('lists each readiness reason under %s', (service, reasons, shared) => {
+  const listed = sections
+    .filter(
+      ({ page, text }) => page.endsWith('troubleshooting.md') && [service, ...shared].includes(text.split('\n')[0]),
+    )
+    .flatMap(({ text }) => [...text.matchAll(/^\| `(\w+)` \|/gm)].map(([, reason]) => reason));
+  expect(reasons.filter((reason) => !listed.includes(reason))).toEqual([]);
 });
 
 it('documents the requirements for Kubernetes', () => {

@@ -1,9 +1,13 @@
-/** Generates the lists of commands, the node's routes and conflicting modes in docs/reference. Run it with `npm run reference`. */
+/**
+ * Generates the lists of commands, the node's routes, conflicting modes and conditions in docs/reference. Run it with
+ * `npm run reference`.
+ */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { listConditions } from './condition-list.mjs';
 import { root } from './declarations.mjs';
 import { writeParts } from './document-table.mjs';
 import { importSource } from './node-bundle.mjs';
@@ -69,4 +73,5 @@ await writeParts('reference', {
   'docs/reference/rounds.md': listModeConflicts,
   'docs/reference/cli.md': listCommands,
   'docs/reference/api.md': listRoutes,
+  'docs/reference/troubleshooting.md': listConditions,
 });

@@ -168,7 +168,7 @@ export const renewalsMissing = defineCondition({
 
 export const freshnessEnds = defineCondition({
   reason: 'freshness_ends',
-  summary: 'The freshness statement expires soon, which stops all rounds.',
+  summary: 'Less than three sevenths of the lifetime of the freshness statement remain. Its expiry stops all rounds.',
   severity: 'due',
   detail: ({ stopsAtMs }: { stopsAtMs: number }) =>
     `the freshness statement has not been renewed, so all rounds stop at ${new Date(stopsAtMs).toISOString()}`,

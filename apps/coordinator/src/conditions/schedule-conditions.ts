@@ -109,7 +109,7 @@ function chooseOverdueRemedy(facts: Overdue): Remedy {
 
 export const resultOverdue = defineCondition({
   reason: 'result_overdue',
-  summary: 'A round failed, is stuck or has not started, so the next result is late.',
+  summary: 'A result is 15 minutes late, or rounds have failed repeatedly, and no other `broken` problem explains it.',
   severity: 'broken',
   detail: (facts: Overdue) => `the next result is overdue, because ${describeOverdue(facts)}`,
   remedies: (facts) => [chooseOverdueRemedy(facts)],
