@@ -56,7 +56,7 @@ export function measureContainer(text: string, start: number): Extent {
     if (code === QUOTE) at = findClosingQuote(text, at);
     else if (code === COMMA) values += 1;
     else if (isOpening(code)) depth = Math.max(depth, ++level);
-    else if (code === RIGHT_BRACKET || code === RIGHT_BRACE) {
+    else if (isClosing(code)) {
       // No comma follows the last member.
       if (!isOpening(previous)) values += 1;
       if (--level === 0) return { end: at + 1, values, depth };
@@ -68,7 +68,9 @@ export function measureContainer(text: string, start: number): Extent {
 
 function deferContainer(source: Source, start: number, level: number): object {
   const { text, budget } = source;
-  return defer(text.charCodeAt(start) === LEFT_BRACKET ? 'array' : 'object', () => {
+  const isArray = text.charCodeAt(start) === LEFT_BRACKET;
+  if (isEmpty(text, start)) return isArray ? [] : {};
+  return defer(isArray ? 'array' : 'object', () => {
     if (level < LAST_DEFERRED_LEVEL) return buildLevel(source, start, level);
     const { end, values } = measureContainer(text, start);
     budget.spend(values);
@@ -80,10 +82,9 @@ function deferContainer(source: Source, start: number, level: number): object {
 function buildLevel(source: Source, start: number, level: number): object {
   const { text, budget } = source;
   const end = findEnd(source, start);
-  if (end - start === 2) return text.charCodeAt(start) === LEFT_BRACKET ? [] : {};
   const outline: (string | number)[] = [];
   let copied = start;
-  if (text.slice(start + 1, end - 1).trim() !== '') budget.spend(1);
+  budget.spend(1);
   for (let at = start + 1; at < end; at++) {
     const code = text.charCodeAt(at);
     if (code === QUOTE) at = findClosingQuote(text, at);
@@ -103,6 +104,14 @@ function buildLevel(source: Source, start: number, level: number): object {
 }
 
 const findEnd = ({ text, ends }: Source, start: number): number => ends.get(start) ?? measureContainer(text, start).end;
+
+function isEmpty(text: string, start: number): boolean {
+  let at = start + 1;
+  while (text.charCodeAt(at) <= SPACE) at += 1;
+  return isClosing(text.charCodeAt(at));
+}
+
+const isClosing = (code: number): boolean => code === RIGHT_BRACKET || code === RIGHT_BRACE;
 
 const isOpening = (code: number): boolean => code === LEFT_BRACKET || code === LEFT_BRACE;
 
