@@ -34,7 +34,7 @@ const BUILT = Symbol('built');
 /** The proxies share these targets, which determine only the result of `Array.isArray`. */
 const TARGETS = { array: [], object: {} };
 
-/** Returns a read-only array or object that calls `build` on the first access, which throws if `build` throws. */
+/** Returns an array or object that calls `build` on the first access, which throws if `build` throws. */
 export const defer = (kind: 'array' | 'object', build: () => object): object =>
   new Proxy(TARGETS[kind], new DeferredValue(build));
 
@@ -55,7 +55,11 @@ class DeferredValue implements ProxyHandler<object> {
   constructor(private readonly build: () => object) {}
 
   get(_: object, key: string | symbol): unknown {
-    return key === BUILT ? this.resolve() : Reflect.get(this.resolve(), key);
+    const built = this.resolve();
+    if (key === BUILT) return built;
+    const member: unknown = Reflect.get(built, key);
+    // An array's method is several times faster if it does not reach each element through the proxy.
+    return Array.isArray(built) && typeof member === 'function' && key !== 'constructor' ? member.bind(built) : member;
   }
 
   has(_: object, key: string | symbol): boolean {
