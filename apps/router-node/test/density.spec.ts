@@ -56,7 +56,7 @@ describe('when the dense part is in no item', () => {
 });
 
 it('does not accumulate observations that are each below the limit', async () => {
-  const row = `[${'{},'.repeat(200_000)}{}]`;
+  const row = `[${'{},'.repeat(100_000)}{}]`;
   const body = `[${Array<string>(20).fill(row).join()}]`;
   const { text } = await send({ path: '/v1/observations', type: 'application/json', body });
   expect(JSON.parse(text)).toHaveProperty('rejected.length', 20);
