@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { ConfigError } from '@secagg/host';
 import { readConfig } from '../test/support/read-config';
 import { named } from './config';
@@ -121,6 +121,6 @@ it('withholds credentials from the thread that parses untrusted input', () => {
   const config = readConfig({ ...needed, SECAGG_COORDINATOR_URL: url });
   expect(JSON.stringify(config)).toContain('a-password');
   const settings = observationSettings(config);
-  expect(settings).toMatchObject({ cluster: needed.SECAGG_CLUSTER, dataDir: needed.SECAGG_DATA_DIR });
+  expect(settings).toMatchObject({ cluster: needed.SECAGG_CLUSTER, dataDir: resolve(needed.SECAGG_DATA_DIR) });
   expect(JSON.stringify(settings)).not.toContain('a-password');
 });
