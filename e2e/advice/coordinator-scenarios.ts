@@ -5,7 +5,7 @@ import { type OpenRound, partyId } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
-import { waitUntilPrepared } from '@secagg/testbed/held-round';
+import { type HeldRound, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { type Coordinator } from '../../apps/coordinator/src/handle';
 import { Fleet } from '../support/fleet';
 import { type AdviceCase, listDue, type Scenario } from './advice-case';
@@ -65,7 +65,7 @@ const JOINING: readonly AdviceCase[] = [
   },
 ];
 
-/** Admits a router, and sends an invalid proof with its key. The round aborts before any node has sent. */
+/** Admits a router, and sends an invalid proof with its key. The round then aborts. */
 async function forgeProof(fleet: Fleet): Promise<void> {
   await fleet.operate('fleet issue forger --roles router');
   await fleet.operate('fleet roster');
@@ -81,6 +81,11 @@ async function forgeProof(fleet: Fleet): Promise<void> {
   const vector = new Float64Array(verified.dimension).fill(1e6);
   const { bytes } = buildContribution(verified, identity, vector, random, Date.now(), 'invalid-proof');
   await expect(client.contribute(cluster, round.number, bytes)).rejects.toMatchObject({ code: 'bad_proof' });
+  await abortRound(fleet, round);
+}
+
+/** Closes a round before any node has sent its contribution. */
+async function abortRound(fleet: Fleet, round: HeldRound): Promise<void> {
   await waitUntilPrepared(
     fleet.ids.map((id) => fleet.node(id).client),
     round.number,
@@ -116,7 +121,12 @@ const ROUNDS: readonly AdviceCase[] = [
   {
     reason: 'invalid_inputs',
     commands: ['routers revoke'],
-    cause: forgeProof,
+    cause: async (fleet) => {
+      // The schedule must not retry the rounds that fail from here on.
+      const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0 };
+      await changePlan(fleet, { trigger, adaptiveMinimum: false });
+      await forgeProof(fleet);
+    },
     isFix: true,
   },
   {
@@ -130,12 +140,15 @@ const ROUNDS: readonly AdviceCase[] = [
     reason: 'result_overdue',
     commands: ['round start'],
     cause: ({ clock }) => clock.advance(20 * MINUTE_MS),
-    // The next case finishes the round.
-    isFix: false,
+    isFix: true,
   },
   {
     reason: 'result_overdue',
     commands: ['round status'],
+    cause: async (fleet) => {
+      await abortRound(fleet, await fleet.waitForRound());
+      await fleet.startRound();
+    },
     finish: finishOpenRound,
     isFix: true,
   },
@@ -193,7 +206,7 @@ const UPKEEP: readonly AdviceCase[] = [
   ...['ends_soon', 'certificate_ends'].map((reason): AdviceCase => ({
     reason,
     commands: ['fleet renew'],
-    cause: ({ clock }) => clock.advance(345 * DAY_MS),
+    cause: ({ clock, directory }) => clock.advanceTo(directory.policy().not_after_ms - 2 * DAY_MS),
     isFix: true,
   })),
 ];

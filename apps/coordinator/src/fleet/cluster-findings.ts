@@ -1,4 +1,4 @@
-/** Detects the conditions that follow from a cluster's past rounds and its terms. None of them blocks a result. */
+/** Detects the conditions that follow from a cluster's past rounds and its terms. They never block a result. */
 import { type ListedRound } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
