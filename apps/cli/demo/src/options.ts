@@ -11,6 +11,7 @@ const command = () =>
       'of secure aggregation over HTTP. Without --input, it then simulates a recommendation and ' +
       'a fleet that detects a degraded model.',
   )
+    .addHelpText('after', '\nExample:\n  npx secagg demo')
     .option('--routers <n>', 'number of router-nodes', wholeNumber(1, 200), 7)
     .option('--committee <m>', 'number of committee members, chosen from the first routers', wholeNumber(1, 30), 4)
     .option('--threshold <t>', 'number of members needed to decrypt a vector', wholeNumber(1, 30), 2)

@@ -40,7 +40,7 @@ describe('with two malicious routers', () => {
   });
 
   it('prints both results next to the true value', () => {
-    expect(output).toMatch(/^good:chat +0\.900 +0\.\d{3} +0\.[89]\d\d$/m);
+    expect(output).toMatch(/^good:chat +90\.0% +\d{1,2}\.\d% +[89]\d\.\d%$/m);
     expect(output).toMatch(/^attackers named by evidence +0 of 2 +2 of 2$/m);
   });
 });

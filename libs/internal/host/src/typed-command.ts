@@ -31,6 +31,7 @@ export type TypedOption<Added> = Option & { readonly adds?: Added };
 /** @template Last the type of the parameter that an action receives after its arguments and options */
 export interface TypedCommand<Arguments extends unknown[] = [], Options = unknown, Last = Command> {
   usage(text: string): this;
+  addHelpText(position: 'after', text: string): this;
   configureOutput(to: OutputConfiguration): this;
   argument<const Flags extends string, Value = string>(
     flags: Flags,

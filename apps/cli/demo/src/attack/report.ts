@@ -17,6 +17,9 @@ export interface Trial {
   readonly problems: readonly string[];
 }
 
+const formatRate = (rate: number | undefined): string =>
+  rate === undefined ? 'withheld' : `${(100 * rate).toFixed(1)}%`;
+
 export function formatAttack(targets: readonly Target[], ...trials: [unprotected: Trial, verified: Trial]): string[] {
   const { length } = trials[0].attackers;
   const compare = (title: string, format: (trial: Trial) => string): string[] => [title, '', ...trials.map(format)];
@@ -29,8 +32,8 @@ export function formatAttack(targets: readonly Target[], ...trials: [unprotected
       ['success rate of model:task', 'true', 'without proofs', 'with proofs'],
       ...targets.map(({ key, requests, successes }) => [
         key,
-        (successes / requests).toFixed(3),
-        ...trials.map(({ signal }) => signal.reward_signals[key]?.success_rate.toFixed(3) ?? 'withheld'),
+        formatRate(successes / requests),
+        ...trials.map(({ signal }) => formatRate(signal.reward_signals[key]?.success_rate)),
       ]),
       ['', '', '', ''],
       compare('attackers included in the result', ({ included }) => count(included)),

@@ -29,6 +29,11 @@ describe('when the noise hides every latency of a published pair', () => {
     expect(lines.at(-1)).toMatch(/^m:t +200 ±60 \(200\) .* withheld \(3\.75\)$/);
   });
 
+  it('shows success as a percentage', () => {
+    const lines = table({ result, truth, comparison } as Parameters<typeof table>[0]);
+    expect(lines.slice(1).join('\n')).toMatch(/ success % [^]* \(100\.0\) /);
+  });
+
   it('omits the placeholder from the standardised errors', () => {
     expect(comparison.standardised).toEqual({ count: 2, mean: 0, deviation: 0 });
   });

@@ -9,7 +9,7 @@ const MAX_ROWS = 8;
 
 const FORMATS: Record<Measure, { title: string; digits: number; factor: number }> = {
   total_samples: { title: 'requests', digits: 0, factor: 1 },
-  success_rate: { title: 'success rate', digits: 3, factor: 1 },
+  success_rate: { title: 'success %', digits: 1, factor: 100 },
   avg_latency: { title: 'latency (s)', digits: 2, factor: 1 },
   quality_score: { title: 'quality', digits: 3, factor: 1 },
   cost_efficiency: { title: 'USD per million tokens', digits: 2, factor: 1e6 },
