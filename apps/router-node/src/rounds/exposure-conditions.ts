@@ -1,10 +1,6 @@
 /** The conditions of a router whose data the published sums reveal. */
 import { defineCondition } from '@secagg/conditions';
-
-const MAX_NAMES = 3;
-
-export const formatList = (names: readonly string[], separator = ', '): string =>
-  names.slice(0, MAX_NAMES).join(separator) + (names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : '');
+import { formatList } from '../warnings/format-list';
 
 export const oftenExcluded = defineCondition<{ readonly excluded: number; readonly rounds: number }>({
   reason: 'often_excluded',
@@ -30,38 +26,6 @@ export const dominatesSum = defineCondition<{ readonly round: number; readonly n
     {
       actor: 'gateway_owner',
       text: 'stop reporting those pairs if these totals are confidential, or report the same measures as the other routers',
-    },
-  ],
-});
-
-/** A model or a model–task pair, and the values of which the node supplied a large share. */
-export interface DominatedMeasures {
-  readonly name: string;
-  readonly nouns: readonly string[];
-}
-
-const joinNouns = (nouns: readonly string[]): string =>
-  nouns.length > 1 ? `${nouns.slice(0, -1).join(', ')} and ${nouns.at(-1)}` : nouns[0];
-
-export const dominatesMeasure = defineCondition<readonly DominatedMeasures[]>({
-  reason: 'dominates_measure',
-  summary:
-    'The node supplied about 40% or more of a published measure, so [other members may read its averages]' +
-    '(../guide/privacy.md#what-a-sum-reveals-about-your-router).',
-  severity: 'note',
-  detail: (found) => {
-    const subjects = found.map(({ name, nouns }) => `${joinNouns(nouns)} of ${name}`);
-    return (
-      "other members may be able to compute this router's own averages, because it supplied about 40% or more of " +
-      `the published ${formatList(subjects, '; ')}`
-    );
-  },
-  remedies: () => [
-    {
-      actor: 'gateway_owner',
-      text:
-        'stop reporting the measure if these averages are confidential, or ask more members to report it; a minimum ' +
-        'of routers per pair does not protect it',
     },
   ],
 });

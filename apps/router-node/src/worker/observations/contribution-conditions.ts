@@ -1,7 +1,7 @@
 /** The conditions that a node finds by comparing its contribution with a published sum. */
 import { defineCondition } from '@secagg/conditions';
 import { describePairMinimum, type PairMinimum } from '@secagg/schema/internal';
-import { formatList } from '../../rounds/exposure-conditions';
+import { formatList } from '../../warnings/format-list';
 
 interface Differences {
   readonly round: number;
@@ -47,5 +47,37 @@ export const requestsEncrypted = defineCondition<Encrypted>({
   remedies: () => [
     { actor: 'node_owner', text: "see your own values on the node's page" },
     { actor: 'authority', text: 'sign a longer period or fewer tasks, if enough other routers use these models' },
+  ],
+});
+
+/** A model or a model–task pair, and the values of which the node supplied a large share. */
+export interface DominatedMeasures {
+  readonly name: string;
+  readonly nouns: readonly string[];
+}
+
+const joinNouns = (nouns: readonly string[]): string =>
+  nouns.length > 1 ? `${nouns.slice(0, -1).join(', ')} and ${nouns.at(-1)}` : nouns[0];
+
+export const dominatesMeasure = defineCondition<readonly DominatedMeasures[]>({
+  reason: 'dominates_measure',
+  summary:
+    'The node supplied about 40% or more of a published measure, so [other members may read its averages]' +
+    '(../guide/privacy.md#what-a-sum-reveals-about-your-router).',
+  severity: 'note',
+  detail: (found) => {
+    const subjects = found.map(({ name, nouns }) => `${joinNouns(nouns)} of ${name}`);
+    return (
+      "other members may be able to compute this router's own averages, because it supplied about 40% or more of " +
+      `the published ${formatList(subjects, '; ')}`
+    );
+  },
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        'stop reporting the measure if these averages are confidential, or ask more members to report it; a minimum ' +
+        'of routers per pair does not protect it',
+    },
   ],
 });

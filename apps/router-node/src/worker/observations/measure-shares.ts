@@ -16,8 +16,8 @@ import {
   selectCompatible,
   selectKnots,
 } from '@secagg/schema/internal';
-import { type DominatedMeasures, dominatesMeasure } from '../../rounds/exposure-conditions';
 import { type ContributedPairs, REVIEWED_ROUNDS } from '../../store/observations/contributed-pairs';
+import { type DominatedMeasures, dominatesMeasure } from './contribution-conditions';
 
 const LARGE_SHARE = 0.4;
 
