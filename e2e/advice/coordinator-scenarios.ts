@@ -6,7 +6,6 @@ import { freePort } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { type HeldRound, waitUntilPrepared } from '@secagg/testbed/held-round';
-import { type Coordinator } from '../../apps/coordinator/src/handle';
 import { Fleet } from '../support/fleet';
 import { type AdviceCase, listDue, type Scenario } from './advice-case';
 
@@ -19,7 +18,7 @@ export const SHORT_POLLS = { SECAGG_POLL_WAIT_MS: '2000' };
 /** Applies changes to the plan of the running coordinator. */
 export async function changePlan(fleet: Fleet, plan: object): Promise<void> {
   fleet.configure(plan);
-  await (fleet.coordinator?.handle as Coordinator).reload();
+  await (fleet.coordinator?.handle as unknown as { reload(): Promise<void> }).reload();
 }
 
 async function observeAll(fleet: Fleet, count: number): Promise<void> {
