@@ -31,7 +31,7 @@ function listFiles() {
   return execFileSync('git', search, { cwd: root, encoding: 'utf8' }).trim().split('\n');
 }
 
-/** A module exports each condition by itself, or in an array or a record. */
+/** A module exports each condition directly, or in an array or a record. */
 async function readDeclarations(file) {
   const exported = Object.values(await importSource(file));
   const values = exported.flatMap((value) => (typeof value === 'object' ? Object.values(value) : value));

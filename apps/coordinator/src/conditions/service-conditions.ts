@@ -21,7 +21,8 @@ export const storeUnwritable = defineCondition({
 export const planConflict = defineCondition({
   reason: 'plan_conflict',
   summary:
-    "A cluster's plan violates the policy, so that cluster runs no rounds. Change one of them before you restart, or the coordinator exits with status 78.",
+    "A cluster's plan violates the policy, so that cluster runs no rounds. Change one of them before you restart, " +
+    'or the coordinator exits with status 78.',
   severity: 'broken',
   detail: ({ cluster, violation }: { cluster: string; violation: string }) =>
     `the plan for cluster ${cluster} violates the fleet policy: ${violation}`,

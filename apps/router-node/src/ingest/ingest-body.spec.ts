@@ -22,7 +22,7 @@ function sending(body: AsyncIterable<Uint8Array>, ...answers: readonly (IngestPr
     const answer = answers[steps.push(step) - 1];
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
   };
-  const parts = { observations: { ingest }, values, reports: new Reports(metrics), onIntake: jest.fn() };
+  const parts = { observations: { ingest }, values, reports: new Reports(metrics, () => 0), onIntake: jest.fn() };
   const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts);
   return { answer, steps, metrics, onIntake: parts.onIntake };
 }

@@ -35,7 +35,7 @@ export function describeOutcomes(
     unverified_mark: rowCounts.unverifiedMarks,
     later_attempt: rowCounts.laterAttempts,
     ...Object.fromEntries(current.map((entry) => [entry.reason, entry.requests])),
-    // `other` means that an earlier round or retention has dropped them, or that they have been merged into a duplicate.
+    // `other` means that an earlier round or retention has dropped them, or that they were merged as duplicates.
     [requests.counted === null ? 'undetermined' : 'other']: Infinity,
   };
   const omitted = Object.entries(reasons).map(([reason, count]) => [reason, assign(count)] as const);

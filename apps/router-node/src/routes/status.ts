@@ -17,7 +17,7 @@ import { type Participant } from '../rounds/participant';
 import { getRouterState, type Router } from '../rounds/router';
 import { renderSignalState } from '../ingest/signal-service';
 import { describeOutcomes } from '../monitoring/report-outcomes';
-import { listConditions } from '../warnings/problems';
+import { listConditions } from '../monitoring/problems';
 import { NODE_READER, toNotReady } from '../warnings/reader';
 import { renderWarning } from '../warnings/warning-list';
 

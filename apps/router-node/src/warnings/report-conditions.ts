@@ -26,7 +26,8 @@ export const reportsLost = defineCondition<Losses>({
   reason: 'reports_lost',
   summary:
     'At least a tenth of the latest 100 reports were rejected, arrived more than a period late, or had an unusable ' +
-    'score or a reserved task. The check needs 20 reports within a day. If losses recur, it also covers the last minute.',
+    'score or a reserved task. The check needs 20 reports within a day. If losses recur, it also covers the last ' +
+    'minute.',
   severity: 'due',
   detail: ({ reports, lost, causes }) => `${lost} of the latest ${reports} reports were lost: ${formatNames(causes)}`,
   remedies: ({ causes }) => [...new Set(causes.map((cause) => LOSS_REMEDIES.get(cause) ?? CORRECT_REPORTS))],

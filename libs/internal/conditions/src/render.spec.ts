@@ -29,7 +29,7 @@ describe('renderCondition', () => {
     });
   });
 
-  it('tells another party whom to ask', () => {
+  it('names the party that can apply a remedy', () => {
     expect(renderCondition(notAMember({ id: 'a' }), member)).toMatchObject({
       action: "ask the fleet's authority to add the node (secagg fleet policy --members a)",
       command: null,

@@ -1,7 +1,7 @@
 /** Detects that a node loses a large share of its recent reports. */
 
 /** Reports by cause, such as `invalid: success`. */
-export type Causes = ReadonlyMap<string, number>;
+type Causes = ReadonlyMap<string, number>;
 
 export interface Losses {
   /** The number of recent reports. */

@@ -6,7 +6,7 @@ const invalid = { code: 'invalid', message: 'no', path: 'latency_s' };
 
 it('lists notes for the operator, most frequent first', () => {
   const rowsTaken = jest.fn();
-  const reports = new Reports({ rowsTaken, tasksKnown: jest.fn() });
+  const reports = new Reports({ rowsTaken, tasksKnown: jest.fn() }, () => 0);
   reports.add('litellm', answer({ accepted: 10, tasks: { given: 0, found: {}, default: 10 } }));
   expect(reports.status().notes).toEqual([]);
   reports.add(
@@ -32,7 +32,7 @@ it('lists notes for the operator, most frequent first', () => {
 });
 
 it('limits the number of distinct rejection reasons', () => {
-  const reports = new Reports({ rowsTaken: jest.fn(), tasksKnown: jest.fn() });
+  const reports = new Reports({ rowsTaken: jest.fn(), tasksKnown: jest.fn() }, () => 0);
   const rejected = Array.from({ length: 300 }, (_, index) => ({ ...invalid, index, path: `p${index}` }));
   reports.add('observations', answer({ rejected, rejected_not_listed: 5 }));
   expect(reports.status().rejected).toMatchObject({ 'invalid: p99': 1, other: 205 });

@@ -44,12 +44,12 @@ export class Reports {
 
   constructor(
     private readonly metrics: Pick<RouterNodeMetrics, 'rowsTaken' | 'tasksKnown'>,
-    now: () => number = Date.now,
+    now: () => number,
   ) {
     this.recent = new RecentLosses(now);
   }
 
-  /** Records the store's count of stale reports, which responses list as accepted. Call it before adding their batch. */
+  /** Records the store's count of stale reports, which responses list as accepted. Call it before `add`. */
   setStaleCount(total: number): void {
     this.stale.found = total;
   }

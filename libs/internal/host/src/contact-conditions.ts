@@ -63,7 +63,9 @@ export const CONTACT_CONDITIONS = {
   coordinator_outdated: defineContactCondition('coordinator_outdated', 'The coordinator has old documents.', () => [
     {
       actor: 'operator',
-      text: 'publish the latest documents and a new freshness statement to the coordinator: its documents are outdated or expired',
+      text:
+        'publish the latest documents and a new freshness statement to the coordinator: ' +
+        'its documents are outdated or expired',
     },
   ]),
   coordinator_refuses: defineContactCondition(

@@ -1,16 +1,16 @@
-/** Runs every detector of a node, for the one list of problems that its page, `secagg status` and `secagg doctor` show. */
+/** Runs every detector of a node, for the list of problems that its page, `secagg status` and `secagg doctor` show. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { type Feature } from '@secagg/node-feature/main';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
-import { checkNames } from '../monitoring/name-problems';
+import { checkNames } from './name-problems';
 import { type Participant } from '../rounds/participant';
 import { checkResults, readScheduleFacts } from '../rounds/result-schedule';
 import { getRouterState, type Router } from '../rounds/router';
 import { type StoreStatus } from '../worker/observations/messages';
-import { checkBudgetMode } from './budget-mode';
-import { checkMonitorExposure } from './monitor-exposure';
-import { checkPeriods } from './period-problems';
+import { checkBudgetMode } from '../warnings/budget-mode';
+import { checkMonitorExposure } from '../warnings/monitor-exposure';
+import { checkPeriods } from '../warnings/period-problems';
 import {
   laterAttempts,
   reportsLost,
@@ -18,7 +18,7 @@ import {
   unknownFinishReasons,
   unknownOperations,
   unverifiedMarks,
-} from './report-conditions';
+} from '../warnings/report-conditions';
 import {
   budgetExhausted,
   certificateEnds,
@@ -26,9 +26,9 @@ import {
   quarantined,
   receiptNotHonoured,
   roundSkipped,
-} from './round-conditions';
-import { annotateWarning, type Warning } from './warning-list';
-import { checkWeakerPolicy } from './weaker-policy';
+} from '../warnings/round-conditions';
+import { annotateWarning, type Warning } from '../warnings/warning-list';
+import { checkWeakerPolicy } from '../warnings/weaker-policy';
 
 interface Sources {
   readonly router: Router;
