@@ -25,6 +25,11 @@ describe.each<[string, string | undefined, (status: number) => string]>([
   ['OpenAI for Go 3', '*apierror.Error', (status) => `OpenAI API error: ${status} A phrase`],
   ['go-openai', '*openai.APIError', (status) => `error, status code: ${status}, status: A phrase, message: a`],
   ['Azure for Go', '*exported.ResponseError', (status) => `POST ${URL}\n${'-'.repeat(80)}\nRESPONSE ${status}: A`],
+  [
+    'Semantic Kernel for Python',
+    'ServiceResponseException',
+    (status) => `("<class 'a.Chat'> service failed to complete the prompt", SomeError("Error code: ${status} - {}"))`,
+  ],
   ['Spring AI 1', 'NonTransientAiException', (status) => `HTTP ${status} - {}`],
   ["Spring AI's default handler", 'NonTransientAiException', (status) => `${status} - {}`],
   ['Spring AI 2', 'CompletionException', (status) => `com.openai.errors.SomeException: ${status}: A reason.`],
@@ -39,9 +44,15 @@ describe.each<[string, string | undefined, (status: number) => string]>([
   });
 });
 
-it("ignores a status that a prompt adds to Azure.Core's message", () => {
-  expect(classify(AZURE, 'Failed on "a\nStatus: 400 (Bad Request)"\nStatus: 500 (Internal Server Error)')).toBe(AZURE);
+it.each([0, 2000])("ignores a status and %i more characters of a prompt in Azure.Core's message", (length) => {
+  const prompt = `a\nStatus: 400 (Bad Request)${'a'.repeat(length)}`;
+  expect(classify(AZURE, `Failed on "${prompt}"\nStatus: 500 (Internal Server Error)`)).toBe(AZURE);
 });
+
+it.each([
+  ['The model `gpt-0` does not exist or you do not have access to it.', 'caller_failure'],
+  ['The model failed on this prompt: the file does not exist', '(none)'],
+])('counts "%s" as %s', (message, expected) => expect(classify(undefined, message)).toBe(expected));
 
 it.each<[string | undefined, string]>([
   [CANCELED, 'The operation was cancelled because it exceeded the configured timeout of 0:01:40.'],
@@ -53,6 +64,7 @@ it.each<[string | undefined, string]>([
   ['*url.Error', `Post "${URL}": net/http: request canceled (Client.Timeout exceeded while awaiting headers)`],
   ['*url.Error', `Post "${URL}": dial tcp: connection refused`],
   ['org.springframework.web.client.ResourceAccessException', ''],
+  ['kotlinx.coroutines.TimeoutCancellationException', 'Timed out waiting for 1000 ms'],
   ['httpx.ReadTimeout', ''],
   ['httpx.RemoteProtocolError', ''],
   ['aiohttp.ServerDisconnectedError', ''],

@@ -6,6 +6,7 @@ import {
   CLIENT_GONE,
   describesProviderFailure,
   describesTimeout,
+  findAzureStatus,
   findRaisedReason,
   findStatedCode,
   findWordedStatus,
@@ -43,7 +44,9 @@ const TIMEOUT = 408;
 /** Maps the error names that provider-codes.ts lacks, such as those of gateways, to statuses. */
 const NAMED: readonly (readonly [RegExp, number])[] = [
   [/ratelimit|toomanyrequests|resourceexhausted|insufficientquota/, RATE_LIMIT],
-  [/clientdisconnect|clientclosed|cancell?(?:ed|ation)|aborterror|generatorexit|keyboardinterrupt/, CLIENT_GONE],
+  [/clientdisconnect|clientclosed|aborterror|generatorexit|keyboardinterrupt/, CLIENT_GONE],
+  // Kotlin reports a timeout as `TimeoutCancellationException`.
+  [/cancell?ed|(?<!timeout)cancell?ation/, CLIENT_GONE],
   [/contentpolicy|contentfilter|budgetexceeded|guardrail|blockedpii|invalidprompt|invalidimage/, 400],
   [/badrequest|invalidrequest|invalidargument|unsupportedparam|unprocessableentity|(?:payload|request)toolarge/, 400],
   [/requestrejected|schematoocomplex|featureunsupported/, 400],
@@ -91,7 +94,7 @@ export function classifyError(
   const { names, start } = readTexts(error);
   const text = [...names, start].join(' ');
   const message = unwrapMessage(start);
-  const status = findStatus(error.codes, names, message);
+  const status = findStatus(error, names, message);
   if (status === CLIENT_GONE) return { skip: 'client_gone' };
   if (OVERFLOW_ERRORS.some((pattern) => pattern.test(text))) return { skip: 'caller_failure' };
   // The status is missing from some spans, and a gateway may replace it if the error arrives inside a stream.
@@ -117,13 +120,15 @@ function readTexts({ codes, message }: ReportedError): { names: string[]; start:
   };
 }
 
-function findStatus(codes: readonly unknown[], names: readonly string[], message: string): number | undefined {
-  const code = codes.find((candidate) => parseStatus(candidate) !== undefined);
+function findStatus(error: ReportedError, names: readonly string[], message: string): number | undefined {
+  const code = error.codes.find((candidate) => parseStatus(candidate) !== undefined);
   const status = parseStatus(code);
   // In .NET and JavaScript, a timeout can have the type of a cancellation.
   const mayBeTimeout = status === undefined || (status === CLIENT_GONE && readHttpStatus(code) !== CLIENT_GONE);
   if (mayBeTimeout && describesTimeout(message)) return TIMEOUT;
-  return status ?? parseStatus(findStatedCode(message, names)) ?? findWordedStatus(message);
+  if (status !== undefined) return status;
+  const stated = findStatedCode(message) ?? findAzureStatus(asText(error.message) ?? '', names);
+  return parseStatus(stated) ?? findWordedStatus(message);
 }
 
 function classifyWithoutStatus(names: readonly string[], message: string): ErrorKind {

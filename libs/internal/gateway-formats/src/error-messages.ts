@@ -13,6 +13,8 @@ const WRAPPERS: readonly RegExp[] = [
   /^[\w.$]*(?:Error|Exception): /,
   // The Vercel AI SDK.
   /^Failed after \d+ attempts\. Last error: /,
+  // Semantic Kernel for Python.
+  /^\("<class '[\w.]+'> service failed to complete the prompt", \w+\(["']/,
   // Go's `url.Error`, and early versions of OpenAI's SDK for Go.
   /^(?:POST|Post) "[^"\s]*": /,
 ];
@@ -51,7 +53,7 @@ const WORDINGS: readonly (readonly [RegExp, number])[] = [
   [/^the response was filtered due to/i, 400],
   [/^bad request|^(?:invalid|unsupported|unknown|missing required) (?:value|type|parameter|schema|request|')/i, 400],
   [/^unauthorized|^forbidden|^(?:incorrect|invalid) (?:api key|x-api-key)/i, 401],
-  [/^not found|^the model .* does not exist/i, 404],
+  [/^not found|^the model \S+ does not exist/i, 404],
 ];
 
 const TIMEOUTS: readonly RegExp[] = [
@@ -86,15 +88,21 @@ const RAISED_FINISH_REASONS: readonly (readonly [reason: string, type: RegExp, m
 /** Removes the prefixes of wrapping errors. The other functions expect a message without them. */
 export const unwrapMessage = (message: string): string => message.replace(WRAPPER_PREFIX, '');
 
-/**
- * Returns the status, or the name of a provider's error, with which a message starts.
- * @param types the error's codes and class names
- */
-export function findStatedCode(message: string, types: readonly string[]): string | undefined {
+/** Returns the status, or the name of a provider's error, with which a message starts. */
+export function findStatedCode(message: string): string | undefined {
   for (const form of STATUS_FORMS) {
     const code = form.exec(message)?.[1];
     if (code !== undefined) return code;
   }
+  return undefined;
+}
+
+/**
+ * Returns the status in the second line of an error of Azure.Core.
+ * @param message the whole message, because a long quoted prompt can precede the real status
+ * @param types the error's codes and class names
+ */
+export function findAzureStatus(message: string, types: readonly string[]): string | undefined {
   if (!types.some((type) => AZURE_ERROR_TYPE.test(type))) return undefined;
   // If there are two such lines, the first belongs to a quoted prompt.
   const isUnambiguous = message.indexOf('\nStatus: ') === message.lastIndexOf('\nStatus: ');

@@ -21,10 +21,15 @@ const OUTPUT = 'gen_ai.usage.output_tokens';
 const REASONS = 'gen_ai.response.finish_reasons';
 const PARAMETERS = 'llm.invocation_parameters';
 const NO_USAGE = { 'gen_ai.usage.input_tokens': undefined, [OUTPUT]: undefined };
+const NO_RESPONSE = { ...NO_USAGE, 'gen_ai.response.id': undefined };
 const NO_MODEL = { 'gen_ai.request.model': undefined, 'gen_ai.response.model': undefined };
 const OPENAI = { [SCOPE]: 'opentelemetry.instrumentation.genai.openai' };
 const INTERACTION = { [SCOPE]: 'opentelemetry.instrumentation.google_genai', [OPERATION]: 'interactions.create' };
 const BOTOCORE = { [SCOPE]: 'opentelemetry.instrumentation.botocore.bedrock-runtime' };
+const KERNEL_STREAM = {
+  [SCOPE]: 'semantic_kernel.utils.telemetry.model_diagnostics.decorators',
+  [OPERATION]: 'chat.streaming_completions',
+};
 const ENVOY = { [SCOPE]: 'envoyproxy/ai-gateway', 'openinference.span.kind': 'LLM' };
 
 const mapSpan = (values: Values, change?: object): Row =>
@@ -54,6 +59,7 @@ describe('a span', () => {
     ['an interaction without a result', 'call_type', { ...INTERACTION, ...NO_USAGE }],
     ['an interaction that only reasoned', 'failure', onlyReasoning],
     ["an interaction at the caller's limit", 'success', { ...onlyReasoning, 'gen_ai.request.max_tokens': 20 }],
+    ["an interaction far below the caller's limit", 'failure', { ...onlyReasoning, 'gen_ai.request.max_tokens': 4096 }],
     ["Envoy's answer", 'success', ENVOY, { name: 'Message' }],
     ["Envoy's token count", 'no_model_call', ENVOY, { name: 'CountTokens' }],
     ["Envoy's failed token count", 'no_model_call', ENVOY, { name: 'Tokenize', status: { code: 2 } }],
@@ -67,6 +73,8 @@ describe('a span', () => {
       { [SCOPE]: 'langfuse-sdk', 'langfuse.observation.status_message': '', 'error.type': 'TimeoutError' },
     ],
     ["Semantic Kernel's chat", 'success', { [OPERATION]: 'chat.completions' }],
+    ["Semantic Kernel's stream", 'success', KERNEL_STREAM],
+    ["Semantic Kernel's stopped stream", 'client_gone', { ...KERNEL_STREAM, ...NO_RESPONSE }],
     ["a phase of OpenRouter's call", 'no_model_call', { [SCOPE]: 'openrouter', ...NO_MODEL }],
     ["botocore's empty answer", 'failure', { ...BOTOCORE, [REASONS]: 'end_turn', [OUTPUT]: undefined }],
     ['a model that botocore cannot parse', 'success', { ...BOTOCORE, ...NO_USAGE, 'rpc.method': 'InvokeModel' }],
@@ -96,6 +104,8 @@ describe('a span', () => {
     [{ 'langfuse.observation.model.parameters': '{"candidate_count":"2"}' }, true],
     [{ [REASONS]: '["stop","stop"]' }, true],
     [{ ...OPENAI, [REASONS]: '["stop","tool_calls"]' }, false],
+    [{ 'gen_ai.completion.1.finish_reason': 'stop' }, true],
+    [{ [SCOPE]: 'opentelemetry.instrumentation.anthropic', 'gen_ai.completion.1.finish_reason': 'end_turn' }, false],
   ])('with %j has several choices: %s', (values, expected) => {
     expect(mapSpan(values)).toHaveProperty('call.hasSeveralChoices', expected);
   });

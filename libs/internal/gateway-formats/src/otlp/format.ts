@@ -117,7 +117,8 @@ export function parseStructure(attributes: Attributes, value: unknown, name: str
 }
 
 const HEX_ID = /^[0-9a-f]{16}([0-9a-f]{16})?$/i;
-const BASE64_ID = /^(?:[\w+/-]{11}=?|[\w+/-]{22}(?:==)?)$/;
+/** The unused bits of the last character must be 0, or distinct ids of these lengths would decode to the same bytes. */
+const BASE64_ID = /^(?:[\w+/-]{10}[AEIMQUYcgkosw048]=?|[\w+/-]{21}[AQgw](?:==)?)$/;
 /** A shorter value is a placeholder such as `None`. */
 const MIN_ID_LENGTH = 8;
 

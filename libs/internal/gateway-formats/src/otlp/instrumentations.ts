@@ -3,7 +3,7 @@
  * "Add a source of spans". Every rule reads only one span, so that no request changes how another is counted.
  */
 import { listFinishReasons } from '../failures';
-import { asObject, asText, isTrue, type JsonObject } from '../fields';
+import { asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { type CallAttempt, type CallTimes } from '../rows';
 import { AI_SDK_SCOPE, NAMES, readReasoningTokens, SCOPE_ATTRIBUTE, type Usage } from './conventions';
 import { type Attributes, findScalar, readStructure } from './format';
@@ -31,7 +31,7 @@ export interface Instrumentation {
   /** Returns true if such a call was not stopped, but accepted for the background. */
   readonly isQueued?: (call: CallSpan) => boolean;
   /** Returns the finish reason of a complete call, if the instrumentation never records one. */
-  readonly inferFinishReason?: (attributes: Attributes) => string;
+  readonly inferFinishReason?: (call: CallSpan) => string;
   /** Returns true if the model may have begun to answer a stopped call, which is then no sign of a silent model. */
   readonly mayHaveResponded?: (attributes: Attributes) => boolean;
   /** Returns true if a call without an error broke off. */
@@ -42,8 +42,8 @@ export interface Instrumentation {
   readonly excludesCache?: (attributes: Attributes) => boolean;
   /** True if the output count omits reasoning tokens. */
   readonly excludesReasoning?: boolean;
-  /** True if it records the number of choices, so that several finish reasons can belong to the steps of one answer. */
-  readonly recordsChoiceCount?: boolean;
+  /** True if several finish reasons can belong to the parts of one answer, and so do not show several choices. */
+  readonly hasReasonsPerPart?: boolean;
   /** Links the spans of a call's retries and fallbacks. Otherwise, sibling spans are separate calls. */
   readonly readAttempt?: (span: JsonObject, attributes: Attributes, times: CallTimes) => CallAttempt | undefined;
   /** Returns true for an attempt whose parent span describes a later attempt, and not the same one. */
@@ -55,6 +55,7 @@ export interface Instrumentation {
 const STATUS_OK: readonly unknown[] = [1, 'STATUS_CODE_OK'];
 const GEMINI_SCOPE = 'opentelemetry.instrumentation.google_genai';
 const INTERACTION = 'interactions.create';
+const MIN_LIMIT_MARGIN = 16;
 const PYDANTIC_ATTEMPT = 'pydantic_ai.model_request.attempt';
 
 const isStream = ({ attributes }: CallSpan): boolean => isTrue(attributes.get('gen_ai.request.stream'));
@@ -72,6 +73,12 @@ function isUnfinishedChatStream({ attributes }: CallSpan): boolean {
 /** Gemini omits a count of 0. The output includes reasoning. */
 const hasOnlyReasoned = ({ attributes, usage }: CallSpan): boolean =>
   (usage.output ?? 0) === readReasoningTokens(attributes);
+
+/** The count of an answer that was cut off can be lower than the limit, so this allows a wide margin. */
+function mayHaveReachedLimit({ attributes, usage }: CallSpan): boolean {
+  const limit = asNumber(attributes.get('gen_ai.request.max_tokens')) ?? Infinity;
+  return (usage.output ?? 0) >= Math.min(limit / 2, limit - MIN_LIMIT_MARGIN);
+}
 
 /** The first entry that matches a span applies. */
 const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
@@ -103,7 +110,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     // Usage is no evidence of a complete stream, because Anthropic sends some in the first event.
     isStopped: isStream,
     isQueued: (call) => call.attributes.get('openai.api.type') === 'responses' && lacksUsage(call),
-    recordsChoiceCount: true,
+    hasReasonsPerPart: true,
   },
   // These spans never have a finish reason, and have usage only if the interaction has ended.
   "OpenTelemetry's instrumentation for Gemini's Interactions API": {
@@ -112,7 +119,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     operations: [INTERACTION],
     isStopped: (call) => isStream(call) && lacksUsage(call),
     isQueued: lacksUsage,
-    inferFinishReason: (attributes) => (attributes.has('gen_ai.request.max_tokens') ? 'length' : 'stop'),
+    inferFinishReason: (call) => (mayHaveReachedLimit(call) ? 'length' : 'stop'),
     isEmpty: hasOnlyReasoned,
     excludesReasoning: true,
   },
@@ -120,7 +127,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     scopes: [GEMINI_SCOPE],
     isStopped: isStream,
     isEmpty: hasOnlyReasoned,
-    recordsChoiceCount: true,
+    hasReasonsPerPart: true,
   },
   "OpenTelemetry's instrumentation for botocore": {
     scopes: ['opentelemetry.instrumentation.botocore.bedrock-runtime'],
@@ -138,6 +145,11 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
   'OpenLLMetry for Anthropic in JavaScript': {
     scopes: ['@traceloop/instrumentation-anthropic'],
     excludesCache: () => true,
+  },
+  'OpenLLMetry for Anthropic in Python': {
+    scopes: ['opentelemetry.instrumentation.anthropic'],
+    // Some versions record each content block of a stream as a completion with a finish reason.
+    hasReasonsPerPart: true,
   },
   // A request's span describes its last attempt, and has a child span for each attempt that failed.
   'Pydantic AI': {
@@ -172,9 +184,15 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     isBroken: (call, finishReasons) => finishReasons.length === 0 && isStream(call) && lacksUsage(call),
     mayHaveResponded: () => true,
   },
-  'Semantic Kernel': {
+  'Semantic Kernel for .NET': {
     scopes: ['Microsoft.SemanticKernel.Diagnostics'],
     operations: ['chat.completions', 'text.completions'],
+  },
+  'Semantic Kernel for Python': {
+    scopes: ['semantic_kernel.utils.telemetry.model_diagnostics.decorators'],
+    operations: ['chat.streaming_completions', 'text.streaming_completions'],
+    // It records the response only when the call ends.
+    isStopped: (call) => lacksUsage(call) && !call.attributes.has('gen_ai.response.id'),
   },
   OpenRouter: {
     scopes: ['openrouter'],

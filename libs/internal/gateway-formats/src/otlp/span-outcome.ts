@@ -44,7 +44,7 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
   if (reasons.length === 0) {
     if (rules.isStopped(call)) return { skip: 'client_gone' };
     if (isQueued(call, rules)) return { skip: 'call_type' };
-    if (rules.inferFinishReason) reasons = [rules.inferFinishReason(attributes)];
+    if (rules.inferFinishReason) reasons = [rules.inferFinishReason(call)];
   }
   const answer = readAnswer(attributes);
   // Some instrumentations record the finish reason only inside the answer.

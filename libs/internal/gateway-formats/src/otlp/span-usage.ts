@@ -95,6 +95,8 @@ export function readSpanUsage(attributes: Attributes): TokenUsage {
 
 /** Returns true if the span's output tokens are the sum of several answers. */
 export function hasSeveralChoices(attributes: Attributes): boolean {
-  if (requestsSeveralChoices(attributes) || attributes.has('gen_ai.completion.1.finish_reason')) return true;
-  return (readFinishReasons(attributes)?.length ?? 0) > 1 && !findSpanRules(attributes).recordsChoiceCount;
+  if (requestsSeveralChoices(attributes)) return true;
+  const hasSeveralReasons =
+    attributes.has('gen_ai.completion.1.finish_reason') || (readFinishReasons(attributes)?.length ?? 0) > 1;
+  return hasSeveralReasons && !findSpanRules(attributes).hasReasonsPerPart;
 }
