@@ -98,8 +98,9 @@ export class Fleet {
     return JSON.parse(out) as Output;
   }
 
-  operate(line: string): Promise<Output> {
-    return this.secagg(...line.trim().split(' '), '--json');
+  /** Splits the line at spaces. Pass absolute paths in `args`, because the temporary directory can contain spaces. */
+  operate(line: string, ...args: string[]): Promise<Output> {
+    return this.secagg(...line.trim().split(' '), ...args, '--json');
   }
 
   /** Creates the fleet, admits all nodes, and starts every service. */
@@ -147,7 +148,8 @@ export class Fleet {
   /** Lets the nodes join with these options, and approves them. Returns what `join` has printed for each. */
   async enrol(ids = this.ids, options = ''): Promise<Output[]> {
     const joined: Output[] = [];
-    for (const id of ids) joined.push(await this.operate([...(await this.invite(id)), options].join(' ')));
+    const flags = options.split(' ').filter(Boolean);
+    for (const id of ids) joined.push(await this.secagg(...(await this.invite(id)), ...flags, '--json'));
     await this.operate('routers approve --all');
     return joined;
   }
@@ -212,12 +214,12 @@ export class Fleet {
   /** Starts a round as soon as the fleet has a committee, and skips the rest of the period if there is one. */
   async startRound(options = ''): Promise<HeldRound> {
     const operator = this.directory.at('parties', this.operator);
-    const command = `round start ${this.url} --cluster ${this.cluster} --operator ${operator} ${options}`;
+    const command = `round start ${this.url} --cluster ${this.cluster} ${options}`;
     let round = 0;
     let problem = '';
     const start = async (): Promise<boolean> => {
       try {
-        round = Number((await this.operate(command)).round);
+        round = Number((await this.operate(command, '--operator', operator)).round);
         return true;
       } catch (error) {
         problem = String(error);

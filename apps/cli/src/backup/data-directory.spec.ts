@@ -2,6 +2,7 @@
 import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { shellQuote } from '@secagg/host';
 import { listOpenFiles, needsLinux, removeDirectory } from '@secagg/test-support/platform';
 import Libsql from 'libsql';
 import { secagg } from '../../test/support/secagg';
@@ -44,7 +45,7 @@ it('detects a PostgreSQL backup and suggests --postgres', async () => {
   const { status, err } = await secagg('restore', at('dump'), at('to'));
   expect({ status, err }).toEqual({
     status: 1,
-    err: expect.stringContaining(`secagg restore --postgres ${at('dump')}`),
+    err: expect.stringContaining(`secagg restore --postgres ${shellQuote(at('dump'))}`),
   });
   expect(existsSync(at('to'))).toBe(false);
 });

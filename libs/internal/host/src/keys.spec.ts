@@ -142,7 +142,7 @@ describe('after a store key rotation', () => {
     end();
     expect(told).toEqual([
       expect.stringContaining('secagg identity seal'),
-      expect.stringMatching(`delete ${storeKeyFile}.previous`),
+      expect.stringContaining(`delete ${storeKeyFile}.previous`),
     ]);
     const read = (key: Uint8Array) => () => readIdentityFile('I', identityKeyFile, me, createStoreKey(key).sealing);
     expect(read(second)()).toEqual({ secretKey: seed, sealed: true });
