@@ -2,10 +2,11 @@
  * A wall clock that a test advances. Processes follow it if they start with `environment`, which also works for
  * archived releases. Services inside the Jest worker follow the clock that {@link ShiftedClock.install} returns.
  */
-import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
+import { renameFile } from '@secagg/host';
 
 interface ClockPatch {
   patchClock(file: string, scopes: readonly object[]): void;
@@ -84,6 +85,7 @@ export class ShiftedClock {
   private save(): void {
     const file = this.environment.CLOCK_SHIFT_FILE;
     writeFileSync(`${file}.next`, `${this.shiftMs} ${this.releases}`);
-    renameSync(`${file}.next`, file);
+    // On Windows, a plain rename fails while a node's worker thread is reading the file.
+    renameFile(`${file}.next`, file);
   }
 }
