@@ -29,7 +29,8 @@ export async function startTrialFleet(models) {
     approve: () => secagg(`routers approve --all --coordinator ${coordinator.url}`),
     async close() {
       await coordinator.close();
-      await rm(cwd, { recursive: true });
+      // Windows cannot delete a closed database until the SQLite driver's statements are garbage-collected.
+      await rm(cwd, { recursive: true }).catch((error) => console.warn(`cannot remove ${cwd}: ${error.code}`));
     },
   };
 }

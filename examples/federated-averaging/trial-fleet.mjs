@@ -46,7 +46,8 @@ export async function startTrialFleet(ids, length) {
     },
     async close() {
       await Promise.all([client.close(), coordinator.close()]);
-      await rm(cwd, { recursive: true });
+      // Windows cannot delete a closed database until the SQLite driver's statements are garbage-collected.
+      await rm(cwd, { recursive: true }).catch((error) => console.warn(`cannot remove ${cwd}: ${error.code}`));
     },
   };
 }
