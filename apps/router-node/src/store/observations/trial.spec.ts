@@ -72,7 +72,7 @@ describe('an ordinary round', () => {
   it('warns if the limit on scores discards some', () => {
     add(...[1, 2, 3].map(() => report({ quality: 1 })));
     expect(prepare(undefined, {}, { verified_inputs: { max_scored_per_router: 1 } }).warnings).toMatchObject([
-      { code: 'scores_discarded', detail: expect.stringContaining('left out 2 ') as string },
+      { reason: 'scores_discarded', detail: expect.stringContaining('left out 2 ') as string },
     ]);
   });
 });
@@ -110,7 +110,7 @@ describe('a sampled round', () => {
   it('warns that the requester limit weakens the guarantee', () => {
     expect(prepare(25_000).warnings).toEqual([]);
     expect(prepare(25_000, { requestsPerRequester: 5 }).warnings).toMatchObject([
-      { code: 'requester_limit_in_sampled_rounds' },
+      { reason: 'requester_limit_in_sampled_rounds' },
     ]);
   });
 
