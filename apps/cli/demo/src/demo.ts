@@ -260,7 +260,7 @@ type RunningFleet = Awaited<ReturnType<typeof listRunningProcesses>>;
 /** In Windows PowerShell, `curl` is an alias of another command. */
 const CURL = process.platform === 'win32' ? 'curl.exe' : 'curl';
 
-const formatKill = (pids: readonly unknown[]): string =>
+const formatKill = (pids: readonly number[]): string =>
   process.platform === 'win32' ? `taskkill -f ${pids.map((pid) => `-pid ${pid}`).join(' ')}` : `kill ${pids.join(' ')}`;
 
 /** Describes the running fleet and suggests commands to try next. */
