@@ -33,7 +33,9 @@ function proxy(): Promise<number> {
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
       through.pipe(socket).pipe(through);
     });
-    for (const end of [through, socket]) end.on('error', () => undefined);
+    // A pipe does not pass on a reset, which would leave the other end open.
+    through.on('error', () => socket.destroy());
+    socket.on('error', () => through.destroy());
   });
   return startListening(server);
 }

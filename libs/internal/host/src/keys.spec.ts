@@ -109,7 +109,7 @@ describe('an identity file', () => {
   });
 });
 
-it('syncs the directory after writing the next key', () => {
+needsPosix(it, 'a sync for directories')('syncs the directory after writing the next key', () => {
   const path = file(random(32));
   const folderNode = statSync(folder).ino;
   const sync = jest.spyOn(fs, 'fsyncSync');
