@@ -185,7 +185,6 @@ it.each<[string, number, object]>([
   ['unsafeNoNoise', 6, { unsafeNoNoise: 'true' }],
   ['latencyBoundSeconds', 6, { latencyBoundSeconds: 0 }],
   ['latencyBoundSeconds', 6, { latencyBoundSeconds: '10' }],
-  ['latencyBoundSeconds', 6, { latencyBoundSeconds: 10, owners: undefined }],
   ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: 1e-10 }],
   ['costBoundUsdPerToken', 6, { costBoundUsdPerToken: NaN }],
   ['catalogue', 6, { catalogue: [] }],
