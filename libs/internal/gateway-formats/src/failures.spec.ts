@@ -82,3 +82,22 @@ it('returns a boolean for arbitrary JSON', () =>
         expect(typeof isUseless(response, { tools: b, json: true })).toBe('boolean');
     }),
   ));
+
+describe('with many choices', () => {
+  const callUnknownTool = { message: { tool_calls: [{ function: { name: 'unknown', arguments: '{}' } }] } };
+
+  it('reads the offered tools only once', () => {
+    const readName = jest.fn(() => 'offered');
+    const tools = [Object.defineProperty({}, 'name', { get: readName })];
+    expect(isUseless({ choices: Array(100).fill(callUnknownTool) }, { tools })).toBe(true);
+    expect(readName).toHaveBeenCalledTimes(1);
+  });
+
+  it('judges a response at the limit', () => {
+    expect(isUseless({ choices: Array(10_000).fill({}) }, {})).toBe(true);
+  });
+
+  it('rejects a response above the limit', () => {
+    expect(() => isUseless({ choices: Array(10_001).fill({}) }, {})).toThrow('too many choices (limit: 10000)');
+  });
+});

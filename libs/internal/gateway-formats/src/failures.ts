@@ -1,5 +1,5 @@
 /** Detects responses that no application could use, although the provider reported a success. */
-import { checkJsonStructure } from '@secagg/schema';
+import { checkJsonStructure, SecaggError } from '@secagg/schema';
 import { asList, asNumber, asObject, asText, type JsonObject } from './fields';
 import { checkSyntax } from './json/json-syntax';
 import { type FinishVerdict, judgeFinishReasons } from './provider-codes';
@@ -24,6 +24,9 @@ interface Answer {
   /** A gateway may report both its own reason and the provider's. */
   readonly finishReasons: readonly unknown[];
 }
+
+/** Judging an answer takes much longer than parsing it. OpenAI allows 128 choices. */
+const MAX_ANSWERS = 10_000;
 
 const TEXT: ReadonlySet<unknown> = new Set(['text', 'output_text', 'refusal']);
 const CALL: ReadonlySet<unknown> = new Set(['function', 'function_call', 'tool_call', 'tool_use']);
@@ -52,26 +55,36 @@ export const isUnfinished = (status: unknown): boolean => status === 'queued' ||
  * Returns true if no application could use the response, which is a failure despite the status 200.
  * @param response a chat, text completion or `/v1/responses` response, or the messages of a span. Any other value gives
  * false.
- * @throws SecaggError `too_large` if JSON in the response is nested too deeply
+ * @throws SecaggError `too_large` if the response has too many choices, or JSON in it is nested too deeply
  */
 export function isUseless(response: unknown, expected: RequestExpectations): boolean {
+  const answers = parseAnswers(response);
+  if (!answers) return false;
+  // List the tools only once, and only if an answer calls one.
+  let tools: { readonly names: ReadonlySet<string> | undefined } | undefined;
+  const isOffered = (name: string): boolean => {
+    tools ??= { names: listToolNames(expected.tools) };
+    return tools.names?.has(name) ?? true;
+  };
   const isUselessAnswer = ({ finishReasons, readParts }: Answer): boolean => {
     const verdict = judgeFinishReasons(finishReasons);
-    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), expected));
+    return verdict === 'failed' || (!isCutByRequest(verdict, expected) && fails(readParts(), expected, isOffered));
   };
-  return parseAnswers(response)?.every(isUselessAnswer) ?? false;
+  return answers.every(isUselessAnswer);
 }
 
 /** Returns the finish reasons of all answers in a response, in any of the formats of {@link isUseless}. */
 export const listFinishReasons = (response: unknown): unknown[] =>
   parseAnswers(response)?.flatMap(({ finishReasons }) => finishReasons) ?? [];
 
-function fails(parts: readonly Part[], { tools, json = false, mayBeShortened = false }: RequestExpectations): boolean {
-  const offered = listToolNames(tools);
+function fails(
+  parts: readonly Part[],
+  { json = false, mayBeShortened = false }: RequestExpectations,
+  isOffered: (tool: string) => boolean,
+): boolean {
   const isRead = (value: unknown): boolean => isJson(value, mayBeShortened);
   const calls = parts.flatMap(({ call }) => call ?? []);
-  if (calls.some(({ name, input }) => !isRead(input) || (name !== undefined && offered?.has(name) === false)))
-    return true;
+  if (calls.some(({ name, input }) => !isRead(input) || (name !== undefined && !isOffered(name)))) return true;
   // Parts that are neither text nor a tool call are images, audio or other media.
   if (calls.length > 0 || parts.some(({ text, call }) => text === undefined && !call)) return false;
   const text = parts.map((part) => part.text).join('');
@@ -89,6 +102,10 @@ function isJson(value: unknown, mayBeShortened: boolean): boolean {
 function parseAnswers(response: unknown): Answer[] | undefined {
   const { choices, output, content, status, stop_reason: stop, incomplete_details: details } = asObject(response) ?? {};
   const answers = Array.isArray(response) ? response : choices;
+  if (Array.isArray(answers) && answers.length > MAX_ANSWERS)
+    throw new SecaggError('too_large', `the response has too many choices (limit: ${MAX_ANSWERS})`, {
+      limit: MAX_ANSWERS,
+    });
   // An empty list is inconclusive, because the logger may have omitted the answers.
   if (Array.isArray(answers)) return answers.length === 0 ? undefined : answers.map(parseAnswer);
   // The steps of a Gemini interaction are absent from the log of a stream, so only its status is judged.
