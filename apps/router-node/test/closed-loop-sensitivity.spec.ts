@@ -3,6 +3,7 @@
  * same coins and the same published round, and their histories differ in the outcome of one request. Each node uses its
  * own task, so that a round without noise reveals both vectors.
  */
+import { PriorCache } from '@secagg/node-routing/beliefs/prior-cache';
 import { RoutingService } from '@secagg/node-routing/ranking/routing-service';
 import { auditTranscript } from '@secagg/protocol';
 import { uniform } from '@secagg/test-support/random';
@@ -203,7 +204,17 @@ async function publishRound(): Promise<void> {
   sums = audited.sums[0].values;
 }
 
+/** A node pauses ten times as long as its last computation of priors took, which has no limit on a busy machine. */
+function fixPauseBetweenPriors(): jest.SpyInstance {
+  const prototype = PriorCache.prototype as unknown as { untilDue(minMs: number, signal: AbortSignal): Promise<void> };
+  const { untilDue } = prototype;
+  return jest.spyOn(prototype, 'untilDue').mockImplementation(function (this: unknown, _minMs, signal) {
+    return untilDue.call(this, 2000, signal);
+  });
+}
+
 beforeAll(async () => {
+  const pauses = fixPauseBetweenPriors();
   const draw = jest.spyOn(TrialService.prototype, 'draw');
   const settings = {
     SECAGG_SCORED_SHARE: String(SCORED_SHARE),
@@ -243,6 +254,7 @@ beforeAll(async () => {
       return (quality === 1 ? 1 : -1) * (Number(changed) - Number(other)) > 0.01;
     });
   }
+  pauses.mockRestore();
   await runControl();
   for (const scenario of [...SCENARIOS].reverse()) await sendLaterRequests(scenario);
   await publishRound();
