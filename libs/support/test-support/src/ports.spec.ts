@@ -1,6 +1,6 @@
 import crypto from 'node:crypto';
 import { createServer } from 'node:net';
-import { findFreePorts, freePort, getPort } from './ports';
+import { claimUnreachableUrl, findFreePorts, freePort, getPort } from './ports';
 
 it('returns a free port below the ephemeral range', async () => {
   const port = await freePort();
@@ -21,4 +21,8 @@ it('does not return a port whose service has yet to start', async () => {
   } finally {
     draw.mockRestore();
   }
+});
+
+it('claims a URL that refuses connections', async () => {
+  await expect(fetch(await claimUnreachableUrl())).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
 });

@@ -25,6 +25,15 @@ const [LOWEST, HIGHEST] = [10_000, 32_000];
 /** Finds a port that is currently free, for a service that starts later or must restart on the same port. */
 export const freePort = (): Promise<number> => findFreePorts(1);
 
+/**
+ * Claims a free port on which no other fixture of this Jest run will listen, for a test that needs an unreachable
+ * service. A fixed port is not safe, because another program on the machine may listen there.
+ * @returns a loopback origin that refuses connections
+ */
+export async function claimUnreachableUrl(): Promise<string> {
+  return `http://127.0.0.1:${await freePort()}`;
+}
+
 /** Finds consecutive ports that are currently free, and returns the first. */
 export async function findFreePorts(count: number): Promise<number> {
   for (;;) {
