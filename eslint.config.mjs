@@ -337,10 +337,22 @@ export default tseslint.config(
   },
   {
     // A released export can never be removed, so entry points name each one.
-    files: ['apps/library/src/index.ts', ...publishedLibraries.map((name) => `libs/${name}/src/{index,internal}.ts`)],
+    files: ['apps/library/src/index.ts', ...publishedLibraries.map((name) => `libs/${name}/src/{compat,internal}.ts`)],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
       'max-lines': 'off',
+    },
+  },
+  {
+    files: publishedLibraries.map((name) => `libs/${name}/src/index.ts`),
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        {
+          selector: 'ExportAllDeclaration:not([source.value="./compat"][exportKind="value"][exported=null])',
+          message: "List each export by name. The only exception is `export * from './compat'`.",
+        },
+      ],
     },
   },
   {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { root } from './declarations.mjs';
 import { getNpmCommand } from './npm.mjs';
 import { libraries } from './published-libraries.mjs';
-import { listPublicExports } from './site/public-api.cjs';
+import { listNamedExports } from './site/public-api.cjs';
 
 const site = join(root, 'tools/build/site');
 const run = (program, args) => {
@@ -36,13 +36,13 @@ cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
 process.env.VITE_EXTRA_EXTENSIONS = 'py';
 generate('node_modules/vitepress/bin/vitepress.js', 'build', '.');
 
-// Give TypeDoc one program with only the public exports. It would ignore `@internal` on a group of re-exports.
+// Give TypeDoc one program with only the public exports, because an index also re-exports its compat.ts.
 const entryPoints = join(root, 'tmp/reference');
 rmSync(entryPoints, { recursive: true, force: true });
 mkdirSync(entryPoints, { recursive: true });
 writeFileSync(join(entryPoints, 'tsconfig.json'), '{ "extends": "../../tsconfig.base.json" }');
 for (const name of libraries) {
-  const names = listPublicExports(join(root, 'libs', name, 'src/index.ts')).join(', ');
+  const names = listNamedExports(join(root, 'libs', name, 'src/index.ts')).join(', ');
   const source = `/** @module @secagg/${name} */\nexport { ${names} } from '@secagg/${name}';\n`;
   writeFileSync(join(entryPoints, `${name}.ts`), source);
 }

@@ -1,19 +1,24 @@
 /**
- * Lists a library's public exports, and is the TypeDoc plugin that shares their examples. A library's index.ts names
- * its public exports first. Everything after the `// @internal` line is internal.
+ * Lists a library's exports, and is the TypeDoc plugin that shares their examples. A library's index.ts names its public
+ * exports, and its compat.ts names the undocumented exports of earlier releases.
  */
 const { readFileSync } = require('node:fs');
 
+const COMMENT = /\/\*.*?\*\/|\/\/[^\n]*/gs;
+const EXPORT_LIST = /export (?:type )?\{([^}]*)\} from '[^']+';/g;
+const COMPAT_EXPORT = "export * from './compat';";
+
 /**
- * @param {string} indexFile
- * @returns {string[]} the names of the public exports
+ * @param {string} file a library's index.ts or compat.ts
+ * @returns {string[]} the exports that the file itself names
+ * @throws if the file contains a statement that could export any other name
  */
-function listPublicExports(indexFile) {
-  const [publicPart] = readFileSync(indexFile, 'utf8').split(/^\/\/ @internal\b/m);
-  if (/^export (?!(type )?\{)/m.test(publicPart)) throw new Error(`${indexFile}: list each export by name`);
-  return [...publicPart.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
-    ([, names]) => names.match(/\w+(?=\s*(,|$))/g) ?? [],
-  );
+function listNamedExports(file) {
+  const source = readFileSync(file, 'utf8').replace(COMMENT, '');
+  const otherCode = source.replace(EXPORT_LIST, '').replace(COMPAT_EXPORT, '').trim();
+  if (otherCode !== '') throw new Error(`${file}: expected only lists of re-exported names, got ${otherCode}`);
+  // The last word of each entry is the exported name, as in `type A as B`.
+  return [...source.matchAll(EXPORT_LIST)].flatMap(([, entries]) => entries.match(/\w+(?=\s*(,|$))/g) ?? []);
 }
 
 /**
@@ -39,4 +44,4 @@ function load(app) {
   });
 }
 
-module.exports = { listPublicExports, load };
+module.exports = { listNamedExports, load };

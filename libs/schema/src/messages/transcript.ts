@@ -53,6 +53,17 @@ const transcriptSchema = z.strictObject({
 });
 export type Transcript = z.infer<typeof transcriptSchema>;
 export const MAX_TRANSCRIPT_BYTES = 2 ** 31 - 1;
+/**
+ * Encodes and decodes the transcript of a round, which `auditTranscript` in `@secagg/protocol` verifies.
+ * @example
+ * ```ts
+ * import { readFileSync } from 'node:fs';
+ * import { transcriptMessage } from '@secagg/schema';
+ *
+ * const transcript = transcriptMessage.decode(readFileSync('transcript.cbor'));
+ * console.log(transcript.answers.length, 'members answered');
+ * ```
+ */
 export const transcriptMessage = defineMessage<Transcript>('transcript', transcriptSchema, MAX_TRANSCRIPT_BYTES);
 
 export const attestedOutcomeSchema = z.strictObject({

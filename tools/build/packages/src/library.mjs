@@ -15,7 +15,7 @@ import { copyLicences } from '../../bundled-licences.cjs';
 import { declare, root } from '../../declarations.mjs';
 import { NODE_BUNDLE } from '../../node-bundle.mjs';
 import { libraries } from '../../published-libraries.mjs';
-import { listPublicExports } from '../../site/public-api.cjs';
+import { listNamedExports } from '../../site/public-api.cjs';
 import { markInternal } from './mark-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
@@ -73,13 +73,13 @@ async function prepareLightModules(name, directory) {
   return [shareLightModules(metafile.inputs)];
 }
 
-/** In the other libraries, applications need some of the undocumented types. */
-const MOSTLY_INTERNAL = ['protocol', 'crypto'];
+/** These packages mark the names in compat.ts as deprecated. In the others, applications need some of those types. */
+const MOSTLY_INTERNAL = ['schema', 'dp-noise', 'crypto', 'protocol'];
 
 function writeTypes(name, bundleTypes, file) {
   bundleTypes(name, file);
   if (!MOSTLY_INTERNAL.includes(name)) return;
-  const documented = listPublicExports(join(root, 'libs', name, 'src/index.ts'));
+  const documented = listNamedExports(join(root, 'libs', name, 'src/index.ts'));
   writeFileSync(file, markInternal(readFileSync(file, 'utf8'), documented));
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { readExample, workspace } from './examples';
 
-const { listPublicExports } = jest.requireActual<{ listPublicExports: (file: string) => string[] }>(
+const { listNamedExports } = jest.requireActual<{ listNamedExports: (file: string) => string[] }>(
   '../../site/public-api.cjs',
 );
 
@@ -18,14 +18,15 @@ function readLibrary(name: string) {
     .map((file) => read(name, 'src', file))
     .join('\n');
   const declaration = (value: string) => `export (async )?(function|class|const) ${value}\\b`;
-  const values = listPublicExports(locate(name, 'src/index.ts')).filter((value) =>
-    new RegExp(`^${declaration(value)}`, 'm').test(source),
-  );
+  const documented = listNamedExports(locate(name, 'src/index.ts'));
+  const compatFile = locate(name, 'src/compat.ts');
+  const frozen = existsSync(compatFile) ? listNamedExports(compatFile) : [];
+  const values = documented.filter((value) => new RegExp(`^${declaration(value)}`, 'm').test(source));
   const undocumented = values.filter((value) => !new RegExp(`\\*/\n${declaration(value)}`).test(source));
   const examples = [...source.matchAll(/^ \* @example\n \* ```ts\n(.*?)^ \* ```$/gms)].map(([, code]) =>
     code.replace(/^ \* ?/gm, ''),
   );
-  return { name, values, undocumented, examples };
+  return { name, documented, frozen, values, undocumented, examples };
 }
 
 const published = readdirSync(locate())
@@ -34,7 +35,7 @@ const published = readdirSync(locate())
 
 const releases = RELEASES.map(releasedNames);
 
-describe.each(published)('@secagg/$name', ({ name, values, undocumented, examples }) => {
+describe.each(published)('@secagg/$name', ({ name, documented, frozen, values, undocumented, examples }) => {
   it('lists exactly its public functions, classes and constants in the README', () => {
     const rows = /^\| Export \|.*\n((?:\|.*\n)+)/m.exec(read(name, 'README.md'))?.[1] ?? '';
     const listed = rows.split('\n').flatMap((row) => row.split('|')[1]?.match(/\w+/g) ?? []);
@@ -44,11 +45,14 @@ describe.each(published)('@secagg/$name', ({ name, values, undocumented, example
   });
 
   it('exports no undocumented name that was not released', () => {
-    const [, undocumentedPart = ''] = read(name, 'src/index.ts').split(/^\/\/ @internal\b.*/m);
-    const lists = undocumentedPart.replace(/\/\*.*?\*\/|\/\/[^\n]*/gs, '');
     const released = new Set(releases.flatMap((release) => release[name] ?? []));
     // If this fails, move the name to src/internal.ts.
-    expect((lists.match(/\w+(?=\s*[,}])/g) ?? []).filter((exported) => !released.has(exported))).toEqual([]);
+    expect(frozen.filter((exported) => !released.has(exported))).toEqual([]);
+  });
+
+  // An export of the index would silently hide one of the same name in compat.ts.
+  it('lists no name as both public and frozen', () => {
+    expect(frozen.filter((exported) => documented.includes(exported))).toEqual([]);
   });
 
   it('has TSDoc and an example for each of them', () => {

@@ -1,0 +1,78 @@
+/**
+ * Undocumented names that earlier releases exported, and that must therefore stay importable. This list is frozen: add
+ * a public name to `index.ts`, and a name for Secagg's own projects to `internal.ts`.
+ */
+export { hkdfExpand, hkdfExtract, hmacSha256 } from './hkdf';
+export { DOMAIN_PREFIX, domainHash, domainMessage, type HashPart, lengthPrefixed } from './transcript/hashing';
+export { merkleRoot, type ProvenLeaf, verifyNeighbours } from './transcript/merkle';
+export { encryptVector } from './pad/pad-cipher';
+export { padContext, type PadRound, type RouterPad, SEED_BYTES } from './pad/keystream';
+export { PackedSum } from './pad/packed-sum';
+export { pack, packedLength, unpack, WordSum } from './pad/words';
+export {
+  assignPieces,
+  checkCommittee,
+  holds,
+  maskOf,
+  MAX_MEMBERS,
+  MAX_PIECES,
+  pieces,
+  piecesHeldBy,
+  quorum,
+  tolerance,
+  type Tolerance,
+  usableThreshold,
+} from './replication/committee';
+export {
+  boxPlaintext,
+  COMMITMENT_BYTES,
+  type CommitmentContext,
+  commitmentList,
+  commitmentOf,
+  drawSeeds,
+  matchesCommitment,
+  openBoxPlaintext,
+  type Seeds,
+  seedsFromPlaintext,
+} from './replication/seeds';
+// Unreviewed: the lattice cipher, which the `rlwe` suites select (docs/design/rlwe.md).
+export {
+  padSuite,
+  rlweElement,
+  type Suite,
+  suiteByName,
+  suiteBytes,
+  suiteHasRoom,
+  suiteNames,
+  vectorCipher,
+  type VectorShape,
+} from './suites/suite';
+export type { CiphertextSum, KeystreamSum, VectorCipher } from './suites/vector-cipher';
+export { latticeKernel, type LatticeKernel } from './rlwe/lattice-kernel';
+export { dhkemX25519, type SealingSuiteId, sealingSuiteIds } from './sealing/suites';
+export { unsafeReplayRandom } from './sealing/unsafe-replay-random';
+// Unreviewed: the proofs of verified inputs (docs/design/verified-inputs.md).
+export {
+  coarsenFields,
+  findTermsProblem,
+  type InputTerms,
+  offsetBounds,
+  TRUNCATION_PROBABILITY,
+  type VectorBounds,
+  verifiedRequestNorm,
+  verifiedWordBits,
+} from './verified-inputs/bounds';
+export { type ProofContext } from './verified-inputs/challenges';
+export {
+  type ContributionContext,
+  type Forgery,
+  InputProofs,
+  proofBinding,
+  type ProofCommittee,
+  type ProvenCiphertext,
+} from './verified-inputs/proof-system';
+export { identityPublicKey } from './identity';
+export { copySecret, secretBytes } from './wipe';
+export { atRestOverhead, openIdentityKey, sealedIdentityLength, sealIdentityKey } from './at-rest';
+// Aliases for names that earlier releases exported.
+export type { KemOpener as SealingOpener, KemRecipient as SealingRecipient } from './sealing/kem';

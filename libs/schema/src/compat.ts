@@ -1,0 +1,185 @@
+/**
+ * Undocumented names that earlier releases exported, and that must therefore stay importable. This list is frozen: add
+ * a public name to `index.ts`, and a name for Secagg's own projects to `internal.ts`.
+ */
+export { problems, unlessRefused } from './problems';
+export {
+  type CoordinatorReason,
+  coordinatorReasons,
+  type NotReady,
+  parentReasons,
+  putOffReasons,
+  type RouterNodeReason,
+  routerNodeReasons,
+} from './readiness';
+export {
+  compareKeys,
+  joinKey,
+  MAX_KEY_LENGTH,
+  modelSchema,
+  printableText,
+  signalKeySchema,
+  taskSchema,
+} from './signal/key';
+export { costPerToken } from './signal/observation';
+export { createSignalSchema, MAX_SIGNAL_KEYS } from './signal/signal';
+export {
+  accumulate,
+  type Accumulated,
+  type EncodedSignal,
+  encodeObservation,
+  encodeSignal,
+  encodeValue,
+  requestNorm,
+} from './layout/encode';
+export { type DecodeOptions, decodeSums, DEFAULT_WITHHOLD_BELOW, EntryBuilder } from './layout/decode';
+export {
+  DEFAULT_ROUND_PLAN,
+  DEFAULT_TASKS,
+  defaultFields,
+  getAdaptiveMinimum,
+  QUALITY_FIELD_OPTIONS,
+  unitsPerRequest,
+} from './layout/default-fields';
+export {
+  DENOMINATOR,
+  FIELD_NAMES,
+  fieldListProblem,
+  fieldMagnitude,
+  fieldSpecSchema,
+  MAX_UNITS,
+} from './layout/fields';
+export {
+  keyIndex,
+  layoutDimension,
+  MAX_LAYOUT_KEYS,
+  MAX_WORD_BITS,
+  NOISE_TAIL_STD_DEVS,
+  requiredWordBits,
+  roundLayoutSchema,
+  wordBitsFor,
+  type WordBitsInput,
+} from './layout/layout';
+export { withholdNoisyValues } from './layout/noisy-values';
+export {
+  computeUnitNorm,
+  createVectorLayout,
+  decodeVector,
+  encodeVector,
+  getVectorResolution,
+  getVectorShape,
+  MAX_L2_BOUND,
+  MAX_VECTOR_LENGTH,
+  measureVector,
+  MIN_L2_BOUND,
+  parseVector,
+  type VectorClipping,
+  type VectorFormat,
+  vectorFromBytes,
+  type VectorLayout,
+  vectorLayoutSchema,
+  vectorToBytes,
+} from './layout/vector';
+export { missingFieldMessage, withoutNulls } from './input';
+export { checkJsonStructure, MAX_JSON_DEPTH } from './json-structure';
+export { decodeCanonical, encodeCanonical, Encoded, itemsIn, viewCanonical } from './codec/canonical-cbor';
+export { defineMessage, type MessageOptions } from './messages/define';
+export {
+  epochCertificateMessage,
+  epochCertificateSchema,
+  epochMessage,
+  epochSignatureMessage,
+  seatMessage,
+} from './messages/epoch';
+export {
+  type Evidence,
+  evidenceKind,
+  evidenceMessage,
+  type ReceiptEvidence,
+  receiptEvidenceMessage,
+} from './messages/evidence';
+export {
+  clusterHash,
+  fleetId,
+  isStrictlyIncreasing,
+  maxCommittee,
+  maxPieces,
+  partyId,
+  protocolVersion,
+  signedMessage,
+  signedSchema,
+} from './messages/fields';
+export {
+  certificateMessage,
+  enrolmentMessage,
+  enrolmentRequestMessage,
+  type FleetDocumentsBody,
+  fleetDocumentsMessage,
+  type HandOver,
+  type HandOverBody,
+  handOverMessage,
+  invitationMessage,
+  type InvitationToken,
+  invitationTokenMessage,
+  policyMessage,
+  role,
+  type Role,
+  rosterMessage,
+} from './messages/fleet';
+export { freshnessKeyMessage, freshnessMessage, freshnessProofMessage } from './messages/freshness';
+export { type OperatorRequest, operatorRequestMessage, type RoundOverrides } from './messages/operator';
+export {
+  abortReason,
+  type AbortRequest,
+  abortRequestMessage,
+  type Answer,
+  answerBodyMessage,
+  answerMessage,
+  type Closing,
+  closingMessage,
+  combination,
+  contributionMessage,
+  decisionMessage,
+  decisionSchema,
+  headerMessage,
+  type MemberView,
+  memberViewsMessage,
+  type Outcome,
+  outcomeMessage,
+  type PieceSum,
+  pieceSumSchema,
+  proposalMessage,
+  quarantineMessage,
+  type QuarantineNotice,
+  type Receipt,
+  receiptMessage,
+  reportMessage,
+  roundConfigMessage,
+  type RoundPrivacy,
+  type SealedBox,
+  sealedBoxSchema,
+  transferMessage,
+  voteBodyMessage,
+  voteMessage,
+} from './messages/round';
+export {
+  cohortRoundMessage,
+  type CohortSums,
+  cohortSumsMessage,
+  type CountedRound,
+  type Total,
+  totalMessage,
+} from './messages/total';
+export {
+  attestedOutcomeMessage,
+  decisionProofMessage,
+  type HeaderLeaf,
+  inclusionProofMessage,
+  MAX_TRANSCRIPT_BYTES,
+  type Standing,
+} from './messages/transcript';
+export { openRoundMessage, roundPhase, roundStatusMessage, type WorkItem, workMessage } from './messages/work';
+export { clusterCatalogueSchema } from './cluster-catalogue';
+export { suspicionReportSchema } from './suspicion-report';
+// Aliases for names that earlier releases exported.
+export { missingFieldMessage as sayWhatIsMissing } from './input';
