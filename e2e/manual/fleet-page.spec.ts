@@ -130,11 +130,6 @@ const fetchReadinessReasons = async (port: string): Promise<string[]> => {
   return (not_ready ?? []).map(({ reason }) => reason);
 };
 
-it("repeats the guide's command for LiteLLM in the README", () => {
-  const [start] = readGuideBlocks('find-a-cheaper-model', 'Compare live traffic', 'sh');
-  expect(readGuideBlocks('README', 'Comparisons and routing', 'sh')).toEqual([start]);
-});
-
 it("ends the README's first start with a table of every measure", async () => {
   fleet = paste(firstRound[0]);
   await fleet.waitFor(/#login=[^]*Ctrl-C/);

@@ -1,6 +1,6 @@
 /** Pastes every command of the README into interactive shells, in which stand-ins record the arguments. */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Terminal } from '@secagg/testbed/terminal';
@@ -9,12 +9,15 @@ const readme = readFileSync(resolve(__dirname, '../../README.md'), 'utf8');
 const commands = [
   ...readme.matchAll(/^((?:\w+=\S+ )*(?:npm|npx|node) (?:.*\\\n)*.*)$/gm),
   ...readme.matchAll(/`((?:npm|npx|node) [^`]+)`/g),
-].map(([, command]) => command);
+].map(([, command]) => command.replace('/PATH/TO', '.'));
 const hasZsh = !spawnSync('zsh', ['--version']).error;
 if (!hasZsh) console.warn("zsh is not installed, so the README's commands are not tested in it");
 
 async function recordCalls(shell: readonly string[]): Promise<string[]> {
   const cwd = mkdtempSync(join(tmpdir(), 'secagg-shell-'));
+  // zsh rejects a pattern that matches no file.
+  mkdirSync(join(cwd, 'dist/tarballs'), { recursive: true });
+  writeFileSync(join(cwd, 'dist/tarballs/secagg.tgz'), '');
   const terminal = new Terminal(shell, { cwd, env: { HOME: cwd } });
   try {
     const standIns = ['npm', 'npx', 'node'].map((name) => `${name}() { echo ${name} "$@" >>calls; }`);

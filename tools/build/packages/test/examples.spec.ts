@@ -85,8 +85,11 @@ describe('with the packed packages', () => {
     expect(output).toMatch(/^catalogue of 84: router [\d.]+ ms, coordinator [\d.]+ ms, 52\d\d bytes$/m);
   });
 
-  it("the original design's example prints its documented result with noise", async () => {
-    const [code] = readGuideBlocks('original-design', 'Run the usage example', 'js');
+  it.each([
+    ['README', 'Use the classes'],
+    ['original-design', 'Run the usage example'],
+  ])('the classes print the result that %s documents', async (page, heading) => {
+    const [code] = readGuideBlocks(page, heading, 'js');
     const output = await runScript(project.directory, '--input-type=module', '-e', code);
     expect(output.trim()).toBe(code.split('// ').at(-1));
   });
