@@ -20,7 +20,8 @@ export function describeQuantile(counts, share, standardError) {
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total * Math.min(share, 1 - share) <= 3 * standardError * Math.sqrt(counts.length))
     return 'withheld, because there are too few rows for the noise';
-  let [bin, rank] = [0, share * total];
+  let bin = 0;
+  let rank = share * total;
   while (rank > counts[bin]) rank -= counts[bin++];
   if (bin === 0 || bin === EDGES.length) return LABELS[bin];
   const value = EDGES[bin - 1] + ((EDGES[bin] - EDGES[bin - 1]) * rank) / counts[bin];

@@ -35,7 +35,8 @@ export function readColumn(file, column, locale) {
   const delimiter = (declared ? [declared] : ['\t', ';', ',']).find((candidate) => findColumn(candidate) >= 0);
   if (!delimiter) throw new Error(`the first row of ${file} has no column "${column}"; the header must come first`);
 
-  const [index, parseNumber] = [findColumn(delimiter), createNumberParser(locale)];
+  const index = findColumn(delimiter);
+  const parseNumber = createNumberParser(locale);
   const rows = parse(text, { ...options, delimiter, from: 2, info: true, relax_column_count_less: true });
   const filled = rows.filter(({ record }) => record[index]?.trim());
   const values = filled.map(({ record, info }) => {

@@ -31,7 +31,8 @@ export async function writeParts(name, pages) {
   for (const [page, text] of Object.entries(pages)) {
     const document = join(root, page);
     const present = readFileSync(document, 'utf8');
-    const [from, to] = [present.indexOf(begin), present.indexOf(end)];
+    const from = present.indexOf(begin);
+    const to = present.indexOf(end);
     if (from < 0 || to < from) throw new Error(`cannot find the markers ${begin} and ${end} in ${document}`);
     const wanted = `${present.slice(0, from + begin.length)}\n\n${await text()}\n\n${present.slice(to)}`;
     if (!check) writeFileSync(document, wanted);

@@ -52,7 +52,8 @@ export const listenPort = (text: string): number =>
 export function inputLimits(text: string): NonNullable<ClusterPolicy['verified_inputs']> | 'on' | 'off' {
   if (text === 'on' || text === 'off') return text;
   const match = /^\s*(\d{1,10})\s*,\s*(0|[1-9]\d{0,9})\s*$/.exec(text);
-  const [requests, scored] = [Number(match?.[1]), Number(match?.[2])];
+  const requests = Number(match?.[1]);
+  const scored = Number(match?.[2]);
   return requests >= 1 && requests <= 2 ** 30 && scored <= requests
     ? { max_requests_per_router: requests, max_scored_per_router: scored }
     : rejectValue('on, off, or <requests>,<scored> such as 1000,100, with at most as many scored requests as requests');

@@ -76,7 +76,8 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
 function describeUsage(result: GenerateResult, { usdPerMillionTokens: price }: Candidate, metadata: object): object {
   const { usage } = result;
   const statedUsd = readStatedCost(result);
-  const [input, output] = [usage?.inputTokens.total, usage?.outputTokens.total];
+  const input = usage?.inputTokens.total;
+  const output = usage?.outputTokens.total;
   if (output === undefined) return { response_cost: statedUsd };
   const reasoning = { completion_tokens_details: { reasoning_tokens: usage?.outputTokens.reasoning } };
   if (input === undefined) {
@@ -84,7 +85,8 @@ function describeUsage(result: GenerateResult, { usdPerMillionTokens: price }: C
     const answer = { completion_tokens: output, ...reasoning };
     return { response_cost: statedUsd, metadata: { ...metadata, usage_object: answer } };
   }
-  const [cacheRead, cacheWrite] = [usage?.inputTokens.cacheRead ?? 0, usage?.inputTokens.cacheWrite ?? 0];
+  const cacheRead = usage?.inputTokens.cacheRead ?? 0;
+  const cacheWrite = usage?.inputTokens.cacheWrite ?? 0;
   const details = { cache_read_input_tokens: cacheRead, cache_creation_input_tokens: cacheWrite, ...reasoning };
   const tokens = { prompt_tokens: input, completion_tokens: output, metadata: { ...metadata, usage_object: details } };
   if (statedUsd !== undefined || !price) return { ...tokens, response_cost: statedUsd };

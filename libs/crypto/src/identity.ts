@@ -159,7 +159,8 @@ function withValidation<Key extends Imported>(arithmetic: Arithmetic<Key>) {
 
 export function ed25519OverLibsodium(sodium: Libsodium) {
   // Scratch buffers, wiped after each call. To sign, libsodium needs the seed and the public key concatenated.
-  const [seed, pair] = [secretBytes(32), secretBytes(64)];
+  const seed = secretBytes(32);
+  const pair = secretBytes(64);
   return withValidation({
     import(secretKey) {
       const publicKey = new Uint8Array(ed25519Lengths.publicKey);

@@ -61,7 +61,8 @@ export function catalogueOf(keys: readonly string[], evidence: CatalogueEvidence
   const buckets = keys.map((key) => own?.(key) ?? []);
   const byKey = <T>(values: readonly T[] = []) => new Map(values.map((value, number) => [keys[number], value]));
   const poolSuccesses = (used: readonly RoundEvidence[]) => {
-    const [uses, dips] = [weighRounds(used), findBriefDips(used, readSuccesses)];
+    const uses = weighRounds(used);
+    const dips = findBriefDips(used, readSuccesses);
     const sums = sumSuccesses(keys, { rounds: used, nowMs, uses, dips, buckets }, options);
     const broad = predictFromOtherPairs(sums, { alpha: options.prior_alpha, beta: options.prior_beta });
     return { uses, dips, others: byKey(refineRareFailures(sums, broad)) };
@@ -172,7 +173,8 @@ export function predictFromOtherPairs(given: readonly KeySums[], prior: Beta): F
   if (given.length === 0) return [];
   const order = groupIndices(given, 'task').flat();
   const keys = order.map((at) => given[at]);
-  const [byModel, byTask] = [groupIndices(keys, 'model'), groupIndices(keys, 'task')];
+  const byModel = groupIndices(keys, 'model');
+  const byTask = groupIndices(keys, 'task');
   const grid = buildGrid(keys);
   const requests = estimateCounts(keys, byModel, byTask);
   const minMass = prior.alpha + prior.beta;
@@ -205,7 +207,8 @@ function estimateCounts(keys: readonly KeySums[], models: number[][], tasks: num
   const mean = Float64Array.from(keys, ({ noisy }) => Math.max(0, noisy.count));
   const variance = new Float64Array(keys.length);
   const sumCounts = (of: Iterable<number>): { count: number; noise: number } => {
-    let [count, noise] = [0, 0];
+    let count = 0;
+    let noise = 0;
     for (const key of of) {
       count += keys[key].noisy.count;
       noise += keys[key].noisy.countVariance;

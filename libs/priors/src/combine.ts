@@ -202,8 +202,10 @@ function sumOwnStatistics(
   options: PriorOptions,
   isSuccessLatency: boolean,
 ): OwnStatistics {
-  const [latency, cost] = [{ ...noOwnStatistics.latency }, { ...noOwnStatistics.cost }];
-  let [count, successes] = [0, 0];
+  const latency = { ...noOwnStatistics.latency };
+  const cost = { ...noOwnStatistics.cost };
+  let count = 0;
+  let successes = 0;
   for (const { timeMs, statistics } of buckets) {
     const weight = weightAt(nowMs - timeMs, options);
     count += weight * statistics.count;

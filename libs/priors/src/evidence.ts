@@ -128,7 +128,8 @@ export type RequestOutcome = Pick<
 >;
 
 /** Prompts below 2^6 tokens share one size class, and so do those from 2^16 tokens. */
-const [MIN_SIZE_CLASS, MAX_SIZE_CLASS] = [5, 16];
+const MIN_SIZE_CLASS = 5;
+const MAX_SIZE_CLASS = 16;
 
 /** Returns the binary logarithm of a prompt's size, rounded down, or 0 if the size is unknown. */
 export const getSizeClass = (inputTokens: number): number =>

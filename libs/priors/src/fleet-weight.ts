@@ -66,7 +66,8 @@ export function weighFleet(
       return { model, task, own: estimateAlone(scores), fleet: { mean: clamp(0, 1, mean), precision: capped } };
     }),
   );
-  let [ownScores, fleetScores] = [0, 0];
+  let ownScores = 0;
+  let fleetScores = 0;
   const both = compared.map(({ model, task, fleet: { mean, precision } }, i): ScoredPair => {
     const { count, sum } = own[i].scores.exact;
     const added = convertToCount(mean, precision);
@@ -100,7 +101,8 @@ const getOverlap = ({ own, fleet }: ComparedPair): number =>
 
 /** A judge that is harsher or milder on every model is no reason to distrust the fleet's ranking. */
 function removeJudgeOffset(pairs: readonly ComparedPair[]): ComparedPair[] {
-  let [sum, precision] = [0, 1 / JUDGE_OFFSET_SD ** 2];
+  let sum = 0;
+  let precision = 1 / JUDGE_OFFSET_SD ** 2;
   for (const pair of pairs) {
     sum += getOverlap(pair) * (pair.own.mean - pair.fleet.mean);
     precision += getOverlap(pair);

@@ -280,7 +280,9 @@ function estimateVolume({ source }: RoundEvidence): { mean: number; variance: nu
   const { layout, sums, own, noiseVariance, noiseByKey } = source;
   const samples = layout.fields.findIndex(({ name }) => name === 'samples');
   const { scale } = layout.fields[samples];
-  let [total, keys, totalNoise] = [0, 0, 0];
+  let total = 0;
+  let keys = 0;
+  let totalNoise = 0;
   for (let k = 0; k < layout.keys.length; k++) {
     if (isClosed(layout, sums, k)) continue;
     const i = k * layout.fields.length + samples;

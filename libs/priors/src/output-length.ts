@@ -37,7 +37,8 @@ export function estimateOutputLengths(pairs: readonly PairOutput[]): number[] | 
   for (const { model, task, bySize } of pairs)
     for (const [size, { count, sum }] of bySize) {
       if (!(count > 1e-9)) continue;
-      const [logLength, weight] = [Math.log(Math.max(1, sum / count)), count / (count + PREDICTION_WEIGHT)];
+      const logLength = Math.log(Math.max(1, sum / count));
+      const weight = count / (count + PREDICTION_WEIGHT);
       cells.push({ model, kind: getKind(task, size), logLength, weight });
       const requests = requestsByTask.get(task) ?? new Map<string, number>();
       requestsByTask.set(task, requests.set(size, (requests.get(size) ?? 0) + count));
@@ -45,7 +46,8 @@ export function estimateOutputLengths(pairs: readonly PairOutput[]): number[] | 
   if (cells.length === 0) return undefined;
 
   // A cell with few requests borrows from the others: its length is the kind's typical length times the model's verbosity.
-  let [byKind, byModel] = [new Map<string, number>(), new Map<string, number>()];
+  let byKind = new Map<string, number>();
+  let byModel = new Map<string, number>();
   for (let i = 0; i < ITERATIONS; i++) {
     byKind = fitEffects(cells, 'kind', byModel, 0);
     byModel = fitEffects(cells, 'model', byKind, VERBOSITY_SHRINKAGE);
@@ -53,7 +55,8 @@ export function estimateOutputLengths(pairs: readonly PairOutput[]): number[] | 
   const anyKind = [...byKind.values()].reduce((sum, log) => sum + log, 0) / byKind.size;
   return pairs.map(({ model, task, bySize }) => {
     const verbosity = byModel.get(model) ?? 0;
-    let [tokens, total] = [0, 0];
+    let tokens = 0;
+    let total = 0;
     for (const [size, requests] of requestsByTask.get(task) ?? []) {
       const predicted = Math.exp((byKind.get(getKind(task, size)) as number) + verbosity);
       const { count = 0, sum = 0 } = bySize.get(size) ?? {};

@@ -32,7 +32,8 @@ const readMoments = (estimates: Estimates, measure: Measure): Moments | null =>
 
 /** Returns whether two estimates of a measure differ by more than their errors explain. */
 export function contradicts(first: Estimates, second: Estimates, measure: Measure): boolean {
-  const [a, b] = [readMoments(first, measure), readMoments(second, measure)];
+  const a = readMoments(first, measure);
+  const b = readMoments(second, measure);
   return (
     a !== null &&
     b !== null &&
@@ -49,7 +50,8 @@ function countOwnValues(prior: Prior, own: Estimates, measure: Measure): number 
 }
 
 function isOwnBetter(prior: Prior, own: Estimates, measure: Measure): boolean {
-  const [pooled, alone] = [readMoments(prior, measure), readMoments(own, measure)];
+  const pooled = readMoments(prior, measure);
+  const alone = readMoments(own, measure);
   const count = countOwnValues(prior, own, measure);
   if (!pooled || !alone || count < MIN_OWN_EVIDENCE) return false;
   const isRate = measure === 'success' || measure === 'quality';

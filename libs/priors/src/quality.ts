@@ -77,7 +77,8 @@ const exceeds = (ratio: NoisyRatio | undefined, errors: number): ratio is NoisyR
 
 /** Returns whether the evidence contains scores, as opposed to noise only. */
 export function hasScores(all: readonly ScoreEvidence[]): boolean {
-  let [total, variance] = [0, 0];
+  let total = 0;
+  let variance = 0;
   for (const { exact, noisy, cohorts } of all) {
     if (exact.count > 0 || [noisy, cohorts].some((ratio) => exceeds(ratio, DEFAULT_WITHHOLD_BELOW))) return true;
     if (!noisy || noisy.countVariance === 0) continue;
@@ -95,7 +96,8 @@ export function countScores({ exact, noisy }: ScoreEvidence): number {
 /** Totals of other cohorts are excluded, so that a malicious router there affects only the pair that it falsifies. */
 export function estimateAlone({ exact, noisy }: ScoreEvidence): { mean: number; precision: number } {
   const converted = convertToExact(noisy);
-  const [count, sum] = [exact.count + converted.count, exact.sum + converted.sum];
+  const count = exact.count + converted.count;
+  const sum = exact.sum + converted.sum;
   if (count === 0) return { mean: ASSUMED_QUALITY, precision: 0 };
   return { mean: sum / count, precision: count / guessVariance(sum, count) };
 }

@@ -76,7 +76,8 @@ export function solve(whole: Grid, modelEvidence: Evidence, spreads = SUCCESS_SP
   combinations.forEach((combination, i) => {
     if (weights[i] >= minWeight) addTo(found, weights[i] / total, combination, grid, evidence);
   });
-  const [variance, ofSums] = [found.all.variance, found.sums.variance];
+  const variance = found.all.variance;
+  const ofSums = found.sums.variance;
   const correlation = grid.tasks.map(({ from, to }, task) => {
     // The variance of a sum exceeds the sum of the variances by the total covariance.
     const sumOfVariances = variance.subarray(from, to).reduce((sum, item) => sum + item, 0);
@@ -93,7 +94,8 @@ export function solve(whole: Grid, modelEvidence: Evidence, spreads = SUCCESS_SP
 export function computeLogEvidence(grid: Grid, evidence: Evidence, spreads: Spreads): number {
   const combinations = fitCombinations(grid, evidence, spreads);
   const highest = Math.max(...combinations.map(({ logLikelihood }) => logLikelihood));
-  let [likelihood, priorWeight] = [0, 0];
+  let likelihood = 0;
+  let priorWeight = 0;
   for (const { logLikelihood, reduced } of combinations) {
     likelihood += Math.exp(logLikelihood - highest);
     priorWeight += reduced.keyVariance;
@@ -132,10 +134,12 @@ function reduce(
 ): Reduced {
   const precision = new Float64Array(given.length);
   for (let key = 0; key < given.length; key++) precision[key] = given[key] / (1 + given[key] * keyVariance);
-  const [matrix, right] = [new Float64Array(models * models), new Float64Array(models)];
+  const matrix = new Float64Array(models * models);
+  const right = new Float64Array(models);
   let log = 0;
   const terms = tasks.map(({ from, to }) => {
-    let [all, sum] = [1 / taskVariance, 0];
+    let all = 1 / taskVariance;
+    let sum = 0;
     const informative: number[] = [];
     for (let key = from; key < to; key++) {
       if (precision[key] === 0) continue;
@@ -215,12 +219,16 @@ function addTo(
   // For each pair, the weight that the model and task effects retain after the pair's own evidence is included.
   const left = new Float64Array(given.length);
   for (let key = 0; key < given.length; key++) left[key] = 1 / (1 + given[key] * keyVariance);
-  const [ownLeft, shared] = [new Float64Array(left.length), new Float64Array(left.length)];
-  const [modelPrecision, modelLeft] = [new Float64Array(models), new Float64Array(models)];
+  const ownLeft = new Float64Array(left.length);
+  const shared = new Float64Array(left.length);
+  const modelPrecision = new Float64Array(models);
+  const modelLeft = new Float64Array(models);
   const lastTask = new Int32Array(models).fill(-1);
   tasks.forEach(({ from, to }, task) => {
     const { precision: all, sum: said } = terms[task];
-    let [allLeft, term, squares] = [0, said, 0];
+    let allLeft = 0;
+    let term = said;
+    let squares = 0;
     for (let key = from; key < to; key++) {
       allLeft += left[key];
       term -= precision[key] * means[modelOf[key]];
@@ -252,7 +260,8 @@ function addTo(
       squares += sum * precision[key];
       ofSum += sumLeft * ownLeft[key] + keyVariance * left[key];
     }
-    let [total, uninformed] = [0, 0];
+    let total = 0;
+    let uninformed = 0;
     for (let key = from; key < to; key++) {
       const model = modelOf[key];
       const expected = means[model] + term / all;

@@ -84,7 +84,8 @@ export function gatherScores(
   options: PriorOptions,
 ): ScoreEvidence {
   const exact = sumOwnScores(own, nowMs, options);
-  const [noisy, totals]: Sample[][] = [[], []];
+  const noisy: Sample[] = [];
+  const totals: Sample[] = [];
   for (const { isTotal, weight, read } of rounds) {
     const ratio = read(key);
     if (!ratio) continue;
@@ -101,7 +102,9 @@ export function gatherScores(
 
 /** Graded scores vary less than scores of 0 or 1 with the same mean, so each of them counts for more. */
 function sumOwnScores(own: readonly OwnBucket[], nowMs: number, options: PriorOptions) {
-  let [count, sum, squares] = [0, 0, 0];
+  let count = 0;
+  let sum = 0;
+  let squares = 0;
   for (const { timeMs, statistics } of own) {
     const weight = weighScore(nowMs - timeMs, options);
     count += weight * statistics.quality.count;
@@ -142,7 +145,8 @@ function poolRounds(samples: readonly Sample[]): NoisyRatio | undefined {
 /** Returns, for each round, an exponentially weighted mean of the counts of all other rounds. */
 function predictCounts(samples: readonly Sample[]): number[] {
   const { length } = samples;
-  const [sums, weights] = [new Array<number>(length).fill(0), new Array<number>(length).fill(0)];
+  const sums = new Array<number>(length).fill(0);
+  const weights = new Array<number>(length).fill(0);
   for (const step of [1, -1])
     for (let i = step > 0 ? 0 : length - 1, sum = 0, weight = 0; i >= 0 && i < length; i += step) {
       sums[i] += sum;

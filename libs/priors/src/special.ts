@@ -61,7 +61,8 @@ export function logGamma(x: number): number {
  * and eventually decrease.
  */
 function series(ratio: (n: number) => number): number {
-  let [sum, term] = [1, 1];
+  let sum = 1;
+  let term = 1;
   for (let n = 0; n < 100_000 && term > sum * 1e-15; n++) sum += term *= ratio(n);
   return sum;
 }
@@ -109,7 +110,8 @@ export function computeMoments(
   natural: (point: number) => number = (point) => point,
 ): Moments {
   const logs = new Array<number>(NODES).fill(-Infinity);
-  let [from, to] = [low, high];
+  let from = low;
+  let to = high;
   for (let zoom = 0; ; zoom++) {
     const width = (to - from) / NODES;
     const pointAt = (i: number): number => from + (i + 0.5) * width;

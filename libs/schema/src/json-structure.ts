@@ -24,7 +24,8 @@ export function checkJsonStructure(
   if (!/^\s*[[{]/.test(text)) return;
   // One entry for each open array or object: the keys seen so far.
   const open: (Set<string> | undefined)[] = [];
-  let [stringStart, stringEnd] = [0, 0];
+  let stringStart = 0;
+  let stringEnd = 0;
   const { maxValues = Infinity } = options;
   let values = 1;
   for (let at = 0; at < text.length; at++) {

@@ -21,7 +21,8 @@ export function closePairs(config, size, total, pieces) {
   const threshold = deriveThreshold(config, size);
   const presence = fields.findIndex(({ name }) => name === 'presence');
   return total.map((word, i) => {
-    const [k, f] = [Math.floor(i / fields.length), i % fields.length];
+    const k = Math.floor(i / fields.length);
+    const f = i % fields.length;
     const sum = BigInt.asIntN(bits, BigInt(total[k * fields.length + presence]));
     if (f === presence || hasReservedTask(keys[k]) || sum > threshold) return word;
     const isErased = pieces.every((words) => words[i] === 0n);

@@ -39,7 +39,8 @@ export function computeCharge(config, units) {
   const delta = 1 / config.privacy.delta_inverse;
   const epsilon = Math.log1p(rate * Math.expm1(rhoToEpsilon(rho, delta / rate)));
   // The search ends at rho, which also caps the charge.
-  let [low, high] = [0, rho];
+  let low = 0;
+  let high = rho;
   for (let step = 0; step < 80; step++) {
     const middle = (low + high) / 2;
     if (rhoToEpsilon(middle, delta) < epsilon) low = middle;

@@ -167,7 +167,8 @@ function adoptSampledCost(config, { privacy }, published) {
     privacy.rho = published.rho;
     privacy.epsilon = rhoToEpsilon(published.rho, privacy.delta);
   }
-  const [given, ours] = [published?.sampling?.drawn_epsilon, privacy.sampling.drawn_epsilon];
+  const given = published?.sampling?.drawn_epsilon;
+  const ours = privacy.sampling.drawn_epsilon;
   if (typeof given === 'number' && Math.abs(given - ours) <= TOLERANCE * ours) privacy.sampling.drawn_epsilon = given;
 }
 

@@ -90,7 +90,9 @@ function select(counts, error) {
 // `coordinates` contains the field and the sum of each knot. Returns undefined if no knot is selected.
 export function decodeKnots(coordinates, sigma) {
   const [{ name, scale }] = coordinates;
-  const [knots, counts, noise] = [KNOTS[name], coordinates.map(({ sum }) => sum / scale), sigma / scale];
+  const knots = KNOTS[name];
+  const counts = coordinates.map(({ sum }) => sum / scale);
+  const noise = sigma / scale;
   const chosen = select(counts, noise);
   if (chosen.length === 0) return undefined;
   const total = (term) => chosen.reduce((sum, i) => sum + term(i), 0);

@@ -79,7 +79,8 @@ export async function runLatency(callback: string, { scripts, print }: ToolConte
     const short = await compare(proxies, 'best', '', print);
     const long = await compare(proxies, 'best', DOCUMENT, print);
     await compare(proxies, GATEWAY_MODELS[0], '', print);
-    const [fraction, factor] = [short.added / short.without, long.added / short.added];
+    const fraction = short.added / short.without;
+    const factor = long.added / short.added;
     print(`The hook adds ${(100 * fraction).toFixed(1)}% to a short call (target: ${100 * MAX_ADDED_FRACTION}%).`);
     print(`It adds ${factor.toFixed(2)} times as much to a long call (target: ${MAX_LONG_FACTOR}).`);
     return fraction <= MAX_ADDED_FRACTION && factor <= MAX_LONG_FACTOR ? 0 : 1;

@@ -56,7 +56,8 @@ export const freshnessCommand = () =>
     command('show', 'show the latest statement and the online key')
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory }) => {
-        const [proof, key] = [directory.freshness(), directory.document('freshness-key')];
+        const proof = directory.freshness();
+        const key = directory.document('freshness-key');
         return { statement: proof ? describeStatement(proof) : null, key: key ? describeKey(key) : null };
       }),
   );

@@ -114,7 +114,8 @@ const listFileNotes = (file: PromptFile): string[] => [...describeIgnoredText(fi
 function publish(job: Job, replay: Replay, calls: PaidCalls): CommandResult {
   const { directory, maxUsd, prompts, unsampled, skipped, columns } = job;
   const { examples, withoutResult } = replay;
-  const [spentUsd, unansweredUsd] = [calls.spentUsd, calls.readUnansweredUsd()];
+  const spentUsd = calls.spentUsd;
+  const unansweredUsd = calls.readUnansweredUsd();
   const report = replay.report();
   const lost = Object.entries(withoutResult).map(([problem, count]) => `${count} (${problem})`);
   const runNotes = [

@@ -24,7 +24,8 @@ const SETTING_BY_OPTION = {
   prices: 'comparePricesFile',
 } as const;
 const REQUIRED_OPTIONS = ['gateway', 'judge', 'candidates', 'traffic'] as const;
-const [KEY_FILE, TOKEN_FILE] = ['gateway.key', 'token.key'];
+const KEY_FILE = 'gateway.key';
+const TOKEN_FILE = 'token.key';
 
 export type ComparisonOptions = Partial<Record<keyof typeof SETTING_BY_OPTION, unknown>> & { prices?: string };
 

@@ -69,7 +69,8 @@ async function* decode(bytes: AsyncIterable<Buffer>): AsyncGenerator<string> {
   // PowerShell and Excel's "Unicode text" write UTF-16 with a byte order mark.
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[signature.slice(0, 4)] ?? 'utf-8';
   const decoder = new TextDecoder(encoding, { fatal: encoding === 'utf-8' });
-  let [size, line] = [0, 1];
+  let size = 0;
+  let line = 1;
   const decodeChunk = (chunk?: Buffer): string => {
     try {
       const text = decoder.decode(chunk, { stream: chunk !== undefined });

@@ -101,7 +101,9 @@ function warnAboutCap(
 
 /** The number of draws is binomial, because a limit on it would let one request displace another. */
 function describeLimits({ shareDailyRequests, shareMaxPriceUsd: capUsd }: SharingSettings, daily: number): string[] {
-  const [requests, mean, exponent] = [2 * shareDailyRequests, 2 * daily, Math.log(1e6)];
+  const requests = 2 * shareDailyRequests;
+  const mean = 2 * daily;
+  const exponent = Math.log(1e6);
   // Bernstein's inequality bounds the chance of more draws by exp(-exponent).
   const draws = Math.min(requests, Math.ceil(mean + Math.sqrt(2 * mean * exponent) + (2 * exponent) / 3));
   return [

@@ -93,7 +93,8 @@ async function recompute(pack: PriorsPack, audit: Audit): Promise<void> {
 
 function buildVerdict(pack: PriorsPack, isRoundsOnly: boolean, latest: LatestRound | undefined): Verdict {
   const { kind, fleet, cluster, rounds, priors, options, made_at, expires_at } = pack;
-  const [first, last] = [Math.min(...rounds.map(({ round }) => round)), Math.max(...rounds.map(({ round }) => round))];
+  const first = Math.min(...rounds.map(({ round }) => round));
+  const last = Math.max(...rounds.map(({ round }) => round));
   const missing = missingRounds(rounds, Math.max(last, latest?.round ?? 0));
   return {
     text: [

@@ -203,7 +203,8 @@ export function planPrivacy(given: PlanOptions) {
 function errorsPerKey(fields: ReturnType<typeof defaultFields>, noise: number, requests: number, scores: number) {
   const findField = (name: string) => fields.find((entry) => entry.name === name);
   const meanError = ({ name }: MeasureSpec) => {
-    const [field, denominator] = [findField(name), findField(getDenominator(name, fields))];
+    const field = findField(name);
+    const denominator = findField(getDenominator(name, fields));
     if (!field || !denominator) return undefined;
     const slope = Math.max(field.centre_units, field.bound_units - field.centre_units) / denominator.scale;
     return (noise * Math.sqrt(1 + slope ** 2)) / field.scale / (name === 'quality' ? scores : requests);

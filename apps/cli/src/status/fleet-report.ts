@@ -15,7 +15,8 @@ import { buildReport, formatProblems, formatRegressions } from './report';
 
 export function reportFleet(overview: Overview): CommandResult {
   const record = overview.contacts && getDefaultFleet().findRecord();
-  const [invited, expired] = [listInvited(record, overview), listExpiredInvitees(record, overview)];
+  const invited = listInvited(record, overview);
+  const expired = listExpiredInvitees(record, overview);
   const json = { ...overview, ...(invited.length > 0 && { invited }), ...(expired.length > 0 && { expired }) };
   return buildReport(overview.due, json, (state) => formatFleet(json, state));
 }

@@ -52,7 +52,8 @@ function findCapacity(view: FleetView, plan: ClusterPlan): number {
   const routers = Math.max(1, eligibleRouters(view, plan.cluster).length);
   const limit = tryLimit(Math.max(routers, plan.maxParticipants)) ?? tryLimit(routers);
   if (limit !== undefined) return limit;
-  let [fitting, excessive] = [0, routers];
+  let fitting = 0;
+  let excessive = routers;
   while (excessive - fitting > 1) {
     const middle = Math.floor((fitting + excessive) / 2);
     if (tryLimit(middle) === middle) fitting = middle;

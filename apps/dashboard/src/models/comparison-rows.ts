@@ -37,7 +37,8 @@ function describeMark(column: ColumnName, { value }: OwnDifference): ComparisonR
 /** Lists the measures for which the gateway has a value. */
 export function listComparisonRows({ own, others, differences }: OwnComparison): ComparisonRow[] {
   if (!own) return [];
-  const [ownRow, othersRow] = [toOwnRow(own), others && toProfileRow(others)];
+  const ownRow = toOwnRow(own);
+  const othersRow = others && toProfileRow(others);
   return listColumns([ownRow]).map((column) => {
     const difference: OwnDifference | undefined = differences[column];
     return {

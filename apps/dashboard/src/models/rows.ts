@@ -148,7 +148,8 @@ export function sortRows(rows: readonly Row[], { by, isAscending }: Order): Row[
   const sign = isAscending ? 1 : -1;
   return [...rows].sort((a, b) => {
     if (by === 'name') return sign * a.name.localeCompare(b.name, 'en', { numeric: true });
-    const [first, second] = [a.cells[by], b.cells[by]];
+    const first = a.cells[by];
+    const second = b.cells[by];
     return first && second ? sign * (first.sortValue - second.sortValue) : Number(!first) - Number(!second);
   });
 }

@@ -1,7 +1,9 @@
 /** The x axis of a chart whose positions are Unix times in seconds. */
 import { formatDate, formatHour, formatTime } from './format';
 
-const [MINUTE_S, HOUR_S, DAY_S] = [60, 3600, 86_400];
+const MINUTE_S = 60;
+const HOUR_S = 3600;
+const DAY_S = 86_400;
 export const TIME_STEPS = [
   ...[1, 5, 15].flatMap((step) => [step, step * MINUTE_S]),
   ...[1, 3, 6, 12].map((step) => step * HOUR_S),

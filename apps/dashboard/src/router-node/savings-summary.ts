@@ -70,7 +70,8 @@ export function summarise(report: UsageReport): string {
 }
 
 function describeBill(cost: Cost): string {
-  const [change, extra] = [describeCostChange(cost), cost.chosen_usd - cost.default_usd];
+  const change = describeCostChange(cost);
+  const extra = cost.chosen_usd - cost.default_usd;
   if (change === 'The same') return 'cost the same as your default model';
   if (extra < 0) return `saved ${formatUsd(-extra)} (${formatPercent(-extra / cost.default_usd)} of the bill)`;
   return `cost ${formatUsd(extra)} more than your default model${cost.default_usd > 0 ? ` (${change})` : ''}`;

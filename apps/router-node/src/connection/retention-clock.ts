@@ -28,7 +28,8 @@ export class RetentionClock {
   now(): number | undefined {
     const { isClockConfirmed, clockOffsetSeconds = 0, lastContactMs, lastProblem } = this.contact ?? NO_CONTACT;
     if (lastContactMs === undefined && lastProblem === undefined) return undefined;
-    const [systemMs, monotonicMs] = [this.systemMs(), this.monotonicMs()];
+    const systemMs = this.systemMs();
+    const monotonicMs = this.monotonicMs();
     if (isClockConfirmed) this.originMs = systemMs - monotonicMs;
     // After startup, the system clock is the only source of time until the coordinator responds.
     this.originMs ??= (lastContactMs ?? systemMs) + Math.min(0, 1000 * clockOffsetSeconds) - monotonicMs;

@@ -90,7 +90,8 @@ export class PeriodService {
   }
 
   describe({ counts, lastAtMs }: Expiry): RouterNodeStatus['periods'] {
-    const [terms, markMs] = [this.terms, this.readMark()];
+    const terms = this.terms;
+    const markMs = this.readMark();
     if (!terms || markMs === undefined) return undefined;
     return {
       min_ms: terms.minMs,

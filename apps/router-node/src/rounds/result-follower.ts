@@ -113,7 +113,8 @@ export class ResultFollower {
   private async catchUp(newest: number, signal: AbortSignal): Promise<boolean> {
     const { config, store, roundFeed } = this.router;
     const limit = store.vectorResults.latestRound(config.cluster) > 0 ? MAX_MISSED_VECTORS : RETAINED_ROUNDS;
-    let [isComplete, hasFailed] = [true, false];
+    let isComplete = true;
+    let hasFailed = false;
     for (let round = newest; round > Math.max(0, newest - limit); round--) {
       if (this.isKnown(round) || this.watched.has(round) || (hasFailed && roundFeed.missed.has(round))) continue;
       const reported = await pollRoundStatus(this.router, config.cluster, round, signal);

@@ -23,7 +23,8 @@ export function findExhaustedBudget(router: Router, report: ClusterBudget | unde
 }
 
 function findOwnAvailability(router: Router, roundRho: number, nowMs: number): number | null {
-  const [{ ledger }, budget] = [getRouterState(router), bindingBudget(router)];
+  const { ledger } = getRouterState(router);
+  const budget = bindingBudget(router);
   if (roundRho === 0 || ledgerBalance(ledger, budget, nowMs).openUnits > 0) return nowMs;
   return availableAt(ledger, budget, rhoToBudgetUnits(roundRho), nowMs);
 }

@@ -54,7 +54,8 @@ export function encryptRlwe(
     kernel.call.join(integers, plain, coefficients, perCoefficient, bits);
 
     const ciphertext = new Uint8Array(shape.ciphertextBytes);
-    const [product, term] = [kernel.take(4 * degree), kernel.take(4 * degree)];
+    const product = kernel.take(4 * degree);
+    const term = kernel.take(4 * degree);
     const packed = kernel.take((13 * degree) / 4);
     for (let l = 0; l < elements; l++) {
       const first = l * degree;

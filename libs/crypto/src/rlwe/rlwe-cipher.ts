@@ -105,7 +105,8 @@ class KeyedSum implements CiphertextSum {
   }
 
   toPacked(): Uint8Array {
-    const [key, lattice] = [this.keys.toPacked(), this.lattice.toPacked()];
+    const key = this.keys.toPacked();
+    const lattice = this.lattice.toPacked();
     const packed = new Uint8Array(key.length + lattice.length);
     packed.set(key);
     packed.set(lattice, key.length);

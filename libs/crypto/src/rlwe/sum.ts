@@ -66,7 +66,8 @@ export class RlweSum {
     const { kernel, moduli } = this.ring;
     const { coefficients, ciphertextBytes } = this.context.shape;
     return kernel.scoped(() => {
-      const [words, packed] = [kernel.take(4 * coefficients), kernel.take((13 * coefficients) / 4)];
+      const words = kernel.take(4 * coefficients);
+      const packed = kernel.take((13 * coefficients) / 4);
       const bytes = new Uint8Array(ciphertextBytes);
       for (let i = 0; i < moduli.length; i++) {
         kernel.words(words, coefficients).set(this.residues.subarray(i * coefficients, (i + 1) * coefficients));
@@ -121,7 +122,8 @@ export class RlweSum {
     const { ring, context } = this;
     const { kernel, degree, moduli } = ring;
     const { coefficients, scaleBits } = context.shape;
-    const [product, residues] = [kernel.take(4 * degree), kernel.take(4 * count)];
+    const product = kernel.take(4 * degree);
+    const residues = kernel.take(4 * count);
     for (const [i, { p }] of moduli.entries()) {
       kernel.words(product, degree).set(expandElement(context, l, p));
       ring.multiply(i, product, product, keys[i]);

@@ -88,7 +88,8 @@ export function hmacEach(
   const stride = BLOCK_BYTES * Math.ceil((length + 9) / BLOCK_BYTES);
   const count = 4 * Math.ceil(keys.length / 4);
   return kernel.scoped(() => {
-    const [macs, texts] = [kernel.take(HMAC_BYTES * count), kernel.take(stride * count)];
+    const macs = kernel.take(HMAC_BYTES * count);
+    const texts = kernel.take(stride * count);
     const inPlace = kernel.bytes(macs, HMAC_BYTES * count);
     keys.forEach((key, i) => inPlace.set(key, HMAC_BYTES * i));
     const bytes = kernel.bytes(texts, stride * count);

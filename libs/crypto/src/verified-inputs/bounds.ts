@@ -133,7 +133,8 @@ export function verifiedRequestNorm({ layout, maxScored }: Omit<InputTerms, 'var
   const scoreFields = layout.fields.filter(({ name }) => name.startsWith('quality'));
   if (scoreFields.length === 0 || maxScored >= layout.max_requests_per_router) return ceilSqrt(request);
   const score = sumSquares(scoreFields);
-  const [otherPair, samePair] = [2n * score, BigInt(scoreFields[0].bound_units) ** 2n];
+  const otherPair = 2n * score;
+  const samePair = BigInt(scoreFields[0].bound_units) ** 2n;
   return ceilSqrt(request - score + (otherPair > samePair ? otherPair : samePair));
 }
 

@@ -116,7 +116,8 @@ export class Field {
 
   /** Returns the sum of the first `count` words of several keystreams. */
   sumStreams(keys: readonly Uint8Array[], count: number): Address {
-    const [sum, stream] = [this.words(count), this.words(count)];
+    const sum = this.words(count);
+    const stream = this.words(count);
     for (const key of keys) {
       this.readStream(stream, count, key);
       this.call.addFieldWords(sum, stream, count);

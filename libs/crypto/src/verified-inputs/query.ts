@@ -31,7 +31,8 @@ export class Query {
     );
     this.challenges = { r, sigma, t1, mu, t2, chi };
     const { points, blockRows, blockWords } = shape;
-    const [atT1, atT2] = [field.lagrange(t1, ROW), field.lagrange(t2, points)];
+    const atT1 = field.lagrange(t1, ROW);
+    const atT2 = field.lagrange(t2, points);
     const offsetScales = field.powers(sigma, blockRows);
     this.digitWeights = field.elements(blockWords);
     this.offsetWeights = field.elements(blockWords);

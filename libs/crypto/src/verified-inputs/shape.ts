@@ -48,7 +48,8 @@ export function buildShape(statement: Circuit): Shape {
   const { digitCount, dimension } = statement;
   const points = digitCount <= SMALL_STATEMENT_DIGITS ? 16 : 32;
   const blockWords = ROW * (points - 1);
-  const [digitBlocks, offsetBlocks] = [Math.ceil(digitCount / blockWords), Math.ceil(dimension / blockWords)];
+  const digitBlocks = Math.ceil(digitCount / blockWords);
+  const offsetBlocks = Math.ceil(dimension / blockWords);
   const blocks = digitBlocks + offsetBlocks;
   const gadgetLength = DIGIT_DEGREE * (points - 1) + 1;
   const squares = digitCount + 3 * QUOTIENT_LENGTH;
@@ -98,7 +99,8 @@ function buildConstraintMatrix({ constraints, valueCount, squaredNorm }: Circuit
 export function computeValues(field: Field, statement: Circuit, digits: Address, constant: number): Address {
   const { runs, valueCount, dimension, shift } = statement;
   const values = field.words(valueCount + 1);
-  let [from, to] = [digits, values];
+  let from = digits;
+  let to = values;
   for (const { count, width, topWeight } of runs) {
     field.call.combineDigits(to, from, count, width, topWeight);
     from += WORD * count * width;

@@ -9,7 +9,8 @@ import { type Statement } from './statement';
 export function isNoiseWithinBounds(statement: Statement | PairStatement, noise: Float64Array): boolean {
   if ('ranges' in statement) return isWithinAllowances(statement, noise);
   const { coordinate, norm } = noiseBounds(statement.terms);
-  let [largest, squares] = [0, 0];
+  let largest = 0;
+  let squares = 0;
   for (const sample of noise) {
     largest = Math.max(largest, Math.abs(sample));
     squares += sample * sample;
@@ -58,7 +59,8 @@ export function assignValues(
  */
 export function toDigits({ runs, digitCount, dimension, shift }: Circuit, values: Float64Array): Float64Array {
   const digits = new Float64Array(digitCount);
-  let [index, at] = [0, 0];
+  let index = 0;
+  let at = 0;
   for (const { count, width, topWeight } of runs) {
     const lowerDigitsMax = 16 ** (width - 1) - 1;
     const highestWeight = 16 ** (width - 2);

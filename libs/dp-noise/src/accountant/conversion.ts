@@ -27,7 +27,8 @@ const ROUNDING = 8 * Number.EPSILON;
  * `to`.
  */
 export function bisect(from: number, to: number, holds: (value: number) => boolean): [number, number] {
-  let [low, high] = [from, to];
+  let low = from;
+  let high = to;
   for (;;) {
     const middle = (low + high) / 2;
     if (middle === low || middle === high) return [low, high];
@@ -64,7 +65,8 @@ export function rhoToEpsilon(rho: number, delta: number): number {
   // Avoid ln(beta) - ln(alpha), which cancels for a large beta. A small rho has an order of about 10^5, which would
   // multiply that error.
   const terms = [(1 + beta) * rho, -Math.log1p(1 / beta), -lnDelta / beta, -Math.log1p(beta) / beta];
-  let [sum, size] = [0, 0];
+  let sum = 0;
+  let size = 0;
   for (const term of terms) [sum, size] = [sum + term, size + Math.abs(term)];
   return Math.max(0, sum + ROUNDING * size);
 }
@@ -79,7 +81,8 @@ export function epsilonToRho(epsilon: number, delta: number): number {
   if (!(epsilon > 0 && Number.isFinite(epsilon))) throw invalid('epsilon', 'a positive number', epsilon);
   const fits = (rho: number): boolean => rhoToEpsilon(rho, delta) <= epsilon;
   // For delta below about 1/e, epsilon is at least rho. Doubling finds an upper bound in the other cases.
-  let [low, high] = [0, epsilon];
+  let low = 0;
+  let high = epsilon;
   while (fits(high)) [low, high] = [high, high * 2];
   return bisect(low, high, fits)[0];
 }

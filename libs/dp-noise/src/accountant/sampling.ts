@@ -47,7 +47,8 @@ export function sampledEpsilon(rho: number, sampling: Sampling): number {
  * summing `expm1` terms avoids cancellation. Returns Infinity on overflow.
  */
 export function sampledDivergence(rho: number, rate: number, order: number): number {
-  let [excess, binomial] = [0, order];
+  let excess = 0;
+  let binomial = order;
   for (let k = 2; k <= order; k++) {
     binomial = (binomial * (order - k + 1)) / k;
     const weight = binomial * (1 - rate) ** (order - k) * rate ** k;

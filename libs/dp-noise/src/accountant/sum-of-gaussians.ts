@@ -95,7 +95,8 @@ export function privacyOfSum(sum: SumOfShares): SumPrivacy {
 export function contributorsToCount(sum: SumOfShares): number {
   assertSum(sum);
   if (computeBound(sum).negligible) return sum.contributors;
-  let [counts, tooMany] = [1, sum.contributors];
+  let counts = 1;
+  let tooMany = sum.contributors;
   while (tooMany - counts > 1) {
     const middle = Math.floor((counts + tooMany) / 2);
     if (computeBound({ ...sum, contributors: middle }).negligible) counts = middle;

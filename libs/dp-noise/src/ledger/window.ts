@@ -61,7 +61,10 @@ export function ledgerBalance(state: LedgerState, budget: Budget, nowMs: number)
   assertBudget(budget);
   const from = firstDay(budget, nowMs);
   const protects = protectionOf(budget);
-  let [settledUnits, openUnits, requestUnits, rounds] = [0, 0, 0, 0];
+  let settledUnits = 0;
+  let openUnits = 0;
+  let requestUnits = 0;
+  let rounds = 0;
   for (const [day, total] of state.settled) {
     if (day < from) continue;
     settledUnits += total.units;

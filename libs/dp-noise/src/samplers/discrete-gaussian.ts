@@ -63,7 +63,8 @@ export class DiscreteGaussianSampler {
     this.inverse = Number(BigInt.asIntN(32, (this.b << BigInt(((bits << 1) + 21) | 0)) / (this.a << 10n))) | 0;
 
     const step = 1 << this.emptyBits;
-    let [piles, sum] = [0, 0];
+    let piles = 0;
+    let sum = 0;
     for (; piles < PILES && this.gammaBelow(piles << FRACTION_BITS) < 0x100000; piles = (piles + step) | 0)
       sum = (sum + this.above(piles << FRACTION_BITS)) | 0;
     this.piles = piles;
@@ -223,7 +224,8 @@ export function isSupportedVariance(variance: Variance): boolean {
   const { numerator, denominator } = variance;
   if (!isIntegerIn(numerator, MAX_VARIANCE_NUMERATOR) || !isIntegerIn(denominator, MAX_VARIANCE_DENOMINATOR))
     return false;
-  const [a, b] = [BigInt(numerator), BigInt(denominator)];
+  const a = BigInt(numerator);
+  const b = BigInt(denominator);
   return a * 16n >= b && a <= b * BigInt(MAX_VARIANCE);
 }
 
@@ -296,7 +298,8 @@ function isUniformBelowExp(digits: bigint, unit: bigint, gamma: Fraction, words:
   for (let precision = 48n; ; precision <<= 1n) {
     const [below, above] = boundExp(gamma, precision);
     for (;;) {
-      const [least, most] = [digits << precision, (digits + 1n) << precision];
+      const least = digits << precision;
+      const most = (digits + 1n) << precision;
       if (most <= below * unit) return true;
       if (least >= above * unit) return false;
       if (least > below * unit || most < above * unit) break;
@@ -314,8 +317,10 @@ function boundExp({ numerator, denominator }: Fraction, precision: bigint): [big
   // If gamma >= precision, then exp(-gamma) < 2^-precision. Summing the series instead would take more than gamma terms
   // of more than gamma bits each. With this bound, the work depends only on how many random digits were drawn.
   if (numerator >= precision * denominator) return [0n, 1n];
-  let [below, above] = [0n, 0n];
-  let [low, high] = [1n << precision, 1n << precision];
+  let below = 0n;
+  let above = 0n;
+  let low = 1n << precision;
+  let high = 1n << precision;
   let divisor = denominator;
   for (let isAdded = true; high > 1n; isAdded = !isAdded) {
     below += isAdded ? low : -high;
@@ -332,7 +337,8 @@ function boundExp({ numerator, denominator }: Fraction, precision: bigint): [big
 function exponentials(steps: bigint, digits: bigint, length: number): Int32Array {
   const bits = 128n;
   // Compute exp(-1/steps) to within 2^-100. This suffices because no entry in use is within 2^-9 of an integer.
-  let [step, term] = [0n, 1n << bits];
+  let step = 0n;
+  let term = 1n << bits;
   for (let k = 1n; term !== 0n; k += 1n) {
     step += term;
     term = -term / (k * steps);

@@ -98,7 +98,8 @@ export class Tester {
   private reserve(test: Test, served: string): ReservedTest | Obstacle {
     const { advisor, gateway, random } = this.parts;
     const { contest, challenger } = test;
-    const [{ baseline }, { judge }] = [contest, advisor.rules];
+    const { baseline } = contest;
+    const { judge } = advisor.rules;
     for (const model of [judge, ...[baseline, challenger].filter((name) => name !== served)]) {
       const failure = this.pauses.find(model);
       if (failure || !gateway.prices.has(model)) return failure ?? { problem: 'unpriced', model, usd: 0 };

@@ -122,7 +122,8 @@ class LogSampler {
   private readCall(payload: Payload, row: RawReport['row']): LoggedCall {
     if (!isAllowed(payload, this.traffic))
       return { skip: 'not_allowed', excludedBill: row.kind === 'skip' ? undefined : readBill(payload) };
-    const [sample, caller] = [readSample(payload), readCaller(payload)];
+    const sample = readSample(payload);
+    const caller = readCaller(payload);
     if (row.kind !== 'skip' && isModelError(payload))
       return { skip: 'failed', error: { model: readBill(payload).model, caller } };
     if (row.kind === 'skip' || sample === 'failed' || sample === 'mock_response')

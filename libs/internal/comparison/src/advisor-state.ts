@@ -61,7 +61,8 @@ export const createLiveContest = (baseline: string): LiveContest => ({
 export function ageState(state: AdvisorState, nowMs: number): void {
   if (Math.abs(nowMs - state.agedAtMs) < AGEING_INTERVAL_MS) return;
   const days = Math.max(0, nowMs - state.agedAtMs) / DAY_MS;
-  const [factor, recentFactor] = [0.5 ** (days / HALF_LIFE_DAYS), 0.5 ** (days / RECENT_HALF_LIFE_DAYS)];
+  const factor = 0.5 ** (days / HALF_LIFE_DAYS);
+  const recentFactor = 0.5 ** (days / RECENT_HALF_LIFE_DAYS);
   state.agedAtMs = nowMs;
   scaleCounts(state.recentRequests, recentFactor);
   for (const contest of state.contests.values()) {

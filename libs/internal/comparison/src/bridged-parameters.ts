@@ -9,7 +9,8 @@ function nest(value: unknown, type: 'function' | 'json_schema'): unknown {
 
 /** Parameters that are already in the chat API's form are unchanged. */
 export function toChatParameters(logged: JsonObject): JsonObject {
-  const [{ tools }, text] = [logged, asObject(logged.text)];
+  const { tools } = logged;
+  const text = asObject(logged.text);
   return {
     ...logged,
     max_completion_tokens: logged.max_completion_tokens ?? logged.max_output_tokens,

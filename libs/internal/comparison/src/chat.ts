@@ -123,7 +123,8 @@ export function readRequest(
   parameters: Readonly<Record<string, unknown>>,
 ): ChatRequest | RequestProblem {
   if (!Array.isArray(messages) || messages.length === 0) return 'no_content';
-  const [turns, copied] = [messagesSchema.safeParse(messages).data, parametersSchema.safeParse(parameters).data];
+  const turns = messagesSchema.safeParse(messages).data;
+  const copied = parametersSchema.safeParse(parameters).data;
   if (!turns) return 'not_text';
   // The caller can send any JSON value, and converting an object to a number can throw.
   const hasOneAnswer = (parameters.n ?? 1) === 1 || parameters.n === '1';

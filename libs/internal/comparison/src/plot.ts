@@ -32,19 +32,27 @@ export function drawPlot({ model: baseline, recommendation, tested }: Recommenda
     ...tested.flatMap(({ cost_ratio: cost, ...rest }) => (cost === null ? [] : [{ ...rest, cost }])),
   ].sort((a, b) => b.lead - a.lead);
   const height = 220 + LINE_HEIGHT * points.length;
-  const [left, right, top, bottom] = [MARGIN.left, WIDTH - MARGIN.right, MARGIN.top, height - MARGIN.bottom];
+  const left = MARGIN.left;
+  const right = WIDTH - MARGIN.right;
+  const top = MARGIN.top;
+  const bottom = height - MARGIN.bottom;
   const leads = points.flatMap(({ interval }) => interval);
   const xTicks = listTicks(0, Math.max(...points.map(({ cost }) => cost)));
   const yTicks = listTicks(Math.min(-0.05, ...leads), Math.max(0.05, ...leads));
-  const [toX, toY] = [createScale(xTicks, left, right), createScale(yTicks, bottom, top)];
+  const toX = createScale(xTicks, left, right);
+  const toY = createScale(yTicks, bottom, top);
 
   const labels: { start: number; end: number; y: number }[] = [];
   const marks = points.map(({ model, cost, lead, interval }) => {
-    const [x, y, [low, high]] = [toX(cost), toY(lead), interval.map(toY)];
+    const x = toX(cost);
+    const y = toY(lead);
+    const [low, high] = interval.map(toY);
     const name = model.length > MAX_LABEL_LENGTH ? `…${model.slice(1 - MAX_LABEL_LENGTH)}` : model;
     const side = x > (left + right) / 2 ? -1 : 1;
-    const [near, far] = [x + 9 * side, x + (9 + CHARACTER_WIDTH * name.length) * side];
-    const [start, end] = [Math.min(near, far), Math.max(near, far)];
+    const near = x + 9 * side;
+    const far = x + (9 + CHARACTER_WIDTH * name.length) * side;
+    const start = Math.min(near, far);
+    const end = Math.max(near, far);
     // The points are sorted from the top, so a label only has to move below the earlier labels that it would overlap.
     const above = labels.filter((label) => label.start < end && start < label.end);
     const labelY = Math.max(y - 4, ...above.map((label) => label.y + LINE_HEIGHT));

@@ -31,7 +31,8 @@ const getMeanUsd = ({ traffic }: Contest): number => traffic.usd / traffic.reque
 
 /** Returns a model's expected cost as a multiple of the baseline's, or Infinity if the model has no price. */
 export function predictCostRatio(contest: Contest, model: string, prices: Prices): number {
-  const [price, baselinePrice] = [prices.get(model), prices.get(contest.baseline)];
+  const price = prices.get(model);
+  const baselinePrice = prices.get(contest.baseline);
   if (!price) return Infinity;
   const { mix } = contest;
   const cachedShare = mix.cacheReadTokens / (mix.inputTokens || 1);

@@ -42,7 +42,8 @@ const REJECTION_STATUSES = [400, 413, 422];
 export const getErrorText = ({ body }: GatewayResponse): string => JSON.stringify(body ?? '').slice(0, 2000);
 
 function classifyError(response: GatewayResponse): CallFailure['problem'] {
-  const [{ status, body }, text] = [response, getErrorText(response)];
+  const { status, body } = response;
+  const text = getErrorText(response);
   if ((status >= 401 && status <= 404) || ACCOUNT_ERROR.test(text)) return 'denied';
   if (status === 429 || COOLDOWN_ERROR.test(text)) return 'rate_limit';
   // A redirect, or the error page of a proxy, reveals nothing about the model.
@@ -85,7 +86,8 @@ function readFailure(response: GatewayResponse, { model, request }: SentCall, us
 }
 
 export function readResponse(response: GatewayResponse, call: SentCall): Answer | CallFailure {
-  const [{ status, headers, body }, { model, price, maxUsd }] = [response, call];
+  const { status, headers, body } = response;
+  const { model, price, maxUsd } = call;
   const usage = toFields(toFields(body).usage);
   const tokens = toTokens(readResponseUsage(usage));
   const billedUsd = readBilledCost(headers['x-litellm-response-cost'], usage);

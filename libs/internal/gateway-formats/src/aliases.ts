@@ -66,7 +66,8 @@ export interface Aliases {
 }
 
 export function createAliases({ models, tasks }: AliasRules): Aliases {
-  const [findModel, findTask] = [indexRules(models), indexRules(tasks)];
+  const findModel = indexRules(models);
+  const findTask = indexRules(tasks);
   return {
     model: (name) => findModel(name) ?? name,
     task: (name) => findTask(name) ?? name,
@@ -78,7 +79,8 @@ export function createAliases({ models, tasks }: AliasRules): Aliases {
 export function aliasedKey(aliases: Aliases, key: string): string {
   const renamed = unlessRefused(() => {
     const { model, task } = splitSignalKey(key);
-    const [ownModel, ownTask] = [aliases.model(model), aliases.task(task)];
+    const ownModel = aliases.model(model);
+    const ownTask = aliases.task(task);
     return ownModel === model && ownTask === task ? key : signalKey(ownModel, ownTask);
   });
   return renamed ?? key;
@@ -123,7 +125,8 @@ class PatternIndex {
   private readonly tailLengths = new Set<number>();
 
   add(pattern: Pattern): void {
-    const [head, tail] = [pattern.parts[0], pattern.parts.at(-1) as string];
+    const head = pattern.parts[0];
+    const tail = pattern.parts.at(-1) as string;
     if (head === '') this.tailLengths.add(tail.length);
     else this.headLengths.add(head.length);
     const key = head === '' ? `*${tail}` : `${head}*`;
@@ -152,7 +155,8 @@ class PatternIndex {
 
 /** Returns the longest text that the pattern's first `*` can match, or undefined if the pattern does not match. */
 function firstStar(parts: readonly string[], name: string): string | undefined {
-  const [head, tail] = [parts[0], parts.at(-1) as string];
+  const head = parts[0];
+  const tail = parts.at(-1) as string;
   let end = name.length - tail.length;
   if (end < head.length || !name.startsWith(head) || !name.endsWith(tail)) return undefined;
   // Match from the end, so that the other wildcards consume as little as possible.

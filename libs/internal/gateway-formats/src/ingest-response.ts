@@ -54,7 +54,8 @@ export class IngestResponseBuilder {
   }
 
   build(): IngestAnswer {
-    const [clipped, dropped] = [this.clipped.counts, this.dropped.counts];
+    const clipped = this.clipped.counts;
+    const dropped = this.dropped.counts;
     return {
       accepted: this.accepted,
       skipped: Object.fromEntries(this.skipped),

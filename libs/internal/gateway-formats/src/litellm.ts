@@ -150,7 +150,8 @@ function isNeverSent(payload: JsonObject): boolean {
 export function readError(payload: JsonObject): ReportedError | undefined {
   const response = asObject(payload.response);
   const isEvent = asObject(payload.secagg)?.outcome === 'error_event' || response?.status === 'failed';
-  const [logged, returned] = [asObject(payload.error_information) ?? {}, asObject(response?.error) ?? {}];
+  const logged = asObject(payload.error_information) ?? {};
+  const returned = asObject(response?.error) ?? {};
   // LiteLLM logs a stream that its caller stopped as a success, together with the status 499.
   if (payload.status !== 'failure' && !isEvent && asNumber(logged.error_code) !== 499) {
     const status = findFinishStatus(listFinishReasons(response));
@@ -174,7 +175,8 @@ function readExpectations(payload: JsonObject): RequestExpectations {
 
 /** Clients of earlier releases do not report the caller's limit, and LiteLLM logs it reliably only for chat calls. */
 function isUnlimited({ secagg, call_type: type, model_parameters: logged }: JsonObject): boolean {
-  const [hook, parameters] = [asObject(secagg), asObject(logged)];
+  const hook = asObject(secagg);
+  const parameters = asObject(logged);
   if (hook) return hook.has_output_limit === false;
   return (type === 'acompletion' || type === 'completion') && parameters !== undefined && !setsOutputLimit(parameters);
 }

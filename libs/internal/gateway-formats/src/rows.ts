@@ -167,7 +167,8 @@ interface SpanIds {
 
 /** Two spans are one call if one is the parent of the other and they end together, or if they share a response id. */
 export function idsOfSpan({ trace, span: id, parent, response: responseId }: SpanIds, times: CallTimes): RequestIds {
-  const [inner, outer] = [`inner:${trace}/`, `outer:${trace}/`];
+  const inner = `inner:${trace}/`;
+  const outer = `outer:${trace}/`;
   return {
     own: at(span(trace, id), times),
     others: [span(trace, id), ...(responseId === undefined ? [] : [response(responseId)])],

@@ -17,7 +17,8 @@ export function toTokenUsage(reported: ReportedTokens): TokenUsage {
   const { input: prompt, output: answer, cacheRead: read, cacheWrite: write } = reported;
   const counts = [prompt, answer, read, write, reported.reasoning, reported.total].map(readCount);
   const [input, output, cacheRead, cacheWrite, reasoning, total] = counts;
-  const [cached, unexplained] = [cacheRead + cacheWrite, total - input - output];
+  const cached = cacheRead + cacheWrite;
+  const unexplained = total - input - output;
   // Anthropic's own count of the input excludes the cache. Some providers count reasoning only in the total.
   const wholeInput =
     cached > input || unexplained >= cached + reasoning || unexplained === cached ? input + cached : input;
@@ -54,7 +55,8 @@ export function readResponseUsage(usage: JsonObject): TokenUsage {
  * @param gatewayCost the cost that the gateway reported outside `usage`
  */
 export function readBilledCost(gatewayCost: unknown, usage: JsonObject): number {
-  const [gatewayUsd, usd] = [readCount(gatewayCost), readCount(usage.cost)];
+  const gatewayUsd = readCount(gatewayCost);
+  const usd = readCount(usage.cost);
   if (usage.is_byok !== true) return gatewayUsd || usd;
   const upstreamUsd = readCount(asObject(usage.cost_details)?.upstream_inference_cost);
   if (upstreamUsd > 0) return Math.max(gatewayUsd, usd + upstreamUsd);

@@ -43,7 +43,8 @@ export const belongsTo = (episode: Episode, { measure, settings }: Table): boole
 export function describeParticipants({ rounds }: Table, start: RoundTime): Pick<Episode, 'participants'> {
   const position = rounds.findIndex(({ round }) => round === start.round);
   if (position < 1) return {};
-  const [before, after] = [rounds[position - 1].participants, rounds[position].participants];
+  const before = rounds[position - 1].participants;
+  const after = rounds[position].participants;
   return before === after ? {} : { participants: { before, after } };
 }
 

@@ -32,9 +32,11 @@ function locateMedian(histogram: readonly number[]): number | undefined {
  * window's mix of tasks. Returns false if either median is unknown, as with a linear latency field.
  */
 export function hasSteadyMedian(tasks: readonly { baseline: Points; window: Points }[]): boolean {
-  const [expected, observed] = [KNOTS.latency.map(() => 0), KNOTS.latency.map(() => 0)];
+  const expected = KNOTS.latency.map(() => 0);
+  const observed = KNOTS.latency.map(() => 0);
   for (const { baseline, window } of tasks) {
-    const [before, recent] = [addTotals(baseline), addTotals(window)];
+    const before = addTotals(baseline);
+    const recent = addTotals(window);
     if (!hasTraffic(before, MIN_COUNT_ERRORS) || recent.count <= 0) continue;
     addKnots(expected, baseline, recent.count / before.count);
     addKnots(observed, window, 1);

@@ -88,7 +88,9 @@ export function fitBaseline(measure: Measure, all: readonly Stratum[], to: numbe
   const from = Math.max(0, to - BASELINE_ROUNDS);
   const residuals = new Array<number>(BASELINE_ROUNDS).fill(0);
   const strata: Baseline['strata'][number][] = [];
-  let [rounds, count, explained] = [0, 0, 0];
+  let rounds = 0;
+  let count = 0;
+  let explained = 0;
   for (const { name, points } of all) {
     const totals = addTotals(points, from, to);
     let present = 0;
@@ -106,7 +108,8 @@ export function fitBaseline(measure: Measure, all: readonly Stratum[], to: numbe
     explained += variance;
   }
   if (strata.length === 0) return undefined;
-  let [spread, lagged] = [1e-12, 0];
+  let spread = 1e-12;
+  let lagged = 0;
   for (let i = 0; i < residuals.length; i++) {
     spread += residuals[i] ** 2;
     if (i > 0) lagged += residuals[i] * residuals[i - 1];
@@ -129,7 +132,11 @@ export function measureFall(
 ): Fall | undefined {
   const { extra, inflation } = baseline;
   const byName = new Map(strata.map(({ name, points }) => [name, points]));
-  let [sum, expected, count, countVariance, variance] = [0, 0, 0, 0, 0];
+  let sum = 0;
+  let expected = 0;
+  let count = 0;
+  let countVariance = 0;
+  let variance = 0;
   for (const before of baseline.strata) {
     const points = byName.get(before.name);
     if (!points) continue;

@@ -30,7 +30,8 @@ interface Cell {
 }
 
 function groupCells(keys: readonly string[]): Record<'tasks' | 'rivals', Map<string, Cell[]>> {
-  const [tasks, rivals] = [new Map<string, Cell[]>(), new Map<string, Cell[]>()];
+  const tasks = new Map<string, Cell[]>();
+  const rivals = new Map<string, Cell[]>();
   const add = (groups: Map<string, Cell[]>, model: string, cell: Cell): void => {
     if (!groups.get(model)?.push(cell)) groups.set(model, [cell]);
   };

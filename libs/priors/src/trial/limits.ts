@@ -56,6 +56,7 @@ function quote(
   const usd = costs.map(
     ({ expectedUsd, assumedUsd }) => expectedUsd ?? (baseline.expectedUsd === null ? 0 : assumedUsd),
   );
-  const [allowed, cheapest] = [maxCostRatio * (baseline.expectedUsd ?? 0), Math.min(...usd)];
+  const allowed = maxCostRatio * (baseline.expectedUsd ?? 0);
+  const cheapest = Math.min(...usd);
   return { usd, allowed, cheapest, headroom: Math.max(0, allowed - cheapest) };
 }

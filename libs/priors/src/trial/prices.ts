@@ -35,7 +35,8 @@ export function applyRates(rates: Rates, { input, output, cacheRead, cacheWrite 
 
 /** The highest tier that the prompt exceeds applies to all tokens of the call. */
 export function applyPrice(price: ListPrice, usage: TokenUsage): number {
-  let [rates, threshold]: [Rates, number] = [price, -1];
+  let rates: Rates = price;
+  let threshold = -1;
   for (const tier of price.tiers ?? [])
     if (usage.input > tier.above_input_tokens && tier.above_input_tokens > threshold)
       [rates, threshold] = [tier, tier.above_input_tokens];

@@ -46,7 +46,8 @@ export function estimateQualities(
 type Candidate = Partial<Record<'mean' | 'logPrice', number>> & { readonly unexplained: number };
 
 function average(candidates: readonly Candidate[], name: 'mean' | 'logPrice'): number | undefined {
-  let [sum, total] = [0, 0];
+  let sum = 0;
+  let total = 0;
   for (const { [name]: value, unexplained } of candidates) {
     if (value === undefined) continue;
     const weight = 1.01 - unexplained;

@@ -11,7 +11,8 @@ export const compare = <T extends string | number>(a: T, b: T): number => (a < b
 
 /** Returns the index of the first id in a sorted list that is not less than `id`, or the length if there is none. */
 export function findPosition(ids: readonly string[], id: string): number {
-  let [low, high] = [0, ids.length];
+  let low = 0;
+  let high = ids.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (ids[middle] < id) low = middle + 1;

@@ -164,7 +164,8 @@ function createLayout(
 ): SignedLayout & { readonly pairs: SignedPairs } {
   try {
     const names = catalogue.map(splitSignalKey);
-    const [models, tasks] = [names.map(({ model }) => model), names.map(({ task }) => task)];
+    const models = names.map(({ model }) => model);
+    const tasks = names.map(({ task }) => task);
     const { maxRequests, proofs } = pairs;
     const layout = createSignedLayout({
       input: 'signals',

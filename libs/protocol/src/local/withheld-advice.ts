@@ -22,7 +22,8 @@ const format = (value: number): string => Math.ceil(value).toLocaleString('en-US
  * @param catalogue The pairs to show. Defaults to all pairs of the round.
  */
 export function screenResult(audited: OpenedRound, catalogue?: readonly string[]): ScreenedResult<PublishedResult> {
-  const [decoded, listed] = [publishedResult(audited), new Set(catalogue)];
+  const decoded = publishedResult(audited);
+  const listed = new Set(catalogue);
   const result = catalogue ? selectResultKeys(decoded, (key) => listed.has(key)) : decoded;
   const evidence = roundEvidence(audited, result);
   return presentResult(addBounds(result, audited.round.config.layout), evidence ? [evidence] : []);

@@ -78,7 +78,8 @@ export class BillLedger {
 
     this.profiles.refresh(nowMs);
     const names = !defaultModel || candidates.includes(defaultModel) ? candidates : [...candidates, defaultModel];
-    const [models, priors] = [names.map(this.options.resolveModel), names.map(findPrior)];
+    const models = names.map(this.options.resolveModel);
+    const priors = names.map(findPrior);
     const forecasts = models.map((model, i): Forecast => {
       const price = findListPrice(request, names[i]);
       if (price) this.prices.set(model, price);

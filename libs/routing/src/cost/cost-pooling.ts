@@ -80,7 +80,8 @@ export function pool(
   const models: Ballot = new Map();
   measurements.forEach(({ traffic, model, mean, count: all }, index) => {
     const own = levels[index];
-    let [level, count] = [byKind.get(traffic.kind) ?? assumed, Math.min(all, fullCount)];
+    let level = byKind.get(traffic.kind) ?? assumed;
+    let count = Math.min(all, fullCount);
     if (own && own.weight > 0) {
       level = blend(level, own.sum / own.weight, own.count, FULL_CALLS);
       byTraffic.set(traffic.key, level);
@@ -107,7 +108,8 @@ function tally(
     const votes = [...byOwner].filter(([, { weight }]) => weight > 0);
     if (votes.length === 0) continue;
     const means = [neutral, ...votes.map(([, { sum, weight }]) => sum / weight)].sort((a, b) => a - b);
-    const [low, high] = [Math.min(neutral, means[1]), Math.max(neutral, means[means.length - 2])];
+    const low = Math.min(neutral, means[1]);
+    const high = Math.max(neutral, means[means.length - 2]);
     const total = { sum: 0, weight: 0, count: 0 };
     for (const [owner, { sum, weight, count }] of votes) {
       const share = Math.min(1, fullCount / count);

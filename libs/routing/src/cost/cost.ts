@@ -77,7 +77,8 @@ export function estimateCosts(
       ? totalSize * ANSWER_USD_PER_TOKEN[request.prefer ?? 'balanced']
       : turns * request.answer_usd;
 
-  let [highestUsd, highestConversationUsd] = [size * ASSUMED_USD_PER_TOKEN, totalSize * ASSUMED_USD_PER_TOKEN];
+  let highestUsd = size * ASSUMED_USD_PER_TOKEN;
+  let highestConversationUsd = totalSize * ASSUMED_USD_PER_TOKEN;
   const costs = candidates.map((model, i) => {
     const outputTokens = Math.min(maxOutput, forecasts[i]?.output ?? priors[i]?.output_tokens ?? typicalOutput);
     const price = findListPrice(request, model) ?? toFlatPrice(priors[i]);

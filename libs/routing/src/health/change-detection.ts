@@ -52,7 +52,9 @@ export const weighCall = ({ failure, normalRate }: Call): number =>
 
 /** Returns the suffix of `calls` (oldest first) with the most evidence of an incident. It may be empty. */
 export function findSuspectCalls(calls: readonly Call[]): { calls: Call[]; evidence: number } {
-  let [sum, evidence, start] = [0, 0, calls.length];
+  let sum = 0;
+  let evidence = 0;
+  let start = calls.length;
   for (let index = calls.length - 1; index >= 0; index--) {
     sum += weighCall(calls[index]);
     if (sum > evidence) [evidence, start] = [sum, index];
@@ -63,7 +65,8 @@ export function findSuspectCalls(calls: readonly Call[]): { calls: Call[]; evide
 /** Returns true if the latest of `calls` (oldest first) show an incident. */
 export function showsIncident(calls: readonly Call[]): boolean {
   if (findSuspectCalls(calls).evidence >= THRESHOLD) return true;
-  let [length, probability] = [0, 1];
+  let length = 0;
+  let probability = 1;
   for (let index = calls.length - 1; index >= 0 && calls[index].failure; index--) {
     length += 1;
     probability *= calls[index].normalRate;

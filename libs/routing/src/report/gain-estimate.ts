@@ -102,9 +102,11 @@ function forecastCeilings(totals: GainTotals, servedRatio: number): Forecast[] {
     const cheaper = points.findIndex(({ ratio }) => ratio <= ceiling);
     if (cheaper <= 0) return [];
     // A node meets a ceiling between two points by alternating between their policies.
-    const [low, high] = [points[cheaper], points[cheaper - 1]];
+    const low = points[cheaper];
+    const high = points[cheaper - 1];
     const share = (ceiling - low.ratio) / (high.ratio - low.ratio);
-    const [gain, sd] = [low.gain + share * (high.gain - low.gain), low.sd + share * (high.sd - low.sd)];
+    const gain = low.gain + share * (high.gain - low.gain);
+    const sd = low.sd + share * (high.sd - low.sd);
     return [{ max_cost_ratio: ceiling, cost_ratio: ceiling, gain, gain_sd: sd }];
   });
   const [{ ratio, gain, sd }] = points;

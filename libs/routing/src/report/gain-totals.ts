@@ -103,7 +103,8 @@ export function addScore({ level, served, routed }: GainTotals, { comparison, qu
   if (before === undefined) level.weight += comparison.levelWeight;
   level.score += comparison.levelWeight * (quality - (before ?? 0));
   const add = (contrast: Contrast, signedWeight: number, score: number, count: number): void => {
-    const [side, weight] = [signedWeight < 0 ? contrast.baseline : contrast.others, Math.abs(signedWeight)];
+    const side = signedWeight < 0 ? contrast.baseline : contrast.others;
+    const weight = Math.abs(signedWeight);
     const error = weight * (score - comparison.belief);
     addNumbers(side, { scores: count, weight: count * weight, error: count * error, squaredError: count * error ** 2 });
   };

@@ -207,7 +207,8 @@ export function findStoredDebt(stored: readonly StoredUsage[]): { usd: number; a
   const last = stored.at(-1);
   if (!last) return undefined;
   const day = PERIODS.day.intervals;
-  let [previous, recentUsd] = [{ hour: -Infinity, usd: 0 }, 0];
+  let previous = { hour: -Infinity, usd: 0 };
+  let recentUsd = 0;
   for (const { hour, body } of stored.slice(-day - 1)) {
     const usd = parseTotals(body).debtUsd;
     const carriedUsd = hour - previous.hour > day ? 0 : previous.usd;

@@ -55,7 +55,8 @@ export function assess(
   const costs = estimateCosts(request, priors, forecasts);
   const prices = costs.map(({ usdPerToken }) => usdPerToken);
   return estimateQualities(priors, prices).map((quality, i) => {
-    const [prior, cost] = [priors[i], costs[i]];
+    const prior = priors[i];
+    const cost = costs[i];
     const success = summariseBeta(prior?.success ?? { alpha: 1, beta: 1 });
     // A rarely used model has a wide prior for its success rate, which must not count against it.
     const highestRate = success.mean + UNRELIABLE_DEVIATIONS * success.standard_deviation;

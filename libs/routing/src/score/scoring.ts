@@ -44,7 +44,8 @@ export function scoreWithAdvice(
 
   const own = score(priors.map(getOwnEstimates));
   const findOwn = (model: string) => own.assessments[candidates.indexOf(model)];
-  const [proposal, choice] = [advised.ranking[0], own.ranking[0]];
+  const proposal = advised.ranking[0];
+  const choice = own.ranking[0];
   own.isVetoed =
     proposal.model !== choice.model && isVetoed(findOwn(proposal.model), findOwn(choice.model), costWeight);
   if (own.isVetoed) return own;

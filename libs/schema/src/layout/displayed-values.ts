@@ -70,7 +70,8 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const noise = decoded.standard_errors[measure] ?? 0;
   // With robust aggregation, the variation between groups already includes both noise and sampling error.
   const error = measure === 'success_rate' && !result.robust ? rateError(value, noise, entry.total_samples) : noise;
-  const [low, high] = [clamp(value - 2 * error), clamp(value + 2 * error)];
+  const low = clamp(value - 2 * error);
+  const high = clamp(value + 2 * error);
   const symmetric = { value, error, low, high, isWithheld: published === undefined };
   if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
   const interval = decoded.latency_intervals?.mean;

@@ -126,7 +126,8 @@ export function decodeHistogram(
 export function estimateQuantile(knots: readonly number[], shares: readonly number[], fraction: number): number {
   const centre = shares.reduce((sum, share, i) => sum + share * i, 0);
   const variance = shares.reduce((sum, share, i) => sum + share * square(i - centre), 0);
-  let [index, below] = [0, 0];
+  let index = 0;
+  let below = 0;
   while (below + shares[index] < fraction) below += shares[index++];
   const interpolated = index - 0.5 + (fraction - below) / shares[index];
   // Splitting adds 1/6 to the variance of the index, and interpolating adds 1/12. Remove both.

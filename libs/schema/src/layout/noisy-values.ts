@@ -34,7 +34,8 @@ export type ScreenedResult<Result> = Result & {
 };
 
 function isMostlyNoise({ mean, bound }: MeasureSpec, entry: RewardSignal, details: KeyDetails): boolean {
-  const [value, error] = [entry[mean], details.standard_errors[mean]];
+  const value = entry[mean];
+  const error = details.standard_errors[mean];
   if (value === undefined || error === undefined) return false;
   if (!bound) return error > MAX_RATE_ERROR;
   // A model can be free, but it cannot be instant.

@@ -52,7 +52,8 @@ function selectLowest<Row extends DrawnRow>(rows: readonly Row[], count: number)
 /** Raises the smallest shares towards their demands until they add up to `total`. Earlier shares win a tie. */
 function raiseShares(shares: readonly number[], demands: readonly number[], total: number): number[] {
   const raiseTo = (level: number): number[] => shares.map((share, i) => Math.max(share, Math.min(level, demands[i])));
-  let [level, tooHigh] = [0, total + 1];
+  let level = 0;
+  let tooHigh = total + 1;
   while (tooHigh - level > 1) {
     const middle = Math.floor((level + tooHigh) / 2);
     if (sum(raiseTo(middle)) <= total) level = middle;

@@ -22,11 +22,13 @@ export function serveHistograms<Result extends DecodedSums>(
   layout: PoolableRound['layout'],
   totals: ReadonlyMap<string, NoisySums>,
 ): Result {
-  const [latencies, speeds] = [readKnotTotals(layout, totals, 'latency'), readKnotTotals(layout, totals, 'speed')];
+  const latencies = readKnotTotals(layout, totals, 'latency');
+  const speeds = readKnotTotals(layout, totals, 'speed');
   const hasLimit = hasVersion2Fields(layout.fields);
   const entries = { ...result.signal.reward_signals };
   const details = Object.entries(result.details).map(([key, decoded]) => {
-    const [latency, speed] = [latencies.get(key), speeds.get(key)];
+    const latency = latencies.get(key);
+    const speed = speeds.get(key);
     const limited = latency && hasLimit ? estimateLimitedMean(latency) : undefined;
     if (limited) entries[key] = { ...entries[key], avg_latency: limited.mean };
     const latencyIntervals = latency && computeLatencyIntervals(latency, limited);

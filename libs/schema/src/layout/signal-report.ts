@@ -91,10 +91,8 @@ function reportFields(report: SignalReport, fields: readonly FieldSpec[], listed
   const { withheld, warnings, notes } = report;
   for (const measure of CONTINUOUS_MEASURES) {
     const { name, mean } = measure;
-    const [sent, discarded] = [
-      sumPairs(listed, COUNT_NAMES[name].samples),
-      sumPairs(listed, COUNT_NAMES[name].withheld),
-    ];
+    const sent = sumPairs(listed, COUNT_NAMES[name].samples);
+    const discarded = sumPairs(listed, COUNT_NAMES[name].withheld);
     if (sent + discarded === 0) continue;
     const field = fields.find((candidate) => candidate.name === name);
     if (!field)
@@ -147,7 +145,8 @@ function checkMeans({ name, mean }: ContinuousMeasure, field: FieldSpec, { pairs
  * @param clippedBy the factor by which the privacy unit `router` shortens the encoded vector
  */
 export function reportTotals(layout: SignalLayout, totals: SignalTotals, clippedBy = 1): SignalReport {
-  const [listed, unlisted] = [selectPairs(totals, layout, true), selectPairs(totals, layout, false)];
+  const listed = selectPairs(totals, layout, true);
+  const unlisted = selectPairs(totals, layout, false);
   const { weight, getLimit, counted: limited } = findScales(layout, listed);
   const counted = Math.round(limited * clippedBy);
   const report: SignalReport = {

@@ -60,7 +60,8 @@ function sumEntries(
     const sums = sumSuccesses(entry);
     sums.requests = entry.total_samples;
     for (const measure of CONTINUOUS_MEASURES) {
-      const [mean, count] = [entry[measure.mean], getCount?.(entry, measure)];
+      const mean = entry[measure.mean];
+      const count = getCount?.(entry, measure);
       if (mean === undefined) continue;
       if (count === undefined) sums[COUNT_NAMES[measure.name].withheld] = entry.total_samples;
       else {

@@ -20,7 +20,8 @@ export function getPort(server: Server): number {
 }
 
 /** Stay below the ephemeral port range, in which an outgoing connection could take a free port at any time. */
-const [LOWEST, HIGHEST] = [10_000, 32_000];
+const LOWEST = 10_000;
+const HIGHEST = 32_000;
 
 /** Finds a port that is currently free, for a service that starts later or must restart on the same port. */
 export const freePort = (): Promise<number> => findFreePorts(1);

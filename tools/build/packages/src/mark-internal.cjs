@@ -24,7 +24,8 @@ function markInternal(declarations, documented) {
   // API Extractor renames a declaration if its name is taken, and exports it in a separate statement.
   const specifiers = statements.filter(ts.isExportDeclaration).flatMap(({ exportClause }) => exportClause.elements);
   const aliases = new Map(specifiers.map(({ name, propertyName = name }) => [propertyName.text, name.text]));
-  const [first, last] = [[], []];
+  const first = [];
+  const last = [];
   for (const statement of statements) {
     const isExported = statement.modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword);
     const name = isExported ? getName(statement) : aliases.get(getName(statement));

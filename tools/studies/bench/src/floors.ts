@@ -39,7 +39,8 @@ const INSERT_SECONDS = 2;
 /** Returns the CPU time of an operation in signature verifications, from nine paired series. */
 function measureCost(times: number, run: () => unknown, summarise = median): number {
   const series = Array.from({ length: 9 }, () => {
-    const [verifyMs, before] = [measureVerifyMs(), process.cpuUsage()];
+    const verifyMs = measureVerifyMs();
+    const before = process.cpuUsage();
     for (let i = 0; i < times; i++) run();
     const { user, system } = process.cpuUsage(before);
     return (user + system) / 1000 / times / ((verifyMs + measureVerifyMs()) / 2);
@@ -70,7 +71,8 @@ function measureInsert(bytes: number, group: number): number {
 }
 
 function measureCosts(): CpuCosts {
-  const [own, other] = [generateKeyPairSync('x25519'), generateKeyPairSync('x25519')];
+  const own = generateKeyPairSync('x25519');
+  const other = generateKeyPairSync('x25519');
   const pair = { privateKey: own.privateKey, publicKey: other.publicKey };
   const bytes = Buffer.alloc(MEGABYTE);
   const key = randomBytes(32);

@@ -35,7 +35,8 @@ async function runReport(length: number): Promise<Prio3Cost> {
   // This chunk length minimises the size of the proof.
   const vdaf = new Prio3SumVec({ shares: 2, length, bits: BITS, chunkLength: Math.ceil(Math.sqrt(length * BITS)) });
   const vector = Array.from({ length }, () => randomInt(2 ** BITS));
-  const [nonce, verifyKey] = [randomBytes(vdaf.nonceSize), randomBytes(vdaf.verifyKeySize)];
+  const nonce = randomBytes(vdaf.nonceSize);
+  const verifyKey = randomBytes(vdaf.verifyKeySize);
   const [{ publicShare, inputShares }, clientMs] = await measureCpu(() =>
     vdaf.shard(vector, nonce, randomBytes(vdaf.randSize)),
   );

@@ -54,7 +54,8 @@ export function attributeSamples({ nodes, samples, timeDeltas }: Profile): Map<s
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const parents = new Map(nodes.flatMap(({ id, children = [] }) => children.map((child) => [child, id] as const)));
   const classifyFrame = (id: number): { role?: string; operation?: string } => {
-    let [role, operation]: (string | undefined)[] = [];
+    let role: string | undefined;
+    let operation: string | undefined;
     for (let at: number | undefined = id; at !== undefined; at = parents.get(at)) {
       const { functionName, url } = (byId.get(at) as Profile['nodes'][number]).callFrame;
       operation ??= operations.find(([pattern]) => pattern.test(functionName) || pattern.test(url))?.[1];

@@ -26,7 +26,8 @@ const Y_AXES = {
 
 const COLUMNS = 3;
 const CELL = { width: 320, height: 270 };
-const [TITLE_HEIGHT, LEGEND_HEIGHT] = [40, 55];
+const TITLE_HEIGHT = 40;
+const LEGEND_HEIGHT = 55;
 
 export function renderSvg(width: number, height: number, option: ECharts.EChartsOption): string {
   // Load the library only now, because it would distort the time and memory that the studies report.

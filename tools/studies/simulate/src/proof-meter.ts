@@ -22,7 +22,8 @@ export function measureProofs<T>(meter: CpuMeter, work: () => T): [T, ProofTimes
     return result;
   }
   const { prototype } = InputProofs;
-  const [prove, verify] = [Reflect.get(prototype, 'prove'), Reflect.get(prototype, 'verify')];
+  const prove = Reflect.get(prototype, 'prove');
+  const verify = Reflect.get(prototype, 'verify');
   prototype.prove = function (...args) {
     return time('proveMs', ['build'], () => prove.apply(this, args));
   };

@@ -17,10 +17,12 @@ const endMarker = (name: string): string => `<!-- /${name} -->`;
  * @throws Error if the document has no markers
  */
 export function betweenMarkers(name: string, document: string | undefined, text: string): string {
-  const [opening, closing] = [startMarker(name), endMarker(name)];
+  const opening = startMarker(name);
+  const closing = endMarker(name);
   const block = `${opening}\n\n${text}\n${closing}`;
   if (document === undefined) return `${block}\n`;
-  const [start, end] = [document.indexOf(opening), document.indexOf(closing)];
+  const start = document.indexOf(opening);
+  const end = document.indexOf(closing);
   if (start < 0 || end < start)
     throw new Error(`cannot find the table markers in the document; add ${opening} and ${closing}`);
   return document.slice(0, start) + block + document.slice(end + closing.length);

@@ -152,7 +152,8 @@ export class SecondThread {
   /** Works like the protocol's `runCommittee`, but splits the members between both threads. */
   runCommittee(nowMs: number): void {
     const { coordinator, members } = this.fleet;
-    const [here, there] = [members.slice(0, this.firstMember), members.slice(this.firstMember)];
+    const here = members.slice(0, this.firstMember);
+    const there = members.slice(this.firstMember);
     for (let before = -1; before !== coordinator.steps;) {
       before = coordinator.steps;
       coordinator.tick(nowMs);

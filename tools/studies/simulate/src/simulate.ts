@@ -174,10 +174,8 @@ class Simulation {
     let before = { router: 0, build: 0, receive: receivedBeforeMs };
     /** Returns the CPU time that each role has used since the previous call. */
     const spent = (): typeof before => {
-      const [last, now] = [
-        before,
-        { router: meter.ms('router'), build: meter.ms('build'), receive: meter.ms('receive') },
-      ];
+      const last = before;
+      const now = { router: meter.ms('router'), build: meter.ms('build'), receive: meter.ms('receive') };
       before = now;
       return { router: now.router - last.router, build: now.build - last.build, receive: now.receive - last.receive };
     };

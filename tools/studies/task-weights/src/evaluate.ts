@@ -12,7 +12,8 @@ export function evaluate(prompts: readonly TestPrompt[]): string[] {
     const found = group.map(({ text }) => findTask(text));
     const detectable = group.filter(({ tasks }) => SAFE_TASKS.some((task) => tasks.includes(task))).length;
     const correct = group.filter(({ tasks }, i) => tasks.some((task) => task === found[i])).length;
-    const [recall, precision] = [formatRatio(correct, detectable), formatRatio(correct, found.filter(Boolean).length)];
+    const recall = formatRatio(correct, detectable);
+    const precision = formatRatio(correct, found.filter(Boolean).length);
     return `${name}: ${group.length} prompts, recall ${recall}, precision ${precision}`;
   });
   return [...lines, `CPU time per prompt: ${measureCpuMicroseconds(prompts).toFixed(0)} µs`];

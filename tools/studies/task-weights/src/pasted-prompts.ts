@@ -98,7 +98,9 @@ export function generatePastedPrompts(prompts: readonly LabelledPrompt[], random
   const fillPlaceholders = (pattern: string): string =>
     pattern.replaceAll('{kind}', pick(KINDS)).replace('{label}', pick(LABELS)).replace('{thing}', pick(THINGS));
   const createTextQuestion = (): string => {
-    const [question, excerpt, title] = [fillPlaceholders(pick(TEXT_QUESTIONS)), pickExcerpt(prose), pick(TITLES)];
+    const question = fillPlaceholders(pick(TEXT_QUESTIONS));
+    const excerpt = pickExcerpt(prose);
+    const title = pick(TITLES);
     return pick([
       `${question}\n\n${excerpt}`,
       `${question}\n${title}: "${excerpt}"`,
@@ -107,7 +109,8 @@ export function generatePastedPrompts(prompts: readonly LabelledPrompt[], random
     ]);
   };
   const createCodeQuestion = (): string => {
-    const [question, excerpt] = [pick(CODE_QUESTIONS), `\`\`\`\n${pickExcerpt(code)}\n\`\`\``];
+    const question = pick(CODE_QUESTIONS);
+    const excerpt = `\`\`\`\n${pickExcerpt(code)}\n\`\`\``;
     return pick([`${question}\n\n${excerpt}`, `${excerpt}\n${question}`]);
   };
   const generate = (count: number, task: Task, createText: () => string): LabelledPrompt[] =>

@@ -33,7 +33,8 @@ export async function crashTest(command: CrashTestCommand, { scripts, print }: T
     if (command.verbose) logProgress(`killed ${text}`);
   };
   const run = (workload: Workload): Promise<void> => {
-    const [seed, folder] = [`${command.seed}/${report.fleets}`, join(root, `fleet-${report.fleets}`)];
+    const seed = `${command.seed}/${report.fleets}`;
+    const folder = join(root, `fleet-${report.fleets}`);
     return runFleet({ ...workload, command, scripts, report, onKill, logProgress, seed, folder });
   };
   const createOrders = (points: readonly CrashPoint[]) =>

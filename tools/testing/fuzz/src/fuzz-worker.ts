@@ -66,7 +66,8 @@ export async function watchThread(work: ThreadWork, onResult: (result: Partial<R
     workerData: { ...work, ...shared },
     resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
   });
-  let [before, since] = [-1, Date.now()];
+  let before = -1;
+  let since = Date.now();
   const watchdog = setInterval(() => {
     const done = Atomics.load(counters, 0);
     if (done !== before) [before, since] = [done, Date.now()];

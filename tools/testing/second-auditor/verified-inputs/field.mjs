@@ -42,7 +42,9 @@ export function listPowers(x, count) {
 
 // Returns the sum of words[i] * elements[i]. Missing words count as zero, which implements the padding.
 export function combine(elements, words) {
-  let [a, b, c] = [0n, 0n, 0n];
+  let a = 0n;
+  let b = 0n;
+  let c = 0n;
   words.forEach((word, i) => {
     a += word * elements[i][0];
     b += word * elements[i][1];

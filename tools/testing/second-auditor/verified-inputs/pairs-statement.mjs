@@ -16,7 +16,8 @@ export function createPairsStatement(config) {
     nu: 0n,
     read(words) {
       let position = 0;
-      const [output, constraints] = [[], []];
+      const output = [];
+      const constraints = [];
       for (const ranges of keys) {
         const results = ranges.map(({ low, weights }) => low + sum(weights.map((w) => w * words[position++])));
         output.push(...results.slice(0, fieldCount));

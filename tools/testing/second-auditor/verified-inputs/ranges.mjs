@@ -15,7 +15,8 @@ function listInequalities(fields, f) {
   const { name, scale, bound_units: bound, centre_units: centre } = fields[f];
   const find = (wanted) => fields.findIndex((spec) => spec.name === wanted);
   const up = (units, g) => [g, ceilDivide(PRECISION * BigInt(units), BigInt(fields[g].scale))];
-  const [samples, successes] = [find('samples'), find('successes')];
+  const samples = find('samples');
+  const successes = find('successes');
   if (f === samples || name === 'presence' || f !== find(name)) return [];
   if (!KNOTS[name] && !name.endsWith('_samples')) {
     const count = f === successes ? samples : find(`${name}_samples`);

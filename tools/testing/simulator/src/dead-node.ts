@@ -49,7 +49,8 @@ export async function runDeadNode(stage: Stage): Promise<number> {
       const result = await nodes[0].signal();
       return result && result.signal.aggregation_round > before ? result : undefined;
     });
-    const [count, expected] = [signal.reward_signals['a:general']?.total_samples ?? 0, nodes.length * REQUESTS_PER_DAY];
+    const count = signal.reward_signals['a:general']?.total_samples ?? 0;
+    const expected = nodes.length * REQUESTS_PER_DAY;
     if (Math.abs(count - expected) > 8 * (details['a:general']?.standard_errors.total_samples ?? 0))
       fail(`expected about ${expected} requests on day ${day}, got ${count}`);
     const { body } = await retryUntil('the epoch', ROUND_LIMIT_MS, () => coordinator.currentEpoch());

@@ -15,7 +15,8 @@ export function growth(samples: readonly Readonly<Record<string, number>>[], tol
   const quarter = Math.floor(samples.length / 4);
   return Object.keys(samples[0]).flatMap((what) => {
     const usual = (from: number) => median(samples.slice(from, from + quarter).map((sample) => sample[what]));
-    const [before, after] = [usual(quarter), usual(samples.length - quarter)];
+    const before = usual(quarter);
+    const after = usual(samples.length - quarter);
     return after > MAX_GROWTH * before && after > before + tolerance
       ? [`${what} grew from ${before} in the second quarter to ${after} in the last`]
       : [];

@@ -17,7 +17,8 @@ export const getCertificatePath = (directory: string): string => join(directory,
 
 /** Writes a configuration that includes the sample, plus a certificate, and returns the arguments for nginx. */
 export function configureNginx(directory: string, changes: Readonly<Record<string, string>> = {}): string[] {
-  const [certificate, key] = [getCertificatePath(directory), join(directory, 'key.pem')];
+  const certificate = getCertificatePath(directory);
+  const key = join(directory, 'key.pem');
   const request = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -days 1 -nodes'.split(' ');
   const subject = ['-subj', '/CN=secagg.example', '-addext', 'subjectAltName=IP:127.0.0.1'];
   execFileSync('openssl', [...request, ...subject, '-keyout', key, '-out', certificate], { stdio: 'pipe' });

@@ -28,7 +28,8 @@ interface Shape {
 
 function latticeCase({ suite, bits, dimension, routers, spoiled }: Shape) {
   const name = `lattice/${suite}/${bits}`;
-  const [configHash, epochHash] = [unsafeBytes(`${name}/config`, 32), unsafeBytes(`${name}/epoch`, 32)];
+  const configHash = unsafeBytes(`${name}/config`, 32);
+  const epochHash = unsafeBytes(`${name}/epoch`, 32);
   const context = { suite, fleet: 'fleet-1', cluster: 'c0ffee00c0ffee00', round: 7, configHash };
   const cipher = vectorCipher({ suite, dimension, bits, maxContributions: 100, epochHash, configHash });
   const pads = padContext(context);

@@ -50,7 +50,8 @@ export function proveCase(terms: InputTerms, name: CaseName, vector: Float64Arra
     name === 'valid'
       ? proofs.prove(context, { vector, noise }, seeds, random)
       : proofs.unsafeForge(context, { vector, forgery: name }, seeds, random);
-  const [sum, masks] = [proofs.cipher.newSum(), proofs.cipher.newKeystreamSum()];
+  const sum = proofs.cipher.newSum();
+  const masks = proofs.cipher.newKeystreamSum();
   sum.addPacked(proven.ciphertext);
   const pieceSums = [...seeds].map(([piece, seed]) => {
     const pieceSum = proofs.cipher.newKeystreamSum();

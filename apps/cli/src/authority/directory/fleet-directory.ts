@@ -166,7 +166,8 @@ export class FleetDirectory {
    * the next call resumes it.
    */
   handOver(): void {
-    const [keyFile, nextFile] = [this.at('authority.key'), this.at('authority.key.next')];
+    const keyFile = this.at('authority.key');
+    const nextFile = this.at('authority.key.next');
     if (!isWritten(nextFile)) writeSecret(nextFile, generateIdentityKey(systemRandom).secretKey);
     const record = this.record();
     const [from, to] = [keyFile, nextFile].map((file) => {

@@ -39,7 +39,8 @@ export function describeDetectableLoss(
   expected?: number,
 ): string[] {
   const minimum = policy.min_participants_per_group;
-  const [routers, maximum] = [expected ?? minimum + 1, Math.max(MAX_PARTICIPANTS, minimum)];
+  const routers = expected ?? minimum + 1;
+  const maximum = Math.max(MAX_PARTICIPANTS, minimum);
   if (expected !== undefined && expected > maximum)
     throw new UsageError(`--routers must be at most ${maximum}, the capacity of a new fleet's round, got ${expected}`);
   if (routers < minimum)

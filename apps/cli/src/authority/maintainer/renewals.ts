@@ -46,7 +46,8 @@ export function renewDocuments(directory: FleetDirectory): string[] {
   const due = listUnrevoked(directory).filter((held) => isRenewalDue(held.not_before_ms, held.not_after_ms, nowMs));
   for (const certificate of due) renewCertificate(directory, certificate);
   const renewed: string[] = due.map(({ id }) => id);
-  const [fromMs, endMs] = [getPolicyStart(directory), directory.policy().not_after_ms];
+  const fromMs = getPolicyStart(directory);
+  const endMs = directory.policy().not_after_ms;
   if (isRenewalDue(fromMs, endMs, nowMs)) {
     changePolicy(directory, directory.authority(), { issued_at_ms: nowMs, not_after_ms: nowMs + endMs - fromMs });
     renewed.push('policy');

@@ -35,7 +35,8 @@ export function fleetOverview(directory: FleetDirectory, nowMs: number) {
   /** Freshness statements are short-lived and renewed regularly, so they are never flagged as expiring soon. */
   const renewed = (found: Dated): Dated => (found.state === 'ends_soon' ? { ...found, state: 'valid' } : found);
   const record = directory.record();
-  const [policySigned, rosterSigned] = [directory.document('policy'), directory.document('roster')];
+  const policySigned = directory.document('policy');
+  const rosterSigned = directory.document('roster');
   const policy = policySigned && policyMessage.decode(policySigned.body);
   const roster = rosterSigned && rosterMessage.decode(rosterSigned.body);
   const proof = directory.freshness();

@@ -29,7 +29,8 @@ export const isBehind = (directory: FleetDirectory, published: FleetView): boole
 /** Returns true if the published document has a later version, or the same version with different content. */
 function isSuperseded(directory: FleetDirectory, published: FleetView, name: 'policy' | 'roster'): boolean {
   const message = { policy: policyMessage, roster: rosterMessage }[name];
-  const [mine, theirs] = [directory.documents()[name].body, published.documents[name].body];
+  const mine = directory.documents()[name].body;
+  const theirs = published.documents[name].body;
   const ahead = message.decode(mine).version - message.decode(theirs).version;
   return ahead < 0 || (ahead === 0 && !sameBytes(mine, theirs));
 }
@@ -71,7 +72,8 @@ export function mergePublished(directory: FleetDirectory, published: FleetView):
   });
   const issued = new Map(directory.certificates().map(({ certificate }) => [certificate.id, certificate]));
   for (const [id, signed] of signedCertificates) {
-    const [known, theirs] = [issued.get(id), certificates.get(id) as Certificate];
+    const known = issued.get(id);
+    const theirs = certificates.get(id) as Certificate;
     // Do not recreate a party directory that was removed. Signing the next roster reports it as missing.
     if (known ? theirs.not_before_ms > known.not_before_ms : !onRoster.some((each) => each.id === id))
       directory.writeParty(id, signed, authorityKey);

@@ -14,7 +14,8 @@ const NONCE_BYTES = 12;
 /** The offsets of the encrypted fields. The flags state which of the coin and the comparison are present. */
 const AT = { flags: 0, coin: 1, time: 5, hour: 11, floats: 15, end: 31 };
 const FLOATS = ['belief', 'servedWeight', 'routedWeight', 'levelWeight'] as const;
-const [HAS_COIN, HAS_COMPARISON] = [1, 2];
+const HAS_COIN = 1;
+const HAS_COMPARISON = 2;
 const TIME_BYTES = 6;
 const TAG_BYTES = 16;
 const ID_BYTES = NONCE_BYTES + AT.end + TAG_BYTES;

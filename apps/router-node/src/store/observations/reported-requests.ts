@@ -68,7 +68,8 @@ export class ReportedRequests {
   ): [T, number][] {
     const reports = this.known(rows.flatMap(({ ids }) => [ids.own, `${purpose}-${ids.own}`]));
     const selected = rows.flatMap((row): [T, number][] => {
-      const [id, own] = [reports.first([row.ids.own]), `${purpose}-${row.ids.own}`];
+      const id = reports.first([row.ids.own]);
+      const own = `${purpose}-${row.ids.own}`;
       if (id === undefined || reports.first([own]) !== undefined) return [];
       reports.put({ own, others: [], scoredAs: [] }, id);
       return [[row, id]];
@@ -305,7 +306,8 @@ class Reports {
   private hashOf(name: string): string {
     const cached = this.nameHashes.get(name);
     if (cached !== undefined) return cached;
-    const [idAt, time] = [name.indexOf(':') + 1, TIME.exec(name)?.[0] ?? ''];
+    const idAt = name.indexOf(':') + 1;
+    const time = TIME.exec(name)?.[0] ?? '';
     const id = name.slice(idAt, name.length - time.length);
     let hash = this.idHashes.get(id);
     if (hash === undefined) {

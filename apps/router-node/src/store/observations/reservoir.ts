@@ -116,7 +116,8 @@ export class Reservoir {
    */
   describe(maxRequests: number): Sampling {
     const { listed, allowed } = this.countUsable();
-    const [reported, sampled] = [listed + this.omitted, Math.min(allowed, maxRequests)];
+    const reported = listed + this.omitted;
+    const sampled = Math.min(allowed, maxRequests);
     return { reported, sampled, rate: reported === 0 ? 1 : sampled / reported };
   }
 

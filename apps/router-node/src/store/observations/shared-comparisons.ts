@@ -54,7 +54,8 @@ export class SharedComparisons implements PairDraws {
     const rows = rules ? added.filter((row): row is IdentifiedRow => this.eligible.has(row)) : [];
     if (!rules || rows.length === 0) return 0;
     const { observations, requests, routed } = this.tables;
-    const [ledger, nowMs] = [this.load(), this.now()];
+    const ledger = this.load();
+    const nowMs = this.now();
     const before = ledger.drawn;
     for (const [row, request] of requests.selectOnce(rows, 'eligible', nowMs)) {
       if (laterAttempts.has(row)) continue;

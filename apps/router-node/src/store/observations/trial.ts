@@ -113,7 +113,8 @@ export function findMaxTrialDraw(rate: number, eligible: number, capacity: numbe
 
 /** Inverts the Chernoff bound for a sum of independent coins with mean μ: P(X ≥ k) ≤ exp(k − μ) · (μ / k)^k. */
 function findSafeMean(k: number): number {
-  let [low, high] = [0, k];
+  let low = 0;
+  let high = k;
   for (let step = 0; step < 60; step++) {
     const mean = (low + high) / 2;
     if (k - mean + k * Math.log(mean / k) <= LOG_OVERFLOW_PROBABILITY) low = mean;

@@ -30,7 +30,8 @@ export class ScoreLimit {
     const { field } = this;
     if (field < 0) return;
     const rank = this.ranks[this.rows++];
-    const [quality, count] = [encoded[field], encoded[field + 1]];
+    const quality = encoded[field];
+    const count = encoded[field + 1];
     if (count !== 0) this.scores.push({ rank, coordinate: key * this.width + field, quality, count });
   }
 

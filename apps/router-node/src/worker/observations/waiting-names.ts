@@ -230,7 +230,8 @@ export class NameExplainer {
 function judge(key: string, known: KnownNames | undefined, aliases: Aliases, matcher?: PairMatcher): Judgement {
   if (!signalKeySchema.safeParse(key).success) return { counts_as: key, verdict: 'no_key' };
   const { model, task } = splitSignalKey(key);
-  const [ownModel, ownTask] = [aliases.model(model), aliases.task(task)];
+  const ownModel = aliases.model(model);
+  const ownTask = aliases.task(task);
   const name = joinKey(ownModel, ownTask);
   if (ownTask.includes(':')) return { counts_as: name, verdict: 'no_key' };
   if (!known) return { counts_as: name, verdict: 'no_catalogue' };

@@ -59,7 +59,8 @@ export function describeSignals(
   const sinceMs = nowMs - RECENT_MS;
   const inputs = [localSignal.revision, layout, tables.buckets.signed];
   const { isEmpty, report } = structuredClone(cache.get(inputs, () => reportWaiting(tables, layout)));
-  const [latest, discarded] = [records.get('latest', sinceMs), records.get('discarded', sinceMs)];
+  const latest = records.get('latest', sinceMs);
+  const discarded = records.get('discarded', sinceMs);
   const lastRound = records.getLatestRound(sinceMs);
   const repeated = records.get('repeated', sinceMs);
   const errors = describeRouterErrors(records, nowMs);

@@ -18,7 +18,8 @@ interface SharedEvidence extends Pick<KeyEvidence, 'rounds' | 'nowMs' | 'explora
 
 /** Each view takes time in proportion to the number of pairs, so a larger catalogue allows fewer views. */
 const MAX_VIEWED_PAIRS = 10_000;
-const [MIN_VIEWS, MAX_VIEWS] = [4, 100];
+const MIN_VIEWS = 4;
+const MAX_VIEWS = 100;
 const KEYS_PER_STEP = 5;
 
 /** Yields each view in small batches, some of them empty, so that the store's thread can do other work in between. */

@@ -75,7 +75,8 @@ function readHistogram({ fields, sums, noiseVariance }: Side, measure: string) {
 
 /** The rank of a sample's median has a standard error of 0.5 / sqrt(n). */
 function readMedian(side: Side, quantity: Median): Reading | undefined {
-  const [median, histogram] = [readPercentile(side.profile, quantity), readHistogram(side, MEDIANS[quantity])];
+  const median = readPercentile(side.profile, quantity);
+  const histogram = readHistogram(side, MEDIANS[quantity]);
   if (!median || !histogram || histogram.count < MIN_SKEWED_VALUES) return undefined;
   const { value, low, high } = median;
   const { knots, shares, count } = histogram;
@@ -123,10 +124,12 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
 export function measureDifference(own: Side, others: Side, quantity: Mean | Median): Difference | undefined {
   const read = (side: Side, other: Side): Reading | undefined =>
     isMedian(quantity) ? readMedian(side, quantity) : readMean(side, other, quantity);
-  const [a, b] = [read(own, others), read(others, own)];
+  const a = read(own, others);
+  const b = read(others, own);
   if (!a || !b) return undefined;
   const value = a.value - b.value;
-  const [below, above] = [Math.hypot(a.below, b.above), Math.hypot(a.above, b.below)];
+  const below = Math.hypot(a.below, b.above);
+  const above = Math.hypot(a.above, b.below);
   const score = value === 0 ? 0 : (2 * value) / (value > 0 ? below : above);
   return { value, low: value - below, high: value + above, score, ownCount: a.count };
 }

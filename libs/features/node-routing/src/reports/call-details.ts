@@ -64,7 +64,8 @@ function readPayload(row: Row, payload: JsonObject, names: Names): CallDetails |
 
   const model = asText(payload.model_group) ?? asText(payload.model);
   const caller = readPayloadCaller(payload);
-  const [start, end] = [epochSeconds(payload.startTime), epochSeconds(payload.endTime)];
+  const start = epochSeconds(payload.startTime);
+  const end = epochSeconds(payload.endTime);
   if (model === undefined || start === undefined || end === undefined) return undefined;
   const endedAtMs = end * 1000;
   const requestId = toRequestId(asObject(payload.secagg)?.request_id) ?? toRequestId(payload.litellm_call_id);

@@ -79,7 +79,8 @@ export const messagesEndpoint: Endpoint = {
   isLogComplete: (payload) => payload.call_type === 'anthropic_messages' && payload.custom_llm_provider === 'anthropic',
 
   readRequest(messages, logged) {
-    const [turns, parameters] = [turnsSchema.safeParse(messages).data, parseParameters(parametersSchema, logged)];
+    const turns = turnsSchema.safeParse(messages).data;
+    const parameters = parseParameters(parametersSchema, logged);
     if (!turns) return 'not_text';
     if (!parameters) return 'parameters';
     const { max_tokens: limit, ...copied } = parameters;

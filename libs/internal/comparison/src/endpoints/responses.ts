@@ -68,7 +68,8 @@ export const responsesEndpoint: Endpoint = {
   },
 
   readRequest(messages, logged) {
-    const [input, parameters] = [inputSchema.safeParse(messages).data, parseParameters(parametersSchema, logged)];
+    const input = inputSchema.safeParse(messages).data;
+    const parameters = parseParameters(parametersSchema, logged);
     if (!input) return 'not_text';
     if (!parameters) return 'parameters';
     const { max_output_tokens: limit, ...copied } = parameters;

@@ -117,7 +117,8 @@ export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
 }
 
 function readTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: JsonObject): CallTimes {
-  const [from, to] = [asNumber(start), asNumber(end)];
+  const from = asNumber(start);
+  const to = asNumber(end);
   if (from === undefined || !(from > 0)) throw invalid('startTimeUnixNano', 'must be a time');
   if (to === undefined || !(to > 0)) throw invalid('endTimeUnixNano', 'must be a time');
   if (to < from) throw invalid('endTimeUnixNano', 'is before startTimeUnixNano');
@@ -125,6 +126,7 @@ function readTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: JsonObjec
 }
 
 function toSpanId(traceId: unknown, spanId: unknown): SpanId | undefined {
-  const [trace, span] = [hexId(traceId), hexId(spanId)];
+  const trace = hexId(traceId);
+  const span = hexId(spanId);
   return trace !== undefined && span !== undefined ? [trace, span] : undefined;
 }

@@ -43,7 +43,8 @@ function readSubject({ epoch_certificate, input }: Evidence, signed: Signed, ann
     sameBytes(header.config_hash, round.configHash) && sameBytes(round.config.epoch_hash, round.epoch.hash);
   demand(isBound, 'the header, the announcement and the epoch belong to different rounds');
   demand(round.config.privacy.unit === 'request' && round.config.layout.keys.length > 0, 'the round has no requests');
-  const [proofs, { proof }] = [round.proofs(), header];
+  const proofs = round.proofs();
+  const { proof } = header;
   demand(proofs !== undefined && proof !== undefined, 'the contribution has no proof');
   demand(header.box_digests.length === round.epoch.size, 'the header does not have one box for each member');
   checkProofDigests(round.config, header);
@@ -65,7 +66,8 @@ function readCommitments({ header, input: { commitments } }: Subject): Bytes {
 /** Verifies that the proof fails. If a seed is given, verifies instead that the proof relies on a false share. */
 function checkInvalid(subject: Subject): void {
   const { round, proofs, header, input } = subject;
-  const [context, proven] = [proofContext(round, header), readCiphertext(subject)];
+  const context = proofContext(round, header);
+  const proven = readCiphertext(subject);
   const verifies = proofs.verify(context, proven);
   if (!input.opening) return demand(!verifies, 'the proof is valid');
   demand(verifies, 'a seed is given although the proof already fails');

@@ -184,8 +184,10 @@ export function trimmingCost(n: number, trim: number, spoiled: number): { varian
   const sound = n - spoiled;
   const a = trim / sound;
   const b = 1 - (trim - spoiled) / sound;
-  const [x, y] = [normalQuantile(a), normalQuantile(b)];
-  const [fx, fy] = [normalDensity(x), normalDensity(y)];
+  const x = normalQuantile(a);
+  const y = normalQuantile(b);
+  const fx = normalDensity(x);
+  const fy = normalDensity(y);
   const mean = multiplyOrZero(x, a) + fx - fy + multiplyOrZero(y, 1 - b);
   const square =
     multiplyOrZero(x * x, a) + (b - a) + multiplyOrZero(x, fx) - multiplyOrZero(y, fy) + multiplyOrZero(y * y, 1 - b);

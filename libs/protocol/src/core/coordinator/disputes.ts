@@ -83,7 +83,8 @@ function findFalseShares(
   const known = falseSharesByDispute.get(dispute);
   if (known) return known;
   const { header } = headers[dispute.index];
-  const [proofs, { proof }] = [round.proofs(), header];
+  const proofs = round.proofs();
+  const { proof } = header;
   const seeds = readSeeds(round, member, header.router, dispute.seeds.slice(), commitments);
   const openings =
     proofs && proof && seeds
@@ -105,7 +106,8 @@ export function evidenceOfDisputes(state: RoundState, stored: StoredContribution
   const reports = [...state.reports.values()];
   if (reports.every(({ report }) => !report.disputes)) return [];
   const tree = merkleTree(headers.map(({ hash }) => hash));
-  const [routers, members] = [new Map<PartyId, Bytes>(), new Map<number, Bytes>()];
+  const routers = new Map<PartyId, Bytes>();
+  const members = new Map<number, Bytes>();
   const accuseMember = (
     { signed, report }: { signed: Signed; report: Report },
     index: number,

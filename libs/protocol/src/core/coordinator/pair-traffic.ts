@@ -48,7 +48,8 @@ export function summariseTraffic(
   const { layout, privacy, round_time_ms: endMs, start_ms: startMs = before?.endMs ?? endMs } = config;
   const { keys, fields, pair_minimum: minimum, max_requests_per_pair: limit = Infinity } = layout;
   if (!minimum) return undefined;
-  const [samples, presence] = [fields.findIndex(({ name }) => name === 'samples'), findPresence(fields)];
+  const samples = fields.findIndex(({ name }) => name === 'samples');
+  const presence = findPresence(fields);
   const { scale } = fields[presence];
   const variance = { numerator: privacy.noise_variance_numerator, denominator: privacy.noise_variance_denominator };
   const threshold = Math.ceil(getPresenceThreshold(minimum, scale, variance, size) / scale);

@@ -27,7 +27,8 @@ export function updateFleet(view: FleetView, documents: FleetDocuments, nowMs?: 
   const next = verifyNext(view, documents);
   if (next.fleet !== view.fleet) throw new SecaggError('policy', 'the documents belong to a different fleet');
   const compare = (name: 'policy' | 'roster') => {
-    const [known, offered] = [view[name].version, next[name].version];
+    const known = view[name].version;
+    const offered = next[name].version;
     const allow = (holds: boolean, problem: string): void => ensure('fleet.newest', holds, 'policy', problem);
     allow(offered >= known, `the ${name} (version ${offered}) is older than the latest known (version ${known})`);
     const same = sameBytes(documents[name].body, view.documents[name].body);

@@ -169,7 +169,8 @@ function recordStatement(
 ): void {
   const before = state.rounds.get(key) ?? { epoch };
   const after = { ...before, ...what };
-  const [from, to] = [memberRoundPhase(before), memberRoundPhase(after)];
+  const from = memberRoundPhase(before);
+  const to = memberRoundPhase(after);
   if (from !== to) checkTransition(key, memberRoundTransitions, from, to);
   state.rounds.set(key, after);
 }

@@ -52,7 +52,8 @@ export function readOpenPairs({ config, dimension }: VerifiedRound, size: number
 /** Returns a packed vector in which every word that the opening does not reveal is zero. It may be the same array. */
 export function eraseClosed({ fields }: RoundLayout, { open }: Opening, packed: Bytes, bits: number): Bytes {
   if (!open) return packed;
-  const [width, offset] = [fields.length, findPresence(fields)];
+  const width = fields.length;
+  const offset = findPresence(fields);
   const words = unpack(packed, bits, open.length * width);
   for (const [k, isOpen] of open.entries())
     if (!isOpen) words.fill(0, k * width, k * width + offset).fill(0, k * width + offset + 1, (k + 1) * width);

@@ -45,7 +45,8 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     layout.input === signed?.input,
     `its input is ${layout.input ?? 'absent'}, but the policy signs ${signed?.input ?? 'none'}`,
   );
-  const [limit, signedLimit] = [layout.max_requests_per_pair, signed?.pairs?.max_requests];
+  const limit = layout.max_requests_per_pair;
+  const signedLimit = signed?.pairs?.max_requests;
   allow(
     limit === signedLimit,
     `its limit per pair is ${limit ?? 'absent'}, but the policy signs ${signedLimit ?? 'none'}`,
@@ -69,9 +70,7 @@ export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: Rou
     layout.keys.filter((key) => !isWatchKey(key)).join('\n') === listSignedKeys(signed.pairs).join('\n'),
     'its pairs differ from the models and tasks that the policy signs',
   );
-  const [total, expectedTotal] = [
-    layout.max_requests_per_router,
-    sumPairLimits(layout.keys, signed.pairs.max_requests),
-  ];
+  const total = layout.max_requests_per_router;
+  const expectedTotal = sumPairLimits(layout.keys, signed.pairs.max_requests);
   allow(total === expectedTotal, `expected ${expectedTotal} requests per router, the sum of the limits, got ${total}`);
 }

@@ -73,7 +73,8 @@ export function checkProofDigests(config: RoundConfig, { proof, box_digests, rou
  * @throws SecaggError `malformed` or `not_canonical` if the ciphertext is not a valid encoding.
  */
 export function hasValidProof(round: AnnouncedRound, header: ProofHeader, ciphertext: Bytes): boolean {
-  const [proofs, { proof }] = [round.proofs(), header];
+  const proofs = round.proofs();
+  const { proof } = header;
   return !proofs || (proof !== undefined && proofs.verify(proofContext(round, header), { ciphertext, proof }));
 }
 

@@ -66,7 +66,8 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
     return allow(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
   if (!terms) return allow(false, 'the policy requires verified inputs, but the round does not verify them');
   checkModes('policy.verified_inputs', config, 'verified', 'proofs');
-  const [requests, scored] = [layout.max_requests_per_router, terms.maxScored];
+  const requests = layout.max_requests_per_router;
+  const scored = terms.maxScored;
   if (limits) {
     allow(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
     const maxRequests = limits.max_requests_per_router;

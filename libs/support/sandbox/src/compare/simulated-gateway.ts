@@ -45,7 +45,8 @@ export interface GatewayOptions {
 
 export const recordModels = (models: readonly StudyModel[], prompts: readonly Prompt[]): RecordedModel[] =>
   models.map(({ name, price }, i) => {
-    const [correct, costUsd] = [prompts.map((prompt) => prompt.correct[i]), prompts.map((prompt) => prompt.costUsd[i])];
+    const correct = prompts.map((prompt) => prompt.correct[i]);
+    const costUsd = prompts.map((prompt) => prompt.costUsd[i]);
     return {
       name,
       price: { inputUsdPerToken: price.input_usd_per_token, outputUsdPerToken: price.output_usd_per_token },
@@ -149,7 +150,8 @@ export class SimulatedGateway {
   /** Returns false if the budget does not cover the test. */
   private runTest(test: Test): boolean {
     const { advisor, random } = this;
-    const [baseline, challenger] = [this.models.get(test.contest.baseline)!, this.models.get(test.challenger)!];
+    const baseline = this.models.get(test.contest.baseline)!;
+    const challenger = this.models.get(test.challenger)!;
     const called = [baseline, challenger].filter((model) => model !== this.serving);
     const longest = { inputTokens: baseline.mean.inputTokens, outputTokens: RESERVED_OUTPUT_TOKENS };
     const reservedUsd = 2 * this.options.judgeCallUsd + sum(called.map(({ price }) => computeCost(price, longest)));

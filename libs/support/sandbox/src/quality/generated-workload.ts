@@ -18,7 +18,8 @@ const OUTPUT_PRICE_FACTOR = 4;
 export function generateWorkload(random: Uniform, prompts = 2000): Workload {
   const generatePrompt = (_: unknown, i: number): Prompt => {
     const task = i % TASKS.length;
-    const [inputTokens, length] = [50 + Math.floor(400 * random()), 100 + Math.floor(200 * random())];
+    const inputTokens = 50 + Math.floor(400 * random());
+    const length = 100 + Math.floor(200 * random());
     // All models share the draw, so a prompt that is hard for one model is hard for the others.
     const difficulty = random();
     return {

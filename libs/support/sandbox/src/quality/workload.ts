@@ -45,7 +45,8 @@ export class Tally {
 
   /** @param answerUsd the value of a correct answer */
   summarise(answerUsd: number): PolicyResult {
-    const [correct, costUsd] = [this.correct / this.weight, this.costUsd / this.weight];
+    const correct = this.correct / this.weight;
+    const costUsd = this.costUsd / this.weight;
     return { correct: 100 * correct, usd_per_1000: 1000 * costUsd, net: 100 * (correct - costUsd / answerUsd) };
   }
 }

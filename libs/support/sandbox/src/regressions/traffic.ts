@@ -73,11 +73,14 @@ export function createComparisons(outcomes: Outcomes, watched: readonly string[]
       const [retainedA, retainedB] = [a, b].map((i) =>
         getRetained(outcomes, i, outcomes.models[i] === watched[0] ? loss : 0),
       );
-      let [wins, losses, all] = [0, 0, 0];
+      let wins = 0;
+      let losses = 0;
+      let all = 0;
       for (const [j, judge] of FLEET_JUDGES.entries())
         for (const [k, { both }] of outcomes.kinds.entries()) {
           const shared = both[a][b] * retainedA * retainedB;
-          const [onlyA, onlyB] = [both[a][a] * retainedA - shared, both[b][b] * retainedB - shared];
+          const onlyA = both[a][a] * retainedA - shared;
+          const onlyB = both[b][b] * retainedB - shared;
           const comparisons = (gateways[j][k] * DAILY_COMPARISONS) / pairs.length;
           wins += comparisons * getWinChance(judge, onlyA, onlyB);
           losses += comparisons * getWinChance(judge, onlyB, onlyA);

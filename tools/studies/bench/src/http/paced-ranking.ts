@@ -62,7 +62,8 @@ export async function rankCpuRatio(cluster: HttpCluster, note: RecordMetric): Pr
 
 /** @throws Error on an invalid response */
 async function sample(server: ServiceProcess, i: number): Promise<{ cpuMs: number; roundTripMs: number }> {
-  const [url, body] = [`${await server.url}/v1/rank`, JSON.stringify(buildHookRequest(i))];
+  const url = `${await server.url}/v1/rank`;
+  const body = JSON.stringify(buildHookRequest(i));
   const cpuBeforeMs = readCpuMs(server);
   const startMs = performance.now();
   const reply = await postJson(url, body);

@@ -53,7 +53,8 @@ async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ c
 function defineRows(workload: Workload, cpuTargets: { target: number; stretch: number }): Benchmark[] {
   const recommended = shareRun((bench) => measureRecommended(bench, workload));
   const compared = shareRun((bench) => compareWithRelease(bench, workload));
-  const [disk, relative] = [`${PREFIX}_disk_${workload.name}`, `${PREFIX}_relative_${workload.name}`];
+  const disk = `${PREFIX}_disk_${workload.name}`;
+  const relative = `${PREFIX}_relative_${workload.name}`;
   return [
     {
       name: `${disk}_written_bytes`,

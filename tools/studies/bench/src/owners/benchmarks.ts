@@ -53,7 +53,8 @@ const withoutMinimum = defineRun({ pairs: 84, rounds: 3 });
 const withMinimum = defineRun({ pairs: 84, rounds: 3, hasMinimum: true });
 
 async function compareMemberCpu(bench: Bench): Promise<number> {
-  const [before, after] = [await withoutMinimum(bench), await withMinimum(bench)];
+  const before = await withoutMinimum(bench);
+  const after = await withMinimum(bench);
   for (const [metric, value] of Object.entries(before.cost))
     bench.note(`owners_round_without_minimum_${metric}`, value as number);
   return after.cost.member_cpu_s / before.cost.member_cpu_s;

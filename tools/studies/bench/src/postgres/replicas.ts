@@ -34,7 +34,8 @@ export async function replicaRatio(server: TestPostgres, cluster: HttpCluster, n
     });
   // Warm up all replicas.
   await take(replicas);
-  const [ones, threes]: [HttpRound[], HttpRound[]] = [[], []];
+  const ones: HttpRound[] = [];
+  const threes: HttpRound[] = [];
   for (let repetition = 0; repetition < REPETITIONS; repetition++) {
     ones.push(await take([replicas[repetition % MAX_REPLICAS]]));
     threes.push(await take(replicas));

@@ -36,7 +36,8 @@ export function computeFigures(truth: Signals, judge: RoutingJudge, results: rea
   const errors = (mean: Mean): number[] =>
     results.flatMap(({ result }) =>
       Object.entries(result.signal.reward_signals).flatMap(([key, entry]) => {
-        const [reported, exact] = [entry[mean], truth[key][mean]];
+        const reported = entry[mean];
+        const exact = truth[key][mean];
         return reported === undefined || exact === undefined ? [] : [Math.abs(reported - exact)];
       }),
     );
@@ -69,7 +70,9 @@ export function computeFigures(truth: Signals, judge: RoutingJudge, results: rea
 
 function standardisedErrors(exact: RewardSignal, { unclamped, standard_errors: standardErrors }: KeyDetails): number[] {
   return (['total_samples', ...MEANS] as const).flatMap((measure) => {
-    const [value, standardError, expected] = [unclamped[measure], standardErrors[measure], exact[measure]];
+    const value = unclamped[measure];
+    const standardError = standardErrors[measure];
+    const expected = exact[measure];
     return value === undefined || standardError === undefined || expected === undefined
       ? []
       : [(value - expected) / standardError];

@@ -36,7 +36,8 @@ export const HEADER = { aggregation_round: 1, cluster_hash: '0'.repeat(64), time
 export function getQuantile(values: readonly number[], fraction: number): number {
   const sorted = Float64Array.from(values).sort();
   const position = fraction * (sorted.length - 1);
-  const [low, high] = [sorted[Math.floor(position)], sorted[Math.ceil(position)]];
+  const low = sorted[Math.floor(position)];
+  const high = sorted[Math.ceil(position)];
   return low + (position % 1) * (high - low);
 }
 

@@ -63,7 +63,8 @@ export function planRound(
 /** @param counts the number of the rows that each router contributes */
 export function sumPair({ layout, noise }: RecommendedRound, rows: Rows, counts: readonly number[]): Float64Array {
   const { sums } = sumRows(layout, rows, 0, noise);
-  const [cap, offset] = [layout.pair_minimum?.requests, findPresence(layout.fields)];
+  const cap = layout.pair_minimum?.requests;
+  const offset = findPresence(layout.fields);
   if (cap) sums[offset] = layout.fields[offset].scale * sum(counts.map((count) => Math.min(count, cap)));
   return sums;
 }
@@ -72,7 +73,8 @@ function isOpen(
   { layout: { fields, pair_minimum: minimum }, routers, shareVariance }: RecommendedRound,
   sums: Float64Array,
 ): boolean {
-  const [offset, variance] = [findPresence(fields), { numerator: Math.ceil(shareVariance), denominator: 1 }];
+  const offset = findPresence(fields);
+  const variance = { numerator: Math.ceil(shareVariance), denominator: 1 };
   return !minimum || sums[offset] > getPresenceThreshold(minimum, fields[offset].scale, variance, routers);
 }
 

@@ -61,7 +61,8 @@ function findRank(tallies: readonly (readonly [number, number])[], rank: number)
 /** @param rows in ascending order of latency */
 function computeStatistics(rows: Rows): Statistics {
   const average = (read: (row: RewardObservation) => number | undefined): number => {
-    let [total, requests] = [0, 0];
+    let total = 0;
+    let requests = 0;
     for (const [row, count] of rows) {
       const value = read(row);
       if (value === undefined) continue;
@@ -196,7 +197,8 @@ function summariseAttacks({ failures, slowness, erasure }: Record<string, readon
 /** Errors are against the counted requests. An attacker replaces one router, and the others' requests are the truth. */
 export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options: StudyOptions): StudyResult {
   const { routers, owners, traffic, repetitions: fleets, seed } = options;
-  const [random, noise] = [uniform(hashSeed(`${seed}/fleets`)), unsafeSeededRandom(seed)];
+  const random = uniform(hashSeed(`${seed}/fleets`));
+  const noise = unsafeSeededRandom(seed);
   const planned = planRound(MODELS, owners, routers, noise);
   const { layout, shareVariance } = planned;
   const { vectors, allowanceRequests } = buildAttacks(layout, shareVariance);
@@ -210,7 +212,8 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     const shuffled = shuffle([...profiles], random);
     for (const [k, key] of layout.keys.entries()) {
       const round = { ...planned, layout: { ...layout, keys: [key] } };
-      const [profile, requests] = [shuffled[k % shuffled.length], counts.map((byPair) => byPair[k])];
+      const profile = shuffled[k % shuffled.length];
+      const requests = counts.map((byPair) => byPair[k]);
       const [all, others] = [requests, requests.slice(1)].map((members) => {
         const rows = drawRequests(key, profile, sum(members), random);
         return { truth: computeStatistics(rows), sums: sumPair(round, rows, members) };

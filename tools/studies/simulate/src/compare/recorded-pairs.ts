@@ -38,7 +38,8 @@ type Run = Record<'recommended' | 'judge_rejected' | 'tests_usd', number>;
 function runFile(verdicts: readonly string[], { goal, judgeCallUsd }: Options, random: Uniform): Run {
   const rules = { ...DEFAULT_RULES, goal, judge: 'judge', candidates: [CHALLENGER.name] };
   const prices = new Map([BASELINE, CHALLENGER].map(({ name, price }) => [name, price]));
-  const [baselineUsd, challengerUsd] = [BASELINE.mean.usd, CHALLENGER.mean.usd];
+  const baselineUsd = BASELINE.mean.usd;
+  const challengerUsd = CHALLENGER.mean.usd;
   const contest = createContest(BASELINE.name);
   Object.assign(contest.traffic, { requests: 1, usd: baselineUsd, inputTokens: TOKENS, outputTokens: TOKENS });
   const isRejected = (): boolean => isJudgeRejected(checkJudge(contest, rules));

@@ -40,7 +40,8 @@ export function createAdvisedPriors(pairs: Readonly<Record<string, { own?: PairD
 }
 
 function encodeSums({ requests, success = 1, quality, usdPerToken }: PairData): number[] {
-  const [scores, priced] = [quality === undefined ? 0 : requests, usdPerToken === undefined ? 0 : requests];
+  const scores = quality === undefined ? 0 : requests;
+  const priced = usdPerToken === undefined ? 0 : requests;
   const countsAndMeans: Record<string, readonly [number, number]> = {
     samples: [requests, 1],
     successes: [requests, success],

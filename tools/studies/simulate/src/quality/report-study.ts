@@ -40,12 +40,15 @@ export function runNode(
   const request = { ...createRequest(models, defaultModel), can_score: true };
   const { candidates } = request;
   const pipeline = new RoutingPipeline({ hash: (text) => text, scoredShare, maxCostRatio, preview });
-  const [ledger, knowledge] = [new UsageLedger(), new Knowledge()];
+  const ledger = new UsageLedger();
+  const knowledge = new Knowledge();
   const published = computePublishedPriors([], PRIOR_OPTIONS);
   const baseline = candidates.indexOf(defaultModel);
-  let [nowMs, gain] = [START_MS, 0];
+  let nowMs = START_MS;
+  let gain = 0;
   for (let period = 0; period < rounds; period++) {
-    const [priors, batch] = [knowledge.computePriors(nowMs), new BatchBuilder(models)];
+    const priors = knowledge.computePriors(nowMs);
+    const batch = new BatchBuilder(models);
     for (let i = 0; i < requests; i++) {
       nowMs += PERIOD_MS / requests;
       const prompt = traffic[Math.floor(random() * traffic.length)];
@@ -68,7 +71,8 @@ export function runNode(
 /** Uses a cryptographic generator, as the node does. */
 function createUniform(seed: string): Uniform {
   const randomBytes = unsafeSeededRandom(seed);
-  let [words, next]: [Uint32Array, number] = [new Uint32Array(0), 0];
+  let words: Uint32Array = new Uint32Array(0);
+  let next = 0;
   return () => {
     if (next === words.length) [words, next] = [new Uint32Array(randomBytes(16_384).buffer), 0];
     return words[next++] / 2 ** 32;

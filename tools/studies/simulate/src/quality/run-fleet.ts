@@ -150,7 +150,8 @@ class Fleet {
   }
 
   private listPeriods(): Period[] {
-    const [request, { published }] = [this.createRequest(), this];
+    const request = this.createRequest();
+    const { published } = this;
     return this.knowledge.map((knowledge) => ({ request, priors: knowledge.computePriors(this.nowMs), published }));
   }
 

@@ -35,7 +35,8 @@ export class TrafficMeter {
   }
 
   summarise(answerUsd: number): TrafficResult {
-    const [chosen, baseline] = [this.chosen.summarise(answerUsd), this.baseline.summarise(answerUsd)];
+    const chosen = this.chosen.summarise(answerUsd);
+    const baseline = this.baseline.summarise(answerUsd);
     return {
       correct_gain: chosen.correct - baseline.correct,
       net_gain: chosen.net - baseline.net,

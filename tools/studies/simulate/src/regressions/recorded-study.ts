@@ -52,7 +52,8 @@ function replay(
   const summaries: RoundSummary[] = [];
   let state = trackRegressions([]);
   return traffic.map((rows, round) => {
-    const [timeMs, source] = [round * DEFAULT_ROUND_PLAN.intervalMs, sumRows(layout, rows, variance, noise)];
+    const timeMs = round * DEFAULT_ROUND_PLAN.intervalMs;
+    const source = sumRows(layout, rows, variance, noise);
     summaries.push(summariseRound({ round, timeMs, participants: routers, layout, source }));
     state = trackRegressions(summaries.slice(-RETAINED_ROUNDS), state);
     return state.episodes.filter((episode) => !episode.end && episode.measure === measure);

@@ -84,7 +84,9 @@ function pairedRow(row: FileRow): Row {
     if (value >= min && value <= max) return value;
     throw new Error(`${column} must be a number from ${min} to ${max}, got ${text(column) || 'an empty cell'}`);
   };
-  const [prompt, model, task] = [text('prompt'), text('model'), text('task').replaceAll(':', '-')];
+  const prompt = text('prompt');
+  const model = text('model');
+  const task = text('task').replaceAll(':', '-');
   if (prompt === '') throw new Error('prompt must not be empty');
   try {
     signalKey(model, task);

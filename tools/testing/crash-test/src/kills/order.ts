@@ -75,7 +75,9 @@ export function randomOrders(draw: UnsafeDraw, isDone: () => boolean): Orders {
 function drawOrder(fixture: Fixture, draw: UnsafeDraw): KillOrder {
   const point = draw.pick(getRandomPoints(fixture.fleet.kind));
   const name = draw.pick(candidates(fixture, point));
-  const [instant, gently, blackout] = [draw.chance(INSTANTS), draw.chance(STOPS), draw.chance(BLACKOUTS)];
+  const instant = draw.chance(INSTANTS);
+  const gently = draw.chance(STOPS);
+  const blackout = draw.chance(BLACKOUTS);
   const afterMs = draw.below(LONGEST_INSTANT_MS);
   const occurrence = draw.chance(0.6) ? 1 : 1 + draw.below(MAX_OCCURRENCE);
   const others = blackout ? ['coordinator', ...fixture.fleet.routers].filter((other) => other !== name) : [];

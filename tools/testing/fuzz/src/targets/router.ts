@@ -17,7 +17,8 @@ export function routerTargets(fixture: Fixture): Target[] {
   const { fleet, rounds } = fixture;
   const { decoded, signed } = createInputs(fixture);
   // The last router has not contributed to any round, whereas the third has contributed to every well-attended round.
-  const [fresh, busy] = [fleet.routers[fleet.routers.length - 1], fleet.routers[2]];
+  const fresh = fleet.routers[fleet.routers.length - 1];
+  const busy = fleet.routers[2];
   const ofFresh = createTargetFactory(8, () => fresh.state);
   const ofBusy = createTargetFactory(4, () => busy.state);
   const settle = (transcript: Transcript) => settlePublished(busy.state, rounds.published, transcript, now);

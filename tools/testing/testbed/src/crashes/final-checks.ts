@@ -163,7 +163,8 @@ interface Cost {
 function isSpent(spent: number, costs: readonly Cost[]): boolean {
   const fromMs = Date.now() - WINDOW_MS;
   const since = (ms: number) => costs.reduce((sum, { atMs, rho }) => sum + (atMs >= ms ? rho : 0), 0);
-  const [most, least] = [since(fromMs - 2 * DAY_MS - DECIDED_WITHIN_MS), since(fromMs + DAY_MS)];
+  const most = since(fromMs - 2 * DAY_MS - DECIDED_WITHIN_MS);
+  const least = since(fromMs + DAY_MS);
   const rounding = ROUNDING * Math.max(1, most);
   return spent >= least - rounding && spent <= most + rounding;
 }

@@ -49,7 +49,8 @@ export function planMinimum(
 
 /** Adapts the requests with which a router counts in full to the noise that the cluster's other terms imply. */
 export function derivePairMinimum(cluster: ClusterPolicy, expected: ExpectedRounds): ClusterPolicy {
-  const [{ layout }, planned] = [cluster, planMinimum(cluster, expected)];
+  const { layout } = cluster;
+  const planned = planMinimum(cluster, expected);
   if (!layout?.pairs || !planned) return cluster;
   return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: planned.minimum } } };
 }

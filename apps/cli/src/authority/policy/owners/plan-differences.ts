@@ -18,7 +18,8 @@ function listPlannedNames({ keys, models, tasks }: Plan): CatalogueNames {
 function compareNames(kind: string, served: readonly string[], planned: readonly string[]): string[] {
   const subtract = (names: readonly string[], others: readonly string[]): string =>
     [...new Set(names)].filter((name) => !others.includes(name)).join(', ');
-  const [added, missing] = [subtract(served, planned), subtract(planned, served)];
+  const added = subtract(served, planned);
+  const missing = subtract(planned, served);
   return [...(added ? [`adds the ${kind} ${added}`] : []), ...(missing ? [`lacks the ${kind} ${missing}`] : [])];
 }
 

@@ -49,7 +49,8 @@ export function reviewPairTerms(
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster);
   if (!hasPairs(after)) return undefined;
   const changes = listChanges(before, after);
-  const [earlierReaders, readers] = [directory.policy().readers ?? 'anyone', terms.readers ?? 'anyone'];
+  const earlierReaders = directory.policy().readers ?? 'anyone';
+  const readers = terms.readers ?? 'anyone';
   if (readers !== earlierReaders) changes.push(`readers: ${readers} (was: ${earlierReaders})`);
   if (isDeepStrictEqual([before.layout, before.members], [after.layout, after.members])) return { changes };
   const capacity = checkCapacity(directory, terms, after, servedKeys);
