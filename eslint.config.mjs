@@ -45,7 +45,7 @@ const boundaries = [
     sourceTag: 'lib:node-routing',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
   },
-  { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: ['lib:gateway-formats'] },
+  { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: ['lib:schema', 'lib:gateway-formats'] },
   {
     sourceTag: 'lib:gateway-client',
     onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:gateway-formats', 'lib:host'],

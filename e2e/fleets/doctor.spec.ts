@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Overview } from '@secagg/client';
 import { bundled } from '@secagg/testbed/bundles';
-import { DAY_MS } from '@secagg/sandbox/fleet';
+import { DAY_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';

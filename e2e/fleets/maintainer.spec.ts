@@ -24,7 +24,7 @@ import {
   type InvitationToken,
   type PartyId,
 } from '@secagg/schema';
-import { DAY_MS } from '../../apps/cli/src/authority/signing/documents';
+import { DAY_MS } from '@secagg/schema/internal';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { readSecret } from '../../apps/cli/src/files';
 import { MaintainedFleet } from '../support/maintained-fleet';

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type PublishedResult } from '@secagg/protocol';
-import { DAY_MS } from '@secagg/sandbox/fleet';
+import { DAY_MS } from '@secagg/schema/internal';
 import { pollUntil } from '@secagg/test-support/wait';
 import { UnattendedFleet } from '../support/unattended-fleet';
 

@@ -26,19 +26,18 @@ import {
 } from '@secagg/schema';
 import {
   buildWatchKeys,
+  DAY_MS,
+  findConflict,
+  getModes,
   isWatchKey,
   LAYOUT_FIELD_NAMES,
   MAX_EXAMPLES,
-  findConflict,
-  getModes,
 } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const DEFAULT_REQUESTS_PER_ROUTER = 10_000;
 /** A limit that follows the roster starts here, which leaves capacity for routers that are admitted during a round. */
 const BASE_PARTICIPANTS = 1000;
-
-export const DAY_MS = 86_400_000;
 
 export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
   /** A display name, visible only in the log and to logged-in operators. */

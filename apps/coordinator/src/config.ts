@@ -2,8 +2,9 @@
 import { count, hostNames, listenHost, path, processFields, settingName } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { partyId } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { cluster, type ClusterPlan, DAY_MS } from './cluster-config';
+import { cluster, type ClusterPlan } from './cluster-config';
 import { MIN_RECORD_RETENTION_MS } from './retention-limits';
 
 const YEAR_MS = 366 * DAY_MS;

@@ -1,7 +1,8 @@
 /** Fixed limits on what the coordinator retains. The soak test injects smaller values (docs/design/architecture.md). */
+import { DAY_MS } from '@secagg/schema/internal';
 
 /** The lowest permitted value of the `recordRetentionMs` setting. */
-export const MIN_RECORD_RETENTION_MS = 86_400_000;
+export const MIN_RECORD_RETENTION_MS = DAY_MS;
 
 /** How long the wall clock must be consistent before it is trusted for deletions, in milliseconds. */
 export const TRUST_MS = 600_000;
@@ -10,7 +11,7 @@ export const TRUST_MS = 600_000;
  * The largest clock tolerance that a policy can set. Nonces are retained this long, so that a later policy cannot make
  * a replay valid.
  */
-export const MAX_TOLERANCE_MS = 86_400_000;
+export const MAX_TOLERANCE_MS = DAY_MS;
 
 /**
  * Releases and other small obsolete journal entries are retained until this many newer entries exist. A replica that

@@ -4,9 +4,8 @@ import { serviceUrl } from '@secagg/client';
 import { count, hostNames, listenHost, path, processFields } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { clusterHash, fleetId, partyId } from '@secagg/schema';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
-
-const DAY_MS = 86_400_000;
 
 const cohort = z.strictObject({
   fleet: fleetId,
@@ -44,7 +43,7 @@ export const configSchema = z
       .refine((list) => new Set(list.map(({ fleet }) => fleet)).size === list.length, 'a fleet is listed twice')
       .describe('Fleets whose rounds are added up, as [{ fleet, cluster, coordinatorUrl, authorityKey, tokenFile? }].'),
     totalEveryMs: count(100, 30 * DAY_MS)
-      .default(3_600_000)
+      .default(HOUR_MS)
       .describe('Interval between totals, aligned to the Unix epoch. The default produces a total on every hour.'),
     totalRetentionMs: count(60_000, 3660 * DAY_MS)
       .default(30 * DAY_MS)

@@ -6,13 +6,19 @@ import { limitsSchema } from '@secagg/http';
 import { SCORED_SHARE } from '@secagg/priors/internal';
 import { clusterHash, partyId } from '@secagg/schema';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
-import { CONTINUOUS_MEASURE_NAMES, signalClusterHash, signalDeclarationFields } from '@secagg/schema/internal';
+import {
+  CONTINUOUS_MEASURE_NAMES,
+  DAY_MS,
+  HOUR_MS,
+  signalClusterHash,
+  signalDeclarationFields,
+} from '@secagg/schema/internal';
 import { z } from 'zod';
 import { checkFeatureSettings, featureSettings } from './features/settings';
 
 export const named = (field: keyof Config): string => settingName(field);
 
-const milliseconds = (least: number) => count(least, 86_400_000);
+const milliseconds = (least: number) => count(least, DAY_MS);
 
 /** The settings that every member of a fleet needs, and that a standalone node must not have. */
 const FLEET_SETTINGS = ['cluster', 'coordinatorUrl', 'authorityKeyFile'] as const;
@@ -248,7 +254,7 @@ const settings = z.strictObject({
     .describe('Has no effect. To recompute round transcripts, run `secagg audit` on a schedule.')
     .optional(),
   lateRoundMs: milliseconds(1_000)
-    .default(3_600_000)
+    .default(HOUR_MS)
     .describe("How long after a round's deadline a committee member still checks the round."),
   eventsPerSnapshot: count(1, 1_000_000)
     .default(512)

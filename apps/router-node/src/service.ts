@@ -19,6 +19,7 @@ import {
 import { httpServers, Logins } from '@secagg/http';
 import { authorityKeysOf, certificateProblem } from '@secagg/protocol';
 import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { Committee } from './committee/committee';
 import { type Member } from './committee/member';
 import { type Config, configSchema, named, type RouterNodeSettings } from './config';
@@ -58,7 +59,7 @@ import { budgetExhausted } from './warnings/round-conditions';
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
 /** A plan changes only when the coordinator restarts with a new one, so it is polled rarely. */
-const PLAN_EVERY_MS = 3_600_000;
+const PLAN_EVERY_MS = HOUR_MS;
 /** A node that may accept vectors validates them against the plan, so it must notice a change sooner. */
 const VECTOR_PLAN_EVERY_MS = 30_000;
 

@@ -1,13 +1,12 @@
 /** Checks which rows enter a round if the core draws requests for shared comparisons. */
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DAY_MS } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { Database } from '@secagg/journal/sqlite';
 import { uniform } from '@secagg/test-support/random';
 import { defaultFields, splitSignalKey } from '@secagg/schema';
-import { buildWatchKeys, createSignedLayout } from '@secagg/schema/internal';
+import { buildWatchKeys, createSignedLayout, DAY_MS } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CallMarks } from '../src/worker/observations/call-marks';
 import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observations/observation-migrations';

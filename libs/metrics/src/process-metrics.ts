@@ -1,13 +1,14 @@
 /** Registers prom-client's process metrics, and fills its event-loop gauges from a monitor that lets the process sleep. */
 import { subscribe } from 'node:diagnostics_channel';
 import { type Histogram } from 'node:perf_hooks';
+import { DAY_MS } from '@secagg/schema/internal';
 import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
 import { EventLoopMonitor } from './event-loop';
 
 /** These prom-client gauges have the suffix reserved for counters. Other gauges report the same values by type. */
 const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];
 /** prom-client cannot disable its own monitor, so that monitor samples once a day. */
-const UNUSED_PRECISION_MS = 86_400_000;
+const UNUSED_PRECISION_MS = DAY_MS;
 /** An idle service still receives these requests. */
 const PROBE = /^\/(healthz|readyz|metrics)\b/;
 

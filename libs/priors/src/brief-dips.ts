@@ -7,6 +7,7 @@
  * outage.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';
 import { getNoiseVariance } from './score-evidence';
 
@@ -17,7 +18,7 @@ const MIN_DEPTH = 0.01;
 const ADJACENT_STANDARD_ERRORS = 2;
 /** One outage can straddle two rounds, or more if the rounds are short. */
 const MAX_ROUNDS = 2;
-const MAX_DURATION_MS = 3_600_000;
+const MAX_DURATION_MS = HOUR_MS;
 /** If a larger share of the rounds dips, the model is unreliable and all rounds count. */
 const MAX_SHARE = 0.2;
 

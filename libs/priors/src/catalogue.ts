@@ -3,11 +3,11 @@
  * when the evidence changes.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { isClosed } from '@secagg/schema/internal';
+import { clamp, isClosed } from '@secagg/schema/internal';
 import { type Dips, findBriefDips } from './brief-dips';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
 import { type FleetAgreement, weighFleet } from './fleet-weight';
-import { clamp, groupBy } from './helpers';
+import { groupBy } from './helpers';
 import {
   readCellFromResult,
   isExact,
@@ -182,14 +182,14 @@ export function predictFromOtherPairs(given: readonly KeySums[], prior: Beta): F
   const solveWith = (guess: (key: number) => number) => solve(grid, computeEvidence(keys, requests, centre, guess));
   // The variances depend on the success probabilities, so solve once with a guess and again with the estimates.
   const first = solveWith(() => FIRST_GUESS);
-  const { mean, variance, correlation } = solveWith((key) => clamp(0.1, 0.9, first.mean[key] + centre));
+  const { mean, variance, correlation } = solveWith((key) => clamp(first.mean[key] + centre, 0.1, 0.9));
   const found: FromOthers[] = [];
   byTask.forEach((of, task) =>
     of.forEach((key) => {
-      const chance = clamp(0.02, 0.98, mean[key] + centre);
-      const mass = clamp(minMass, MAX_MASS, (chance * (1 - chance)) / variance[key] - 1);
+      const chance = clamp(mean[key] + centre, 0.02, 0.98);
+      const mass = clamp((chance * (1 - chance)) / variance[key] - 1, minMass, MAX_MASS);
       const success = { alpha: chance * mass, beta: (1 - chance) * mass };
-      found[order[key]] = { success, correlation: clamp(0, 0.98, correlation[task]) };
+      found[order[key]] = { success, correlation: clamp(correlation[task], 0, 0.98) };
     }),
   );
   return found;

@@ -5,7 +5,14 @@
  * noise, the delta method fails for small counts, and Markov chain Monte Carlo is slow and non-deterministic.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { type HistogramMeasureName, findHistogram, findMeasureBound, KNOTS } from '@secagg/schema/internal';
+import {
+  clamp,
+  findHistogram,
+  findMeasureBound,
+  type HistogramMeasureName,
+  HOUR_MS,
+  KNOTS,
+} from '@secagg/schema/internal';
 import { type Catalogue } from './catalogue';
 import {
   type CellEvidence,
@@ -94,7 +101,7 @@ export function priorOf(key: string, evidence: KeyEvidence, options: PriorOption
 function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions, isSuccessLatency: boolean): Prior {
   const { nowMs, isListed, catalogue, exploration = EXPLORATION } = evidence;
   const others = catalogue?.others.get(key);
-  const limitMs = nowMs - options.age_limit_hours * 3_600_000;
+  const limitMs = nowMs - options.age_limit_hours * HOUR_MS;
   const { all, used, isFresh } = selectCells(key, evidence, options);
   const buckets = evidence.own ?? [];
   const freshOwn = buckets.filter(({ timeMs }) => timeMs >= limitMs);
@@ -177,7 +184,7 @@ const getMass = ({ alpha, beta }: Beta, { prior_alpha, prior_beta }: PriorOption
 
 /** Returns a pair's cells from all rounds, and the ones to use. Old rounds are used only if no recent round is useful. */
 export function selectCells(key: string, evidence: KeyEvidence, options: PriorOptions) {
-  const limitMs = evidence.nowMs - options.age_limit_hours * 3_600_000;
+  const limitMs = evidence.nowMs - options.age_limit_hours * HOUR_MS;
   const all = collectCells(key, evidence, options);
   const fresh = all.filter(({ round }) => round.timeMs >= limitMs);
   const isFresh = hasUsefulEvidence(fresh, options);
@@ -379,6 +386,6 @@ export function capMass({ alpha, beta }: Beta, maxMass: number): Beta {
   const mass = alpha + beta;
   if (!(mass > 0 && mass < Infinity)) return { alpha: 1, beta: 1 };
   const scale = Math.min(1, maxMass / mass);
-  const clamp = (value: number): number => Math.min(Math.max(value * scale, MIN_PARAMETER), maxMass - MIN_PARAMETER);
-  return { alpha: clamp(alpha), beta: clamp(beta) };
+  const rescale = (value: number): number => clamp(value * scale, MIN_PARAMETER, maxMass - MIN_PARAMETER);
+  return { alpha: rescale(alpha), beta: rescale(beta) };
 }

@@ -3,7 +3,7 @@
  * "The weight of the fleet"). The fleet's evidence is capped, shifted to the level of the router's judge, and then
  * weighted by how well it predicts the router's own scores.
  */
-import { clamp } from './helpers';
+import { clamp } from '@secagg/schema/internal';
 import {
   ASSUMED_QUALITY,
   compareTasks,
@@ -63,7 +63,7 @@ export function weighFleet(
     own.map(({ model, task, scores }, i) => {
       const { mean, precision } = estimateAlone(fleet[i].scores);
       const capped = isFleetScored ? precision / (1 + precision * MIN_FLEET_SD ** 2) : 0;
-      return { model, task, own: estimateAlone(scores), fleet: { mean: clamp(0, 1, mean), precision: capped } };
+      return { model, task, own: estimateAlone(scores), fleet: { mean: clamp(mean, 0, 1), precision: capped } };
     }),
   );
   let ownScores = 0;
@@ -109,7 +109,7 @@ function removeJudgeOffset(pairs: readonly ComparedPair[]): ComparedPair[] {
   }
   return pairs.map((pair) => ({
     ...pair,
-    fleet: { mean: clamp(0, 1, pair.fleet.mean + sum / precision), precision: pair.fleet.precision },
+    fleet: { mean: clamp(pair.fleet.mean + sum / precision, 0, 1), precision: pair.fleet.precision },
   }));
 }
 

@@ -1,7 +1,5 @@
 /** Operations on numbers and lists that the priors and routing share. */
 
-export const clamp = (low: number, high: number, value: number): number => Math.min(high, Math.max(low, value));
-
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Groups items by name, in order of first appearance. */

@@ -25,7 +25,7 @@ export { applyPrice, applyRates, isFreePrice, type TokenUsage } from './trial/pr
 export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPriors } from './trial/published-priors';
 export { estimateQualities, type QualityBelief } from './trial/quality-beliefs';
 export { recomputePriors } from './pack';
-export { clamp, groupBy, sum } from './helpers';
+export { groupBy, sum } from './helpers';
 export { getNoiseVariance, QUALITY_HALF_LIFE_FACTOR } from './score-evidence';
 export { readSuccessLatency, usesSuccessLatency } from './latency-definition';
 export { contradicts, MIN_OWN_EVIDENCE, preferOwnEstimates } from './own-estimates';

@@ -5,7 +5,7 @@
  * multiplied by the probability that the count is not negative.
  */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout, type Withheld } from '@secagg/schema';
-import { getDenominator, isClosed, isPlaceholder } from '@secagg/schema/internal';
+import { getDenominator, HOUR_MS, isClosed, isPlaceholder } from '@secagg/schema/internal';
 import {
   type CellEvidence,
   type Measure,
@@ -305,7 +305,7 @@ const scaleRatio = (of: NoisyRatio, by: number, variances: number): NoisyRatio =
  * Returns the weight of an observation after exponential decay. A negative age, caused by clock skew, has full weight.
  */
 export const weightAt = (ageMs: number, { half_life_hours }: Pick<PriorOptions, 'half_life_hours'>): number =>
-  2 ** -(Math.max(0, ageMs) / (half_life_hours * 3_600_000));
+  2 ** -(Math.max(0, ageMs) / (half_life_hours * HOUR_MS));
 
 /** Accumulates one pair's sums across rounds, weighted by each round's weight and age. */
 export class Pool {

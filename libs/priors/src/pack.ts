@@ -3,7 +3,7 @@
  */
 import { joinKey, DEFAULT_TASKS, printableText, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
-import { isWatchKey } from '@secagg/schema/internal';
+import { HOUR_MS, isWatchKey } from '@secagg/schema/internal';
 import { catalogueOf } from './catalogue';
 import { capMass, priorOf, summariseBeta } from './combine';
 import { type RoundEvidence, type SummedRound } from './evidence';
@@ -193,7 +193,7 @@ function computePriors(
 
 /** Returns the time at which evidence from `newestMs` reaches the age limit. */
 export const expiryOf = (newestMs: number, { age_limit_hours }: Pick<PriorOptions, 'age_limit_hours'>): string =>
-  new Date(newestMs + age_limit_hours * 3_600_000).toISOString();
+  new Date(newestMs + age_limit_hours * HOUR_MS).toISOString();
 
 /**
  * Returns the path of the first difference between two lists of priors, or undefined if they match. Numbers are

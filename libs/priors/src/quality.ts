@@ -3,8 +3,8 @@
  * The model is the same as for success: a sum of effects for the model, the task and the pair.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
 import { type NoisyRatio } from './evidence';
-import { clamp } from './helpers';
 import { type Beta } from './prior';
 import { buildGrid, solve, type Spreads } from './random-effects';
 import { getNoiseVariance, type ScoreEvidence } from './score-evidence';
@@ -61,7 +61,7 @@ export function poolQuality(
   );
   const pooled = new Array<QualityEvidence>(pairs.length);
   order.forEach((i, at) => {
-    const centre = clamp(0.05, 0.95, mean[at] + ASSUMED_QUALITY);
+    const centre = clamp(mean[at] + ASSUMED_QUALITY, 0.05, 0.95);
     const mass = Math.max(2, (centre * (1 - centre)) / variance[at] - 1);
     const { exact, noisy, cohorts } = pairs[i].scores;
     // A count within its noise has an almost flat likelihood. Dropping it saves most of the time in a large catalogue.
@@ -107,13 +107,13 @@ function convertToExact(noisy: NoisyRatio | undefined): ScoreEvidence['exact'] {
   const mean = noisy.sum / noisy.count;
   const variance = guessVariance(noisy.sum, noisy.count);
   const signal = noisy.count ** 2 - MIN_PAIR_ERRORS ** 2 * noisy.countVariance;
-  const count = (variance * signal) / (noisy.count * variance + getNoiseVariance(noisy, clamp(0, 1, mean)));
+  const count = (variance * signal) / (noisy.count * variance + getNoiseVariance(noisy, clamp(mean, 0, 1)));
   // Malicious routers can make a mean arbitrarily large. Honest noise rarely moves it this far outside [0, 1].
-  return { count, sum: clamp(-0.25, 1.25, mean) * count };
+  return { count, sum: clamp(mean, -0.25, 1.25) * count };
 }
 
 /** Returns the variance of one score. A few equal scores must not make it zero. */
 export function guessVariance(sum: number, count: number): number {
-  const mean = clamp(0.1, 0.9, (sum + 10 * ASSUMED_QUALITY) / (count + 10));
+  const mean = clamp((sum + 10 * ASSUMED_QUALITY) / (count + 10), 0.1, 0.9);
   return mean * (1 - mean);
 }

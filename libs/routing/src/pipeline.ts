@@ -1,6 +1,7 @@
 /** The routing pipeline: take a snapshot of the state, apply the rules to it, and commit the decision. */
 import { type PublishedPriors } from '@secagg/priors';
 import { drawTrial, SCORED_SHARE } from '@secagg/priors/internal';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { AffinityTable, type AnsweredTurn, type KeyedHash } from './conversation/affinity';
 import { SpendingCeiling } from './cost/ceiling';
 import { matchCandidateNames } from './decide/candidate-names';
@@ -86,7 +87,7 @@ export class RoutingPipeline {
     this.scoredShare = options.scoredShare ?? SCORED_SHARE;
     this.ceiling = maxCostRatio === undefined ? undefined : new SpendingCeiling(maxCostRatio);
     this.state = {
-      affinity: new AffinityTable(hash, affinityTtlHours * 3_600_000, affinityEntries),
+      affinity: new AffinityTable(hash, affinityTtlHours * HOUR_MS, affinityEntries),
       health: new HealthTracker(hash, options.onOutageFailures ?? (() => undefined), retries),
       retries,
       ceiling: this.ceiling,

@@ -139,3 +139,5 @@ export {
   type OwnValues,
   ownValuesSchema,
 } from './own-values';
+export { clamp } from './clamp';
+export { DAY_MS, HOUR_MS, MINUTE_MS } from './time-units';

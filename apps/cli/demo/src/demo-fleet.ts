@@ -5,12 +5,11 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms, type Identity } from '@secagg/protocol';
 import { forEachConcurrently } from '@secagg/test-support/wait';
 import { type PartyId, type Role } from '@secagg/schema';
-import { DAY_MS } from '@secagg/sandbox/fleet';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { type Litellm, type LitellmOptions, startLitellm } from '@secagg/sandbox/litellm';
 import { ProcessFleet, type Scripts } from '@secagg/sandbox/process-fleet';
 import { random } from '@secagg/test-support/random';
-import { LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
+import { DAY_MS, LAYOUT_V2_ROUND_VERSION, PAIRS_ROUND_VERSION, SIGNED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 

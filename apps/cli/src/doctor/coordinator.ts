@@ -101,15 +101,15 @@ export async function checkCoordinator(
 }
 
 /** The resolution of the Date header. */
-const SECOND_MS = 1000;
+const DATE_RESOLUTION_MS = 1000;
 
 /** @param clock the Date header of the coordinator's response, and the local times of the request and the response */
 function checkClock(clock: { datedMs?: number; askedMs: number; answeredMs: number }, context: Context): Finding[] {
   const { policy } = context.view;
   const { datedMs, askedMs, answeredMs } = clock;
   if (datedMs === undefined) return [];
-  const offsetMs = datedMs + SECOND_MS / 2 - (askedMs + answeredMs) / 2;
-  const errorMs = (SECOND_MS + answeredMs - askedMs) / 2;
+  const offsetMs = datedMs + DATE_RESOLUTION_MS / 2 - (askedMs + answeredMs) / 2;
+  const errorMs = (DATE_RESOLUTION_MS + answeredMs - askedMs) / 2;
   const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
   const ahead = offsetMs < 0 ? 'ahead of' : 'behind';
   const detail = `this clock is ${seconds(Math.abs(offsetMs))} ${ahead} the coordinator's, give or take ${seconds(errorMs)}; the policy tolerates ${seconds(policy.clock_tolerance_ms)}`;

@@ -1,3 +1,5 @@
+import { HOUR_MS } from '@secagg/schema/internal';
+
 export const formatTime = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString();
 
@@ -15,6 +17,6 @@ export const formatMissing = (names: readonly string[]): string =>
 export const formatList = (names: readonly string[]): string => (names.length > 0 ? `: ${formatNames(names)}` : '');
 
 export function formatLength(ms: number): string {
-  const [unit, unitMs] = ms >= 3_600_000 ? ['h', 3_600_000] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
+  const [unit, unitMs] = ms >= HOUR_MS ? ['h', HOUR_MS] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
   return `${Number((ms / unitMs).toFixed(1))} ${unit}`;
 }

@@ -1,5 +1,6 @@
 /** The conditions of a cluster's routers. A list of names is empty if the caller may not see the names. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { formatLength, formatList, formatMissing, formatNames } from './format';
 
 export const CHECK_NODE_STATUS: Remedy = {
@@ -82,7 +83,7 @@ export const nodesRetainTooLittle = defineCondition({
 });
 
 /** Returns a retention that covers a period, even if its round is late. */
-export const getRetentionHours = (periodMs: number): number => Math.ceil((2 * periodMs) / 3_600_000);
+export const getRetentionHours = (periodMs: number): number => Math.ceil((2 * periodMs) / HOUR_MS);
 
 export const routersDecline = defineCondition({
   reason: 'routers_decline',

@@ -1,5 +1,6 @@
 /** Shows the remaining privacy budget, its history and how long it is projected to last. */
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/client';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type Polled } from '../api/request';
 import { Chart } from '../parts/chart';
 import { formatDate, formatNumber, formatPercent } from '../parts/format';
@@ -60,8 +61,6 @@ function forecast(budget: ClusterBudget): string {
     ? 'The budget is projected to last for more than a year.'
     : 'The budget is not projected to run out, because earlier rounds leave the window in time.';
 }
-
-const DAY_MS = 86_400_000;
 
 function BurnDown({ outlook: { past, ahead } }: { outlook: BudgetOutlook }) {
   const days = [...past, ...ahead.slice(1)].map(({ day }) => Date.parse(day) / DAY_MS);

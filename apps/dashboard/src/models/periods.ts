@@ -1,10 +1,10 @@
 /** Converts the period that the table of models shows to a number of rounds. */
 import { type PublishedSignal } from '@secagg/client';
+import { DAY_MS } from '@secagg/schema/internal';
 
 export const PERIOD_LABELS = { round: 'Last round', day: 'Last day', week: 'Last week' };
 export type Period = keyof typeof PERIOD_LABELS;
 
-const DAY_MS = 86_400_000;
 /** Without this allowance, a day would sometimes include two daily rounds. */
 const JITTER_MS = 300_000;
 

@@ -1,9 +1,5 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
-import { formatRange, LIMITED_MARK } from '@secagg/schema/internal';
-
-const MINUTE = 60_000;
-const HOUR = 60 * MINUTE;
-const DAY = 24 * HOUR;
+import { DAY_MS, formatRange, HOUR_MS, LIMITED_MARK, MINUTE_MS } from '@secagg/schema/internal';
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
 
@@ -73,10 +69,10 @@ function formatMargin({ value, error }: Estimate, max: number): string {
 /** Formats a duration, such as `4 s`, `12 min`, `3 h` or `5 days`. */
 export function formatDuration(ms: number): string {
   const length = Math.max(0, ms);
-  if (length < MINUTE) return `${Math.round(length / 1000)} s`;
-  if (length < HOUR) return `${Math.round(length / MINUTE)} min`;
-  if (length < 2 * DAY) return `${Math.round(length / HOUR)} h`;
-  return `${Math.round(length / DAY)} days`;
+  if (length < MINUTE_MS) return `${Math.round(length / 1000)} s`;
+  if (length < HOUR_MS) return `${Math.round(length / MINUTE_MS)} min`;
+  if (length < 2 * DAY_MS) return `${Math.round(length / HOUR_MS)} h`;
+  return `${Math.round(length / DAY_MS)} days`;
 }
 
 /** Formats a countdown, such as `0:07`, `12:30` or `1:02:03`. */

@@ -1,6 +1,6 @@
 /** Shows the gateway's own values for the models that the fleet has not published. */
 import { type PublishedSignal } from '@secagg/client';
-import { COST_NOTE, type OwnValues } from '@secagg/schema/internal';
+import { COST_NOTE, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
 import { type JSX } from 'preact';
 import { usePolled } from '../api/request';
 import { listColumns, toOwnRow } from '../models/rows';
@@ -19,7 +19,7 @@ interface Props {
 
 export function OwnValuesPanel({ result }: Props): JSX.Element | null {
   const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
-  const period = values.data && `last ${formatDuration(values.data.hours * 3_600_000)}`;
+  const period = values.data && `last ${formatDuration(values.data.hours * HOUR_MS)}`;
   const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitPair(key).model));
   const models = values.data?.models.filter(({ model }) => !published.has(model)) ?? [];
   if (result && models.length === 0) return null;

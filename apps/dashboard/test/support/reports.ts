@@ -11,8 +11,9 @@ import {
   sumRows,
 } from '@secagg/sandbox/regressions/noisy-round';
 import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
-import { createComparisons, createSignals, DAY_MS, type Traffic } from '@secagg/sandbox/regressions/traffic';
+import { createComparisons, createSignals, type Traffic } from '@secagg/sandbox/regressions/traffic';
 import { DEFAULT_TASKS } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 
 const ACCURACY = { 'atlas-pro': 0.9, 'atlas-mini': 0.78, 'open-70b': 0.84, 'open-8b': 0.68 };
 

@@ -1,12 +1,13 @@
 /** Tracks whether the coordinator is reachable and what its clock shows, to inform the operator and to time retries. */
 import { SecaggError } from '@secagg/schema';
 import { backoffDelay, pause, waitAfter } from '@secagg/client';
+import { HOUR_MS } from '@secagg/schema/internal';
 
 /** Caps the wait that the coordinator requests, so that setting the clock back cannot stall the node indefinitely. */
 const MAX_REQUESTED_WAIT_MS = 121_000;
 
 /** Stored data expires only if the clock offset, and the time since it was measured, are both within this limit. */
-const CLOCK_TOLERANCE_MS = 3_600_000;
+const CLOCK_TOLERANCE_MS = HOUR_MS;
 
 export class ContactTracker {
   reachable = false;

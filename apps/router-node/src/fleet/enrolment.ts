@@ -5,12 +5,13 @@ import { identityPublicKey } from '@secagg/crypto';
 import { JOINING_MS } from '@secagg/host';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
 import { type EnrolmentRequest, enrolmentRequestMessage, type NotReady } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { describe } from '../connection/fleet-tracker';
 
 const CHECK_INTERVAL_MS = 60_000;
-const RESEND_INTERVAL_MS = 3_600_000;
+const RESEND_INTERVAL_MS = HOUR_MS;
 type Parts = Pick<Node, 'config' | 'identity' | 'client' | 'contact' | 'fleet' | 'log' | 'now'>;
 
 export class Enrolment {

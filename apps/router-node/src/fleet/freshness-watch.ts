@@ -2,6 +2,7 @@
 import { pause } from '@secagg/client';
 import { FreshnessLog } from '@secagg/host';
 import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type DocumentsDirectory } from './documents-directory';
 
@@ -12,7 +13,7 @@ const POLLS_WHEN_DUE = 64;
 const MAX_WAIT_FRESH_MS = 900_000;
 const MAX_WAIT_DUE_MS = 60_000;
 /** The polling interval if the policy requires no statement. A statement still reveals newer documents. */
-const WAIT_WITHOUT_POLICY_MS = 3_600_000;
+const WAIT_WITHOUT_POLICY_MS = HOUR_MS;
 
 type Parts = Pick<Node, 'fleet' | 'log'>;
 

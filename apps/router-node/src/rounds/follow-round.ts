@@ -17,6 +17,7 @@ import {
   verifyInclusionProof,
 } from '@secagg/protocol';
 import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-responses';
 import { type Router, getRouterState } from './router';
@@ -32,7 +33,7 @@ import {
 /** The number of invalid outcomes after which the round is counted as failed. */
 const MAX_INVALID_OUTCOMES = 12;
 /** How long the coordinator may fail to provide an outcome before the node abandons a round whose epoch has ended. */
-const ABANDON_AFTER_MS = 3_600_000;
+const ABANDON_AFTER_MS = HOUR_MS;
 
 export class RoundFollower {
   private readonly backoff = new ElapsedBackoff();

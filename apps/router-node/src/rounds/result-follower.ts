@@ -14,6 +14,7 @@ import {
 } from '@secagg/protocol';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { certificateMessage, type DecisionProof, rosterMessage, roundConfigMessage, type Signed } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
@@ -23,7 +24,7 @@ import { type Router, getRouterState } from './router';
 
 const MAX_WATCHED_ROUNDS = 8;
 /** How long to watch a round without a result. After that, only the poll for the latest round can pick it up. */
-const WATCH_DURATION_MS = 3_600_000;
+const WATCH_DURATION_MS = HOUR_MS;
 const POLL_INTERVAL_MS = 60_000;
 /** The maximum number of missed vector rounds to fetch after downtime, because their transcripts can be large. */
 const MAX_MISSED_VECTORS = 32;

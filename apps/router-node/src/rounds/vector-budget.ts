@@ -1,12 +1,13 @@
 /** Determines whether the privacy budget prevents further vector rounds, so that a trainer does not wait in vain. */
 import { type ClusterBudget } from '@secagg/client';
 import { availableAt, ledgerBalance, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { bindingBudget } from './budget';
 import { getRouterState, type Router } from './router';
 import { type InsufficientBudget } from '../warnings/round-conditions';
 
 /** A caller keeps waiting if the budget returns this soon. */
-const ACCEPTABLE_WAIT_MS = 3_600_000;
+const ACCEPTABLE_WAIT_MS = HOUR_MS;
 
 /** @param report the coordinator's latest budget report. It is unverified, so it may only inform the caller. */
 export function findExhaustedBudget(router: Router, report: ClusterBudget | undefined): InsufficientBudget | undefined {

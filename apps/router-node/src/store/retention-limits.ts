@@ -1,8 +1,7 @@
 /** Fixed limits on what a node retains. The soak test injects smaller values (docs/design/architecture.md). */
 
 /** The units in which retention periods are measured. */
-export const HOUR_MS = 3_600_000;
-export const DAY_MS = 86_400_000;
+export { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 
 /** How often the node deletes expired data. */
 export const CLEANUP_INTERVAL_MS = 600_000;

@@ -1,7 +1,6 @@
 /** The conditions of a node that loses requests because of periods. */
 import { defineCondition } from '@secagg/conditions';
-
-const HOUR_MS = 3_600_000;
+import { HOUR_MS } from '@secagg/schema/internal';
 
 interface ShortRetention {
   readonly periodMs: number;

@@ -1,9 +1,10 @@
 /** Reports the requests that a node lost because of periods. */
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { DAY_MS } from '@secagg/schema/internal';
 import { requestsExpired, retentionBelowPeriod } from './period-conditions';
 
-const RECENT_MS = 86_400_000;
+const RECENT_MS = DAY_MS;
 
 /** Returns true for the reasons that a healthy node also has, which therefore cause no warning. */
 export const isRoutineExpiry = (reason: string): boolean => reason === 'unsampled' || reason === 'late';

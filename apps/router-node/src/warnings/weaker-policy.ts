@@ -6,12 +6,12 @@ import { readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Condition, renderCondition } from '@secagg/conditions';
 import { type FleetView } from '@secagg/protocol';
-import { readStatedMinimum, SPEED_STATEMENT } from '@secagg/schema/internal';
+import { DAY_MS, readStatedMinimum, SPEED_STATEMENT } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { minimumLowered, speedAdded } from './policy-conditions';
 import { NODE_READER } from './reader';
 
-const NOTICE_MS = 30 * 86_400_000;
+const NOTICE_MS = 30 * DAY_MS;
 
 interface Settings {
   readonly cluster: string;

@@ -1,8 +1,9 @@
 /** Pauses the calls to a model after a failure, so that tests neither add to an outage nor waste the budget. */
 import { backoffDelay } from '@secagg/client';
 import { type CallFailure } from '@secagg/comparison';
+import { HOUR_MS } from '@secagg/schema/internal';
 
-const BACKOFF = { firstMs: 250, mostMs: 3_600_000 };
+const BACKOFF = { firstMs: 250, mostMs: HOUR_MS };
 /** This many failures in a row are worth a warning. */
 const LASTING_FAILURES = 3;
 

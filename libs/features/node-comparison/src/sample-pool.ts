@@ -3,11 +3,12 @@
  * accumulate on the heap between garbage collections.
  */
 import { findBest, type LiveContest } from '@secagg/comparison';
+import { HOUR_MS } from '@secagg/schema/internal';
 
 const BLOCKS = 1024;
 const BLOCK_BYTES = 4096;
 export const POOL_BYTES = BLOCKS * BLOCK_BYTES;
-const MAX_AGE_MS = 3_600_000;
+const MAX_AGE_MS = HOUR_MS;
 
 interface SampleFacts {
   readonly contest: LiveContest;

@@ -1,8 +1,7 @@
-import { DAY_MS } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { createLedger, resumeLedger, startDay } from '@secagg/node-feature/pair-draw/ledger';
-import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal';
+import { buildWatchKeys, DAY_MS, parseWatchKeys } from '@secagg/schema/internal';
 import {
   createCompletion,
   createQuestion,

@@ -1,5 +1,6 @@
 /** The core's data that features may read. */
 import { type CataloguedRound } from '@secagg/priors';
+import { HOUR_MS } from '@secagg/schema/internal';
 
 /** A round, or a total of other cohorts, that the node has verified. */
 export interface KnownRound extends CataloguedRound {
@@ -19,7 +20,7 @@ export interface ScoredRequest {
 }
 
 /** A ranking id is valid for this long, and its nonce is remembered for as long. */
-export const ID_LIFETIME_MS = 24 * 3_600_000;
+export const ID_LIFETIME_MS = 24 * HOUR_MS;
 
 /** Values that a ranking id carries from a ranking to its report. The core does not interpret them. */
 export type RankingNote = Readonly<Record<'hour' | 'belief' | 'servedWeight' | 'routedWeight' | 'levelWeight', number>>;

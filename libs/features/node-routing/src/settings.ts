@@ -5,6 +5,7 @@ import { count, path } from '@secagg/host';
 import { EXPLORATION, type PriorsPack } from '@secagg/priors';
 import { DEFAULT_AFFINITY_ENTRIES, DEFAULT_AFFINITY_TTL_HOURS } from '@secagg/routing';
 import { fleetAdviceSchema } from '@secagg/routing/internal';
+import { DAY_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 export const routingSettings = {
@@ -47,7 +48,7 @@ export const parentSettings = {
     .regex(/^[0-9a-f]{64}$/, { error: 'must be 64 hexadecimal digits, as printed by `secagg identity show`' })
     .describe('Public key of the parent.')
     .optional(),
-  parentPollMs: count(1, 86_400_000)
+  parentPollMs: count(1, DAY_MS)
     .default(600_000)
     .describe('Average interval between polls of the parent for new totals.'),
 };

@@ -1,5 +1,6 @@
 /** The stored state of a node's comparisons, which contains no prompts or answers. */
-import { createLedger, DAY_MS, type Ledger } from './budget';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { createLedger, type Ledger } from './budget';
 import { type Contest, createContest } from './contest';
 import { type Counts, scaleCounts } from './counts';
 import { scaleFindings } from './findings';
@@ -9,7 +10,7 @@ import { scaleFields } from './tally';
 export const HALF_LIFE_DAYS = 14;
 /** The half-life of the counts that describe the current traffic. */
 const RECENT_HALF_LIFE_DAYS = 1;
-const AGEING_INTERVAL_MS = 3_600_000;
+const AGEING_INTERVAL_MS = HOUR_MS;
 
 /** A contest on live traffic. */
 export interface LiveContest extends Contest {

@@ -1,4 +1,5 @@
 /** Runs a contest for each model in a gateway's traffic, and plans the tests. The node and the study both use it. */
+import { DAY_MS } from '@secagg/schema/internal';
 import {
   type AdvisorState,
   ageState,
@@ -9,7 +10,7 @@ import {
   restoreState,
   serializeState,
 } from './advisor-state';
-import { Budget, type BudgetLimits, DAY_MS, type Purpose, WATCH_PART } from './budget';
+import { Budget, type BudgetLimits, type Purpose, WATCH_PART } from './budget';
 import { isWithinShare } from './caller-share';
 import {
   addComparison,

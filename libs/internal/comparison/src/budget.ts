@@ -1,6 +1,6 @@
 /** Limits what a node's tests may cost: a share of the bill, with an advance, and a cap in dollars. */
+import { DAY_MS } from '@secagg/schema/internal';
 
-export const DAY_MS = 86_400_000;
 /** The budget of this many days is available from the first day. */
 export const ADVANCE_DAYS = 28;
 /** The part of the budget that watches recommended models. By default, it is 1.5% of the bill. */

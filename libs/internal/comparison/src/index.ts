@@ -1,7 +1,7 @@
 export { buildSharedRepeat } from './added-fields';
 export { Advisor, PAYBACK_DAYS, type Test, TESTED_SHARE } from './advisor';
 export { type LiveContest, serializeLostState } from './advisor-state';
-export { ADVANCE_DAYS, DAY_MS, DEFAULT_LIMITS } from './budget';
+export { ADVANCE_DAYS, DEFAULT_LIMITS } from './budget';
 export { type CallFailure, type CallModel, describeCallFailure, isCausedByTest, type Rejection } from './call';
 export {
   type Answer,

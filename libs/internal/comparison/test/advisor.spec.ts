@@ -1,4 +1,5 @@
-import { Advisor, DAY_MS, DEFAULT_LIMITS, DEFAULT_RULES, type Outcome, reportContest, type Test } from '../src';
+import { DAY_MS } from '@secagg/schema/internal';
+import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, type Outcome, reportContest, type Test } from '../src';
 
 const COSTS: Record<string, number> = { usual: 0.01, half: 0.005, tenth: 0.001, double: 0.02, judge: 0.0001 };
 

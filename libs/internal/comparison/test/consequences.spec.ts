@@ -1,8 +1,8 @@
+import { DAY_MS } from '@secagg/schema/internal';
 import {
   addUnfinishedTest,
   Advisor,
   computeCost,
-  DAY_MS,
   DEFAULT_LIMITS,
   DEFAULT_RULES,
   type Price,

@@ -1,4 +1,5 @@
 /** Detects that a node loses a large share of its recent reports. */
+import { DAY_MS } from '@secagg/schema/internal';
 
 /** Reports by cause, such as `invalid: success`. */
 type Causes = ReadonlyMap<string, number>;
@@ -23,7 +24,7 @@ export const MIN_SHARE = 0.1;
 export const MIN_REPORTS = 20;
 /** The window counts reports instead of seconds, so that it suits both a quiet and a busy gateway. */
 const WINDOW_REPORTS = 100;
-const MAX_AGE_MS = 86_400_000;
+const MAX_AGE_MS = DAY_MS;
 /** Senders flush their batches every few seconds. */
 const RECURRENCE_MS = 60_000;
 const MAX_BATCHES = 1000;

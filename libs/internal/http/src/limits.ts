@@ -1,5 +1,6 @@
 /** Settings that limit the HTTP interface: concurrency, per-client rates and timeouts. */
 import { count } from '@secagg/host';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 const MIB = 1024 * 1024;
@@ -41,8 +42,8 @@ const fields = {
   trustedProxies: count(0, 10)
     .default(0)
     .describe('Number of trusted proxies in front of the service. Each must append its client to X-Forwarded-For.'),
-  retryAfterMostMs: count(1000, 3_600_000).default(120_000).describe('Maximum retry delay to give a rejected client.'),
-  keepAliveMs: count(1000, 86_400_000)
+  retryAfterMostMs: count(1000, HOUR_MS).default(120_000).describe('Maximum retry delay to give a rejected client.'),
+  keepAliveMs: count(1000, DAY_MS)
     .default(620_000)
     .describe("How long an idle connection stays open. Set it higher than your proxy's idle timeout."),
   headersTimeoutMs: count(100, 600_000).default(10_000).describe("Timeout for reading a request's headers."),

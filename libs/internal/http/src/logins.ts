@@ -7,6 +7,7 @@
 import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 import { hashToken, type LoginEntry, loginRoles } from '@secagg/host';
 import { checkJsonStructure, SecaggError } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { RateLimit } from './admission';
 import { json, describeReply } from './content';
@@ -25,7 +26,7 @@ export type Login = Pick<LoginEntry, 'name' | 'role'>;
 const ATTEMPTS = { perSecond: 0.2, burst: 10, callers: 10_000 };
 
 /** The lifetime of a session, long enough for a working day. */
-const SESSION_MS = 12 * 3_600_000;
+const SESSION_MS = 12 * HOUR_MS;
 
 /**
  * Issues and verifies session cookies. A cookie contains the login name and expiry time, protected by a MAC. No session

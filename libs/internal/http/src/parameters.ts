@@ -8,6 +8,7 @@ import {
   missingFieldMessage,
   SecaggError,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type Parameters } from './operation';
 
@@ -51,7 +52,7 @@ export const partyParameter = partyId;
  * A wait in milliseconds. Values above {@link MAX_WAIT_MS} are capped rather than rejected, because clients poll again.
  */
 export const waitParameter = (byDefault: number) =>
-  integerText(0, 86_400_000)
+  integerText(0, DAY_MS)
     .overwrite((ms) => Math.min(MAX_WAIT_MS, ms))
     .default(byDefault)
     .describe(`Maximum time to wait, in milliseconds. Capped at ${MAX_WAIT_MS}.`);

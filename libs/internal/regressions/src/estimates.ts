@@ -1,9 +1,9 @@
 /** Combines tasks and rounds until a mean can be displayed. */
-import { type RegressionReport } from '@secagg/schema/internal';
+import { clamp, type RegressionReport } from '@secagg/schema/internal';
 import { BASELINE_COUNT_ERRORS, LOOKBACK_ROUNDS, type Stratum, WINDOWS } from './score';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
-import { addTotals, clamp, getRequestVariance, hasTraffic, INTERVAL_ERRORS, type Totals } from './totals';
+import { addTotals, getRequestVariance, hasTraffic, INTERVAL_ERRORS, type Totals } from './totals';
 
 export type Series = RegressionReport['all_models']['measures'][number];
 type Estimate = Series['current'];

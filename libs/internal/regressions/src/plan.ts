@@ -1,6 +1,6 @@
 /** Estimates the smallest loss that the rule detects within a week in about 80% of cases. */
 import { type FieldSpec } from '@secagg/schema';
-import { toComparisonField } from '@secagg/schema/internal';
+import { DAY_MS, toComparisonField } from '@secagg/schema/internal';
 import {
   BASELINE_ROUNDS,
   fitBaseline,
@@ -13,7 +13,6 @@ import {
 import { type Table } from './series';
 import { getRequestVariance, type Measure } from './totals';
 
-const DAY_MS = 86_400_000;
 /** The 80th percentile of the normal distribution. */
 const POWER_ERRORS = 0.84;
 /** Calibrated with the study. It covers absent members, aborted rounds, and variance that the rule overestimates. */

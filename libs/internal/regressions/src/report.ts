@@ -1,6 +1,6 @@
 /** Builds the report that nodes and the coordinator serve. It depends on no clock. */
 import { compareKeys } from '@secagg/schema';
-import { type Regression, type RegressionReport } from '@secagg/schema/internal';
+import { clamp, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { findCollapse } from './collapse';
 import { type Episode, measureCurrentFall, readHealthyStrata } from './episode';
 import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
@@ -8,7 +8,7 @@ import { findDetectableChange, toPoints } from './plan';
 import { LOOKBACK_ROUNDS, REQUIRED_ROUNDS } from './score';
 import { buildTables, sortRounds, type Table } from './series';
 import { type RoundSummary } from './summary';
-import { addTotals, clamp, INTERVAL_ERRORS, type Totals } from './totals';
+import { addTotals, INTERVAL_ERRORS, type Totals } from './totals';
 import { type RegressionState, trackRegressions } from './track';
 
 const MAX_LISTED_MODELS = 50;

@@ -6,16 +6,9 @@
  * earlier regressions, so an unsteady model is compared with its best rounds, and its small falls must also be below
  * the recent median.
  */
+import { clamp } from '@secagg/schema/internal';
 import { hasSteadyMedian } from './median-shift';
-import {
-  addTotals,
-  clamp,
-  getNoiseVariance,
-  getRequestVariance,
-  hasTraffic,
-  type Measure,
-  type Totals,
-} from './totals';
+import { addTotals, getNoiseVariance, getRequestVariance, hasTraffic, type Measure, type Totals } from './totals';
 
 export const WINDOWS: readonly number[] = [1, 2, 4, 8, 16];
 export const MAX_WINDOW = 16;

@@ -1,5 +1,5 @@
 /** Noisy totals, which can be added over rounds and tasks. Values range from 0 to 1. */
-import { type Regression } from '@secagg/schema/internal';
+import { clamp, type Regression } from '@secagg/schema/internal';
 
 export type Measure = Regression['measure'];
 
@@ -42,8 +42,6 @@ export const hasTraffic = (
 /** Returns the noise variance of `sum - mean * count`. Unlike a ratio, this is Gaussian for any count. */
 export const getNoiseVariance = (totals: Totals, mean: number): number =>
   Math.max(0, totals.sumVariance - 2 * mean * totals.covariance + mean * mean * totals.countVariance);
-
-export const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));
 
 /**
  * Returns the assumed variance of one request, because rounds publish no squares. Two thirds of the comparisons are

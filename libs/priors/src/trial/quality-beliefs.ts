@@ -1,5 +1,5 @@
 /** Completes the quality priors of a request's candidates with what their prices suggest. */
-import { clamp } from '../helpers';
+import { clamp } from '@secagg/schema/internal';
 import { type Estimates } from '../prior';
 import { ASSUMED_QUALITY } from '../quality';
 
@@ -31,14 +31,14 @@ export function estimateQualities(
       mean: prior?.quality?.mean,
       sd,
       unexplained: Math.min(1, (sd / UNSCORED_SD) ** 2),
-      logPrice: price === undefined ? undefined : Math.log(clamp(MIN_USD_PER_TOKEN, MAX_USD_PER_TOKEN, price)),
+      logPrice: price === undefined ? undefined : Math.log(clamp(price, MIN_USD_PER_TOKEN, MAX_USD_PER_TOKEN)),
     };
   });
   // The predictions for unscored models are centred on the scored models, so prices are compared with theirs.
   const typicalMean = average(candidates, 'mean') ?? ASSUMED_QUALITY;
   const typicalLogPrice = average(candidates, 'logPrice') ?? 0;
   return candidates.map(({ mean = typicalMean, sd, unexplained, logPrice = typicalLogPrice }) => ({
-    mean: clamp(0, 1, mean + unexplained * QUALITY_PER_LOG_PRICE * (logPrice - typicalLogPrice)),
+    mean: clamp(mean + unexplained * QUALITY_PER_LOG_PRICE * (logPrice - typicalLogPrice), 0, 1),
     sd,
   }));
 }

@@ -8,6 +8,7 @@ import {
   SecaggError,
   transcriptMessage,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type ImplausibleGroup } from '../accountability/robust/plausibility';
 import { auditTranscript } from '../auditor/audit-round';
 import { announceRound } from '../core/coordinator/announce-round';
@@ -75,7 +76,6 @@ export interface RunRoundOptions {
   readonly committeeMs?: number;
 }
 
-const DAY_MS = 86_400_000;
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /**

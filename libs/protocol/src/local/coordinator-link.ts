@@ -10,6 +10,7 @@ import {
   voteMessage,
   workMessage,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { epochsToErase, ownEpoch } from '../core/member/epochs';
 import { createSaver, parseJson, readBytes, type SaveKeys, toBase64 } from './json';
 import { type CommitteeDesk, type LocalMember } from './local-member';
@@ -43,7 +44,7 @@ type ReceivedWork = NonNullable<TransportResponse['work']>;
 
 const RETRY_DELAY_MS = 250;
 /** How long a member retains the secret keys of an expired epoch, so that its last round can finish. */
-const ERASE_GRACE_MS = 86_400_000;
+const ERASE_GRACE_MS = DAY_MS;
 
 export class CoordinatorLink {
   readonly save: () => Promise<void>;

@@ -10,6 +10,7 @@ import {
   type RoundConfig,
   type Signed,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { announceRound, type RoundPlan } from '../core/coordinator/announce-round';
 import { startEpoch } from '../core/coordinator/epochs';
 import { type CoordinatorTimings, roundOf } from '../core/coordinator/state';
@@ -50,7 +51,7 @@ export interface LocalFleetOptions {
   readonly timings?: Partial<CoordinatorTimings>;
 }
 
-const year = 365 * 86_400_000;
+const year = 365 * DAY_MS;
 const unlimitedBudget = Number.MAX_SAFE_INTEGER;
 const defaultTimings: CoordinatorTimings = {
   reportGraceMs: 1000,

@@ -1,5 +1,6 @@
 /** Sets up the keys of a whole fleet and the parameters of its rounds. */
 import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { createDefaultSetup } from './default-setup';
 import { LocalFleet } from './local-fleet';
@@ -22,8 +23,6 @@ export interface SecureAggregationKeys {
 }
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
-
-const DAY_MS = 86_400_000;
 
 /**
  * Creates the keys of a coordinator and `n` routers. Any code that holds the returned object is fully trusted. To

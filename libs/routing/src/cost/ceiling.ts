@@ -7,7 +7,7 @@
  *
  * Checking the last 24 hours instead would let early savings fund a burst that exceeds the next window's limit.
  */
-import { clamp } from '@secagg/priors/internal';
+import { clamp, HOUR_MS } from '@secagg/schema/internal';
 import { type Bill } from './bills';
 
 /** The ceiling that `secagg join` writes into a new configuration. */
@@ -28,7 +28,6 @@ const MAX_PRICE_STEP = 0.1;
 const MAX_COST_WEIGHT = 1000;
 /** Conversations do not announce their end, so the credit that is set aside for their later turns decays. */
 const COMMITMENT_HALF_LIFE_MS = 1_800_000;
-const HOUR_MS = 3_600_000;
 const DAY_HOURS = 24;
 
 /** An amount that was spent, and what the default model would have cost. Both are negative in a refund. */
@@ -94,8 +93,8 @@ export class SpendingCeiling {
     this.balance = Math.min(maxCredit, this.balance - premium);
     if (maxCredit === 0) return;
     const step = (PRICE_GAIN * CREDIT_REQUESTS * (premium + deniedUsd)) / maxCredit;
-    const logWeight = this.logWeight + clamp(-MAX_PRICE_STEP, MAX_PRICE_STEP, step);
-    this.logWeight = clamp(0, Math.log(MAX_COST_WEIGHT), logWeight);
+    const logWeight = this.logWeight + clamp(step, -MAX_PRICE_STEP, MAX_PRICE_STEP);
+    this.logWeight = clamp(logWeight, 0, Math.log(MAX_COST_WEIGHT));
   }
 
   /** Replaces a request's prediction with its bill, or adds the bill of a fallback or of the judge. */
@@ -115,7 +114,7 @@ export class SpendingCeiling {
 
   /** Sets credit aside, or releases it if the amount is negative. */
   commit(usd: number, nowMs: number): void {
-    this.commitment = { usd: clamp(0, this.maxCredit, this.getCommitted(nowMs) + usd), atMs: nowMs };
+    this.commitment = { usd: clamp(this.getCommitted(nowMs) + usd, 0, this.maxCredit), atMs: nowMs };
   }
 
   /** Takes over the debt that an earlier process had at the given time. */

@@ -1,4 +1,5 @@
 /** A cell contains the measurements of one model for one caller's traffic of one kind. */
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 /** With this many calls, a cell's own mean replaces what it borrows from other cells. */
@@ -6,7 +7,7 @@ export const FULL_CALLS = 5;
 /** Conversations differ much more from each other than calls do. */
 export const FULL_CONVERSATIONS = 20;
 
-const HALF_LIFE_MS = 7 * 86_400_000;
+const HALF_LIFE_MS = 7 * DAY_MS;
 /** A mean over calls follows about this many of the latest, so that it adapts quickly to a new price or prompt. */
 const CALL_WINDOW = 100;
 /** The busiest caller is not bounded until the others have this many calls, so that test calls are harmless. */
@@ -51,7 +52,7 @@ function scale(totals: number[], factor: number): void {
 /** Reduces the weights at most once an hour. */
 export function age(cell: Cell, nowMs: number): void {
   const elapsedMs = nowMs - cell.atMs;
-  if (Math.abs(elapsedMs) < 3_600_000) return;
+  if (Math.abs(elapsedMs) < HOUR_MS) return;
   for (const totals of Object.values(cell.totals)) scale(totals, 2 ** -(Math.max(0, elapsedMs) / HALF_LIFE_MS));
   cell.atMs = nowMs;
 }

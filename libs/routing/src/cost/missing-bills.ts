@@ -1,11 +1,12 @@
 /** Tracks the bills that the node lacks: those that reports omit, and those that it awaits from the default model. */
+import { DAY_MS } from '@secagg/schema/internal';
 import { BoundedMap } from '../bounded-map';
 import { FULL_CALLS } from './cost-cells';
 
 /** A model's bills are unknown after this many consecutive answers without one. */
 const MAX_UNBILLED_ANSWERS = 5;
 /** A count expires after this long, so that the node notices a gateway that has started to report bills. */
-const RETRY_MS = 86_400_000;
+const RETRY_MS = DAY_MS;
 const MAX_ENTRIES = 10_000;
 
 type Counts = BoundedMap<{ readonly count: number; readonly atMs: number }>;

@@ -1,7 +1,7 @@
+import { HOUR_MS } from '@secagg/schema/internal';
 import { type Call } from './change-detection';
 import { type OutageFailures } from './outcomes';
 
-const HOUR_MS = 3_600_000;
 /** Failures that do not fit remain in the priors. */
 const MAX_ENTRIES = 1000;
 

@@ -8,7 +8,7 @@
  * would double the margin.
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';
-import { clamp } from '@secagg/priors/internal';
+import { clamp } from '@secagg/schema/internal';
 import { type Contrast, type GainTotals, type Policy, type Side } from './gain-totals';
 import { type UsageReport } from './usage-schemas';
 import { type UsageTotals } from './usage-totals';
@@ -71,10 +71,10 @@ function estimateQuality(totals: GainTotals, contrast: Contrast, believedDefault
     return { ...common, ...unknown, measured: false, scores_needed: needed };
   }
   const { gain, sd } = estimateGain(totals, contrast, contrast);
-  const difference = clamp(-1, 1, gain);
+  const difference = clamp(gain, -1, 1);
   // Noise can put a level outside the scale. Moving both levels preserves their difference.
   const level = totals.level.score / totals.level.weight - estimateGain(totals, totals.served, totals.served).gain;
-  const baseline = clamp(Math.max(0, -difference), Math.min(1, 1 - difference), level);
+  const baseline = clamp(level, Math.max(0, -difference), Math.min(1, 1 - difference));
   const shortfall = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2 - 1;
   const estimate = { chosen: baseline + difference, default: baseline, difference_sd: sd };
   return { ...common, ...estimate, measured: true, scores_needed: Math.max(0, Math.ceil(scores * shortfall)) };

@@ -1,5 +1,6 @@
 /** Records by hour where requests were routed, and compares the result with always using the default model. */
 import { sum } from '@secagg/priors/internal';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { type Bill } from '../cost/bills';
 import { type Draw } from '../decide/exploration';
 import { describeGain } from './gain-estimate';
@@ -17,7 +18,6 @@ import {
   type UsageTotals,
 } from './usage-totals';
 
-const HOUR_MS = 3_600_000;
 /** The number of hours that a ledger retains. */
 export const USAGE_RETENTION_HOURS = 30 * 24;
 

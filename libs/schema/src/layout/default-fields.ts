@@ -1,3 +1,4 @@
+import { HOUR_MS } from '../time-units';
 import { SecaggError } from '../problems';
 import { BOUNDED_MEASURES, findMeasure, OPTIONAL_MEASURES } from '../signal/measures';
 import { LAYOUT_FIELD_NAMES, type FieldName, type FieldSpec, MAX_UNITS } from './fields';
@@ -106,13 +107,13 @@ export const QUALITY_FIELD_OPTIONS = {
 } as const satisfies FieldOptions;
 
 /** The round plan that `secagg fleet init` configures, unless the policy requires a smaller epsilon. */
-export const DEFAULT_ROUND_PLAN = { epsilon: 0.5, intervalMs: 6 * 3_600_000, fields: QUALITY_FIELD_OPTIONS } as const;
+export const DEFAULT_ROUND_PLAN = { epsilon: 0.5, intervalMs: 6 * HOUR_MS, fields: QUALITY_FIELD_OPTIONS } as const;
 
 /** The probability with which a node draws a request for the trial, in parts per million. */
 export const TRIAL_SAMPLING_PPM = 25_000;
 
 /** The default interval between sampled rounds. */
-export const SAMPLED_ROUND_INTERVAL_MS = 24 * 3_600_000;
+export const SAMPLED_ROUND_INTERVAL_MS = 24 * HOUR_MS;
 /** With fewer routers, the noise of ordinary rounds cancels what routing gains from them (docs/design/routing.md). */
 export const MIN_ROUTERS_WITHOUT_SAMPLING = 40;
 

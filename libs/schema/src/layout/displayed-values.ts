@@ -1,7 +1,8 @@
 /**
  * Computes the values and 95% intervals that people read, so that every display of a result agrees. The pages bundle
- * this module, so it imports only types.
+ * this module, so it must not depend on zod.
  */
+import { clamp } from '../clamp';
 import { type DecodedSums, type KeyDetails, type Measure } from './decode';
 import { type ScreenedResult } from './noisy-values';
 import { type PairMinimum } from './signed-pairs';
@@ -65,13 +66,12 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   if (estimate === undefined) return undefined;
 
   const max = measure === 'success_rate' || measure === 'quality_score' ? 1 : Infinity;
-  const clamp = (part: number): number => Math.min(max, Math.max(0, part));
-  const value = clamp(estimate);
+  const value = clamp(estimate, 0, max);
   const noise = decoded.standard_errors[measure] ?? 0;
   // With robust aggregation, the variation between groups already includes both noise and sampling error.
   const error = measure === 'success_rate' && !result.robust ? rateError(value, noise, entry.total_samples) : noise;
-  const low = clamp(value - 2 * error);
-  const high = clamp(value + 2 * error);
+  const low = clamp(value - 2 * error, 0, max);
+  const high = clamp(value + 2 * error, 0, max);
   const symmetric = { value, error, low, high, isWithheld: published === undefined };
   if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
   const interval = decoded.latency_intervals?.mean;

@@ -4,10 +4,11 @@
  * newer ones until the old ones expire.
  */
 import { z } from 'zod';
+import { DAY_MS } from '../time-units';
 import { defineMessage } from './define';
 import { bytesOf, digest, integer, isStrictlyIncreasing, ofFleet, signedSchema, timeMs } from './fields';
 
-const YEAR_MS = 366 * 86_400_000;
+const YEAR_MS = 366 * DAY_MS;
 
 /** A delegation, signed by the authority, to an online key that may sign only freshness statements. */
 const freshnessKeySchema = z.strictObject({

@@ -37,10 +37,9 @@ import {
   type Signed,
   signedMessage,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { suiteUnderTest } from './suite';
-
-export const DAY_MS = 86_400_000;
 
 /** An operator request without its common header fields. */
 type Action<Request = OperatorRequest> = Request extends OperatorRequest

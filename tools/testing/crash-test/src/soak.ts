@@ -5,6 +5,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { count, type Counts, formatStack } from '@secagg/sandbox/report';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { fetchEpoch } from '@secagg/testbed/crashes/operator';
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { runRound } from '@secagg/testbed/crashes/run-round';
@@ -14,7 +15,6 @@ import { type CrashFixture } from './create-fixture';
 import { type RunPlan } from './run-fleet';
 
 const ROUTERS = 12;
-const MINUTE_MS = 60_000;
 const EPOCH_LIMIT_MS = 90_000;
 /** Retention is short so that the coordinator's storage levels off quickly. */
 const TRANSCRIPTS_MS = 120_000;

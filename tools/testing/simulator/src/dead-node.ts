@@ -6,9 +6,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { type Identity } from '@secagg/protocol';
-import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { epochMessage, type PartyId } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { type Stage } from './stage';

@@ -6,6 +6,7 @@
 import { FleetChurn } from '@secagg/testbed/crashes/fleet-churn';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundPhase, SecaggError } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { requestEpoch, renewFleet } from '@secagg/testbed/crashes/operator';
 import { runRound } from '@secagg/testbed/crashes/run-round';
 import { postBatches } from '@secagg/testbed/crashes/post';
@@ -15,7 +16,6 @@ import { type Stage } from './stage';
 
 type Scene = (fixture: Fixture, stage: Stage) => Promise<void>;
 
-const HOUR_MS = 3_600_000;
 /** Exceeds every round timeout. */
 const PHASE_LIMIT_MS = 400_000;
 /** Time within which every node learns that a round is undecided, even if it first waits for a lost receipt. */

@@ -2,7 +2,8 @@
 import { buildRegressionReport, describeDetection, describeRegression } from '@secagg/regressions';
 import { type Workload } from '@secagg/sandbox/quality/workload';
 import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
-import { createComparisons, DAILY_COMPARISONS, DAY_MS, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
+import { createComparisons, DAILY_COMPARISONS, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
+import { DAY_MS } from '@secagg/schema/internal';
 
 const GATEWAYS = 40;
 const WATCHED = ['large', 'medium', 'reasoner'];

@@ -8,12 +8,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { sameDocument } from '@secagg/protocol';
 import { BACKDATED_MS, getLatestChargeDate, limitsSpending } from '@secagg/protocol/internal';
 import { certificateMessage, type FleetPolicy, policyMessage, rosterMessage, type Signed } from '@secagg/schema';
-import { type Predecessor, type SpendingTerms, spendingTermsSchema } from '@secagg/schema/internal';
+import { DAY_MS, type Predecessor, type SpendingTerms, spendingTermsSchema } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { jsonText, readJson, replaceFile } from '../../files';
 
 const FILE = 'spending-history.json';
-const DAY_MS = 86_400_000;
 
 const historySchema = z.strictObject({
   started_at_ms: z.int(),

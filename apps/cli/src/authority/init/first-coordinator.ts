@@ -2,8 +2,8 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Authority, type PolicyTerms } from '@secagg/protocol';
-import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
-import { certify, signNextRoster, DAY_MS } from '../signing/documents';
+import { DAY_MS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { certify, signNextRoster } from '../signing/documents';
 import { type SignalSettings, type VectorSettings } from '../policy/vector-options';
 import { jsonText, writeSecret } from '../../files';
 import { type FleetDirectory } from '../directory/fleet-directory';

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CoordinatorClient } from '@secagg/client';
 import { type Invitation } from '@secagg/schema';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { json } from '../../../test/support/secagg';
 import { FleetDirectory } from '../directory/fleet-directory';
-import { DAY_MS, HOUR_MS } from '../signing/documents';
 import { deferAdmissions, fetchLatestResults } from './deferrals';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));

@@ -7,11 +7,11 @@ import { systemRandom } from '@secagg/host';
 import { askToEnrol } from '@secagg/protocol';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { enrolmentRequestMessage, rosterMessage } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { json } from '../../../test/support/secagg';
 import { readJson } from '../../files';
 import { locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
 import { FleetDirectory } from '../directory/fleet-directory';
-import { DAY_MS } from '../signing/documents';
 import { runPass } from './pass';
 import { readStatement } from './renewals';
 

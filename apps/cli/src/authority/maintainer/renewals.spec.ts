@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { DAY_MS } from '@secagg/schema/internal';
 import { json } from '../../../test/support/secagg';
-import { DAY_MS } from '../signing/documents';
 import { FleetDirectory } from '../directory/fleet-directory';
 import { readStatement, renewStatement } from './renewals';
 

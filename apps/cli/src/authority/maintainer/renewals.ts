@@ -6,9 +6,9 @@
  */
 import { documentHash, isRenewalDue, sameBytes } from '@secagg/protocol';
 import { type Freshness, freshnessMessage, type Roster, rosterMessage } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import {
   changePolicy,
-  DAY_MS,
   getPolicyStart,
   listUnrevoked,
   refreshStatement,

@@ -1,7 +1,8 @@
 /** Issues and renews certificates at the operator's request. */
 import { formatSuggestion } from '@secagg/host';
 import { type Role } from '@secagg/schema';
-import { certify, changePolicy, DAY_MS, listUnrevoked, signNextRoster } from '../signing/documents';
+import { DAY_MS } from '@secagg/schema/internal';
+import { certify, changePolicy, listUnrevoked, signNextRoster } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 

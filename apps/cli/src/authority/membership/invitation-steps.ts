@@ -2,7 +2,6 @@
 import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
-import { HOUR_MS } from '../signing/documents';
 import { issueInvitations, parsePartyName, locateInvitations } from './invitations';
 import { warnAboutMembership } from './membership';
 import { coordinatorUrl, onlyCluster, findOperatorDirectory } from '../directory/fleet-lookup';
@@ -12,6 +11,7 @@ import { asOperator } from '../signing/operator';
 import { assignRoles, warnAboutCertified } from './invitees';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { type ClusterHash } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 
 interface InviteOptions {
   readonly dir: FleetDirectory;

@@ -11,7 +11,7 @@ import {
   type PartyId,
   partyId,
 } from '@secagg/schema';
-import { HOUR_MS } from '../signing/documents';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { ignoreSecretsInGit } from '../../files';
 import { type FleetDirectory, type FleetRecord, type InvitationRecord } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';

@@ -9,7 +9,7 @@ import {
   policyMessage,
   rosterMessage,
 } from '@secagg/schema';
-import { DAY_MS } from '../signing/documents';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../directory/fleet-directory';
 
 /** Documents that expire within this time are flagged. */

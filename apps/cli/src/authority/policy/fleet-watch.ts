@@ -1,8 +1,7 @@
 /** The settings with which `fleet init` and `cluster watch` make a cluster watch models. */
 import { lookAlike } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
-import { buildWatchKeys } from '@secagg/schema/internal';
-import { DAY_MS } from '../signing/documents';
+import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
 import { oneModel } from '../../compare/options';
 import { UsageError } from '../../output';
 import { rejectConflicts } from './signed-terms/conflicts';

@@ -2,7 +2,7 @@
 import { type PolicyTerms } from '@secagg/protocol';
 import { isCheaperThanPad } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { DAY_MS } from '../signing/documents';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type VectorSettings } from './vector-options';
 import { pluralise } from '../../output';
 

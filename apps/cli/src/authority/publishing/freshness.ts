@@ -2,7 +2,8 @@
 import { pause } from '@secagg/client';
 import { getErrorMessage } from '@secagg/host';
 import { freshnessKeyMessage } from '@secagg/schema';
-import { HOUR_MS, signNextRoster } from '../signing/documents';
+import { HOUR_MS } from '@secagg/schema/internal';
+import { signNextRoster } from '../signing/documents';
 import { published, publishTo, signAndPublish } from './publish';
 import { readDelegation, renewStatement } from '../signing/online-key';
 import { type FleetDirectory } from '../directory/fleet-directory';

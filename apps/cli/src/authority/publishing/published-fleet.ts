@@ -5,7 +5,8 @@
 import { existsSync } from 'node:fs';
 import { type FleetView, sameBytes, sameDocument, verifyFleet } from '@secagg/protocol';
 import { type Certificate, certificateMessage, policyMessage, rosterMessage, SecaggError } from '@secagg/schema';
-import { certify, DAY_MS } from '../signing/documents';
+import { DAY_MS } from '@secagg/schema/internal';
+import { certify } from '../signing/documents';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { withCoordinator } from '../../services';

@@ -19,13 +19,11 @@ import {
   rosterMessage,
 } from '@secagg/schema';
 import { BACKDATED_MS } from '@secagg/protocol/internal';
+import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { derivePairMinimum, needsHigherCap, readExpectedRounds } from '../policy/owners/pair-minimum';
 import { applyMinimums, listCountedRouters } from './period-minimum';
-
-export const HOUR_MS = 3_600_000;
-export const DAY_MS = 24 * HOUR_MS;
 
 type Subject = Pick<CertificateRequest, 'id' | 'roles' | 'publicKey' | 'organisation'>;
 

@@ -1,7 +1,7 @@
 /** Stores what happened to precomputed signals, so that the status and the results still report it after a restart. */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { type SignalReport, type SignalWarning } from '@secagg/schema/internal';
+import { DAY_MS, type SignalReport, type SignalWarning } from '@secagg/schema/internal';
 import { MAX_SIGNAL_REPORTS } from '../retention-limits';
 
 interface Records {
@@ -29,7 +29,7 @@ interface Records {
 }
 
 /** The status reports an event for this long. */
-export const RECENT_MS = 86_400_000;
+export const RECENT_MS = DAY_MS;
 /** A mean rarely reveals that a bound is false, so a quiet day does not show that the router was fixed. */
 export const FALSE_BOUND_MS = 30 * RECENT_MS;
 const ROUNDS = "FROM signal_record WHERE name LIKE '%/%' ORDER BY id DESC";

@@ -4,6 +4,7 @@
  */
 import { isAllowed, isExcerpt, isOrdinaryCall, readRequest, toFields } from '@secagg/comparison';
 import { compareKeys } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 
 export interface DrawSettings {
   readonly compareTraffic?: readonly string[] | undefined;
@@ -44,7 +45,7 @@ export function toDrawRules(settings: DrawSettings, toFleetName: (model: string)
     sorted.slice(index + 1).map((b): Pair => ({ models: [a, b], names: [toFleetName(a), toFleetName(b)] })),
   );
   const probability = Math.min(1, shareDailyComparisons / dailyRequests);
-  return { traffic, pairs, probability, dailyRequests, retentionMs: settings.observationRetentionHours * 3_600_000 };
+  return { traffic, pairs, probability, dailyRequests, retentionMs: settings.observationRetentionHours * HOUR_MS };
 }
 
 /**

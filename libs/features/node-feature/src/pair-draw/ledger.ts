@@ -1,7 +1,7 @@
 /** The stored counts of shared comparisons, and the conditions under which the node draws. */
-import { DAY_MS, sumBy } from '@secagg/comparison';
+import { sumBy } from '@secagg/comparison';
 import { type RoundConfig } from '@secagg/schema';
-import { parseWatchKeys } from '@secagg/schema/internal';
+import { DAY_MS, parseWatchKeys } from '@secagg/schema/internal';
 import { type DrawRules, type Pair } from './draw';
 
 /** Drawing stops for the day at this multiple of the configured traffic. */

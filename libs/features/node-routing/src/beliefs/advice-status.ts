@@ -4,6 +4,7 @@ import { type Condition } from '@secagg/conditions';
 import { type RoundSource } from '@secagg/priors';
 import { type FleetAgreement } from '@secagg/priors/internal';
 import { type FleetAdvice } from '@secagg/routing/internal';
+import { DAY_MS } from '@secagg/schema/internal';
 import { fleetDisagrees, fleetTooNoisy, fleetUnverified } from '../conditions';
 
 type AdviceStatus = NonNullable<RouterNodeStatus['fleet_advice']>;
@@ -12,7 +13,7 @@ type AdviceStatus = NonNullable<RouterNodeStatus['fleet_advice']>;
 const MIN_USEFUL_RATIO = 0.5;
 /** The comparison needs this many own scores, and rounds that span this long. */
 const MIN_OWN_SCORES = 100;
-const MIN_HISTORY_MS = 6 * 86_400_000;
+const MIN_HISTORY_MS = 6 * DAY_MS;
 
 /** @param agreement undefined before the first round */
 export const describeAdvice = (mode: FleetAdvice, agreement: FleetAgreement | undefined): AdviceStatus => ({

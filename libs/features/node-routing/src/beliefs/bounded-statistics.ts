@@ -2,6 +2,7 @@
 import { type Measure, type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
 import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR, readSuccessLatency } from '@secagg/priors/internal';
 import { MIN_OTHER_CALLS } from '@secagg/routing/internal';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { isAttributed, isGroup, sumParts, UNATTRIBUTED } from '../store/caller-parts';
 import { type OwnRequests, type SplitBucket } from '../store/own-requests';
 import { type Scale, weighCallers } from './caller-weights';
@@ -11,7 +12,6 @@ const MATERIAL_LOSS = 0.1;
 /** Callers are recognised from this many of each pair's latest buckets, up to a total. */
 const REPORTER_BUCKETS = 24;
 const MAX_REPORTERS = 10_000;
-const HOUR_MS = 3_600_000;
 
 /** A quantity that is weighted separately. A number is the size class of a prompt, for the length of answers. */
 type Quantity = Measure | `${number}`;

@@ -19,7 +19,7 @@ import {
 } from '@secagg/priors';
 import { type FleetAgreement, preferOwnEstimates } from '@secagg/priors/internal';
 import { joinKey, SecaggError } from '@secagg/schema';
-import { type OwnValues } from '@secagg/schema/internal';
+import { HOUR_MS, type OwnValues } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
@@ -32,7 +32,6 @@ const SETTLE_MS = 2_000;
 const AGE_MS = 300_000;
 const RETRY_MS = 5_000;
 const MAX_PROVISIONAL_PRIORS = 10_000;
-const HOUR_MS = 3_600_000;
 
 interface CurrentPriors extends PriorSets {
   readonly published: ServedPriors;

@@ -1,8 +1,9 @@
 /** Detects gateways that report routed requests without their ranking id, which the node mistakes for named calls. */
 import { type Condition } from '@secagg/conditions';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { routedWithoutRankingId } from '../conditions';
 
-const PERIOD_MS = 3_600_000;
+const PERIOD_MS = HOUR_MS;
 /** Requests that are in progress, cancelled or answered from a cache have no report either, so allow for some. */
 const TOLERATED_RANKINGS = 20;
 const TOLERATED_SHARE = 0.25;

@@ -28,7 +28,7 @@ function findPart(parts: CallerParts, caller: string): string {
 /** Adds to a caller's part. Parts are never removed, so a late score reaches the same part as its request. */
 export function addToPart(parts: CallerParts, caller: string, change: OwnStatistics): void {
   const part = findPart(parts, caller);
-  parts.set(part, clamp(addStatistics(parts.get(part) ?? noOwnStatistics, change)));
+  parts.set(part, clampStatistics(addStatistics(parts.get(part) ?? noOwnStatistics, change)));
 }
 
 /**
@@ -53,7 +53,7 @@ export function removeFailures(parts: CallerParts, change: OwnStatistics, caller
  * Prevents a negative number of failures and negative latencies. A failure can be subtracted twice: once with its
  * outage, and again if a later report reveals that it was a duplicate.
  */
-function clamp(statistics: OwnStatistics): OwnStatistics {
+function clampStatistics(statistics: OwnStatistics): OwnStatistics {
   const { count, successes, latency } = statistics;
   const excess = Math.max(0, successes - count);
   return {

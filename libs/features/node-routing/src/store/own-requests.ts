@@ -5,10 +5,9 @@
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal, unsealed } from '@secagg/node-feature/sealed-rows';
 import { noOwnStatistics, type OwnBucket, type OwnStatistics } from '@secagg/priors';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { MAX_PARTS } from '../retention-limits';
 import { addToPart, ANONYMOUS, type CallerParts, removeFailures, sumParts, UNATTRIBUTED } from './caller-parts';
-
-const HOUR_MS = 3_600_000;
 
 /** The non-zero coordinates of this node's vector. */
 interface Part {

@@ -3,8 +3,7 @@ import { type SqlValue } from '@secagg/journal/sqlite';
 import { type SealedTable } from '@secagg/node-feature/sealed-rows';
 import { type WorkerHost } from '@secagg/node-feature/worker';
 import { type StoredUsage, USAGE_RETENTION_HOURS } from '@secagg/routing';
-
-const HOUR_MS = 3_600_000;
+import { HOUR_MS } from '@secagg/schema/internal';
 
 export function createStateJobs({ database, seal }: WorkerHost) {
   const list = (table: SealedTable) => {

@@ -3,7 +3,7 @@
  * stores them for the authority to fetch. They grant no rights.
  */
 import { type Bytes, enrolmentRequestMessage, enrolmentMessage, invitationMessage, SecaggError } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, DAY_MS } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type FleetView } from '../fleet/fleet-view';
 import { isEnrolled, verifyEnrolment } from '../fleet/enrolment';
@@ -16,7 +16,7 @@ import { type CoordinatorEvent, type CoordinatorState, type WaitingEnrolment } f
  */
 const MAX_PENDING = 1024;
 /** How long a certified party must wait before it can change the key in a pending renewal, in milliseconds. */
-const RENEWAL_LOCK_MS = 86_400_000;
+const RENEWAL_LOCK_MS = DAY_MS;
 
 /**
  * Returns the event that stores an enrolment request. Returns no event if the same request is already stored or the

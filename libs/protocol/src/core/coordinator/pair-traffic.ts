@@ -3,7 +3,7 @@
  * period of another length would open (docs/design/adr/0172-the-schedule-of-a-quiet-fleet.md).
  */
 import { type RoundConfig } from '@secagg/schema';
-import { findPresence, isWatchKey } from '@secagg/schema/internal';
+import { DAY_MS, findPresence, isWatchKey } from '@secagg/schema/internal';
 import { getPresenceThreshold, listOpenPairs } from '../round/pair-minimum';
 import { noiseVariance } from '../round/privacy';
 import { type PastRounds } from './state';
@@ -11,7 +11,6 @@ import { type PastRounds } from './state';
 export type Traffic = NonNullable<PastRounds['traffic']>;
 export type PairTraffic = Traffic['pairs'][number];
 
-const DAY_MS = 86_400_000;
 /** A count below this many standard deviations may be only noise. */
 const NOISE_DEVIATIONS = 4;
 /** A period that failed to open a pair is tried again after this time, or once the pair has grown by this factor. */

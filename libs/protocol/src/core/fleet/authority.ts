@@ -20,6 +20,7 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { isSignedBy, signDocument } from '../wire/documents';
 import { corruptCandidates } from './fleet-view';
 
@@ -161,8 +162,6 @@ export function signPolicy(authority: Authority, terms: PolicyTerms): Signed {
   }
   return signDocument(policyMessage, authority.fleet, { v: 1, fleet: authority.fleet, ...terms }, authority.secretKey);
 }
-
-const DAY_MS = 86_400_000;
 
 /**
  * A cluster policy in which `min_assumed_colluders` is optional. It defaults to the number of corrupt committee

@@ -20,13 +20,13 @@ import {
   SecaggError,
   unlessRefused,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { ensure, reject } from '../checks/check';
 import { type Identity, openDocument, sameBytes, signDocument } from '../wire/documents';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';
 
 /** The maximum lifetime of an unused invitation. */
-export const LONGEST_INVITATION_MS = 31 * 86_400_000;
+export const LONGEST_INVITATION_MS = 31 * DAY_MS;
 
 /** The maximum lifetime of an unapproved request to change keys. */
 const MAX_REQUEST_AGE_MS = LONGEST_INVITATION_MS;
@@ -184,7 +184,7 @@ export function isEnrolled(view: FleetView, { id, public_key, replaces }: Enrolm
 }
 
 /** Certificates are backdated so that parties with slow clocks accept them immediately. */
-export const BACKDATED_MS = 3_600_000;
+export const BACKDATED_MS = HOUR_MS;
 
 /** Returns whether an invitation was issued before its party's certificate, and therefore counts as used. */
 export const predates = (invitation: Invitation, certificate: Certificate): boolean =>
@@ -214,7 +214,7 @@ export function parseInvitation(text: string): InvitationToken {
   return token;
 }
 
-const MAX_RENEWAL_NOTICE_MS = 14 * 86_400_000;
+const MAX_RENEWAL_NOTICE_MS = 14 * DAY_MS;
 
 /**
  * Returns whether a signed document is due for renewal, which is during the last quarter of its lifetime and at most
@@ -224,7 +224,7 @@ export const isRenewalDue = (fromMs: number, endsMs: number, nowMs: number): boo
   endsMs - nowMs < Math.min(MAX_RENEWAL_NOTICE_MS, (endsMs - fromMs) / 4);
 
 /** A certificate is renewed in the last third of its lifetime, but no earlier than this before it expires. */
-const RENEW_BEFORE_MS = 30 * 86_400_000;
+const RENEW_BEFORE_MS = 30 * DAY_MS;
 
 /** Returns when a party should request its next certificate, in Unix milliseconds. */
 export const renewsAt = ({ not_before_ms: from, not_after_ms: end }: Certificate): number =>

@@ -5,7 +5,7 @@
 import { costOfRound, costOfSum, DpNoiseError, type Release, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { amplifiedUnits, type Sampling } from '@secagg/dp-noise/internal';
 import { type Epoch, layoutDimension, requestNorm, type RoundConfig, SecaggError } from '@secagg/schema';
-import { getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
+import { DAY_MS, getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
 import { truncationDelta } from '../verified-inputs/terms';
@@ -105,7 +105,7 @@ export const worstCaseUnits = (config: RoundConfig): number => amplify(config, u
 export const worstCaseRho = (config: RoundConfig): number => unitsToRho(worstCaseUnits(config));
 
 /** Members erase an epoch's secret keys at most this long after it expires. Its rounds cannot be opened afterwards. */
-const ERASED_WITHIN_MS = 86_400_000;
+const ERASED_WITHIN_MS = DAY_MS;
 
 /** Returns when an unsettled charge for a round of this epoch becomes final at its full amount. */
 export const chargeEndMs = ({ not_after_ms }: Pick<Epoch, 'not_after_ms'>): number => not_after_ms + ERASED_WITHIN_MS;

@@ -9,7 +9,7 @@ import {
   unitsToRho,
   windowMs,
 } from '@secagg/dp-noise';
-import { type PrivacyUnit } from '@secagg/schema/internal';
+import { HOUR_MS, type PrivacyUnit } from '@secagg/schema/internal';
 
 export interface Schedule extends PlannedRounds {
   readonly budget: Budget;
@@ -84,8 +84,6 @@ export function findScheduleProblem({
     action: possible === 0 ? undefined : describeAlternatives(alternatives, wanted),
   };
 }
-
-const HOUR_MS = DAY_MS / 24;
 
 function describeAlternatives(
   { every_hours, even_epsilon, event_epsilon }: ScheduleAdvice['alternatives'],

@@ -3,10 +3,9 @@
  * bound. Costs add up as in the ledger's zCDP filter (Feldman and Zrnic, "Individual Privacy Accounting via a Renyi
  * Filter", 2021), which remains valid if a cost is overstated.
  */
-import { type Predecessor, type SpendingTerms } from '@secagg/schema/internal';
+import { DAY_MS, type Predecessor, type SpendingTerms } from '@secagg/schema/internal';
 import { chargeEndMs } from '../round/privacy';
 
-const DAY_MS = 86_400_000;
 /** Older charges move forward to the first of these days, which limits the ledger's size. */
 const MAX_DAYS = 800;
 

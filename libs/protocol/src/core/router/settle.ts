@@ -12,6 +12,7 @@ import {
   SecaggError,
   type Transcript,
 } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { verifyAttestedOutcome } from '../../accountability/proofs/attested-outcome';
 import { type DecidedRound, verifyDecidedRound } from '../../accountability/proofs/decision-proof';
 import { type VerifiedInclusion } from '../../accountability/proofs/inclusion-proof';
@@ -153,7 +154,7 @@ export function settleByProof(
 }
 
 /** How long coordinators retain transcripts by default. */
-const TRANSCRIPT_RETENTION_MS = 30 * 86_400_000;
+const TRANSCRIPT_RETENTION_MS = 30 * DAY_MS;
 
 /**
  * Gives up on a round whose outcome was never received. The charge remains and leaves the ledger's window like any

@@ -3,7 +3,6 @@ import {
   Advisor,
   checkJudge,
   computeCost,
-  DAY_MS,
   DEFAULT_LIMITS,
   DEFAULT_RULES,
   isJudgeRejected,
@@ -12,6 +11,7 @@ import {
   type Test,
   TESTED_SHARE,
 } from '@secagg/comparison';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type Prompt, type StudyModel } from '../quality/workload';
 import { type Uniform } from '@secagg/test-support/random';
 import { getMean, sum } from '../statistics';

@@ -9,6 +9,7 @@ import {
   trackRegressions,
 } from '@secagg/regressions';
 import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { sum } from '../statistics';
 import {
@@ -19,7 +20,7 @@ import {
   sumRows,
 } from './noisy-round';
 import { createOwnersLayout } from './owners-fleet';
-import { DAY_MS, FLEET_JUDGES, type Traffic } from './traffic';
+import { FLEET_JUDGES, type Traffic } from './traffic';
 
 const ABSENT_SHARE = 0.05;
 const DAYS_BETWEEN_MIX_CHANGES = 30;

@@ -2,6 +2,7 @@
  * Injects crashes, network partitions, full disks and clock jumps at times derived from the seed. Each fault type has
  * its own random stream, so disabling one type does not affect the others.
  */
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type Disk } from '../platform/databases';
 import { type EventLog } from '../platform/event-log';
@@ -10,7 +11,6 @@ import { type Scheduler } from '../platform/scheduler';
 import { type Mix } from './mix';
 import { type NetworkFaults } from './network-faults';
 
-const MINUTE_MS = 60_000;
 const MAX_DOWNTIME_MS = 3000;
 const MAX_FAULT_MS = 8000;
 /** Constant crashes would prevent all progress. After this many crashes in a round, only one in ten is carried out. */

@@ -3,7 +3,7 @@
  * for every observation need exact sums, so they add no noise.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { DAY_MS } from '@secagg/sandbox/fleet';
+import { DAY_MS } from '@secagg/schema/internal';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 import { runIsolation } from './isolation';

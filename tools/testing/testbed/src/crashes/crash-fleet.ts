@@ -2,8 +2,9 @@
 import { type Forgery } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { DAY_MS } from '@secagg/schema/internal';
 import { createAttributionTerms, createPrivacyTerms } from './policy';
 import {
   FIRST_SLOTS,

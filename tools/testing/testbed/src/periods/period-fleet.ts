@@ -4,7 +4,7 @@
  */
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { auditTranscript, clusterTerms } from '@secagg/protocol';
-import { DAY_MS, TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { sum } from '@secagg/sandbox/statistics';
 import {
@@ -15,7 +15,7 @@ import {
   type RoundOverrides,
   SecaggError,
 } from '@secagg/schema';
-import { createSignedLayout, GENERAL_TASK } from '@secagg/schema/internal';
+import { createSignedLayout, DAY_MS, GENERAL_TASK } from '@secagg/schema/internal';
 import { isSettled, retryUntil, type Subject } from '../crashes/fixture';
 import { createAttributionTerms, createPrivacyTerms, MEASURES } from '../crashes/policy';
 import { DEFAULT_KIND, type FleetKind, fleetTerms } from '../crashes/terms';

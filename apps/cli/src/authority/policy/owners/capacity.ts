@@ -11,8 +11,7 @@ import {
   SecaggError,
   wordBitsFor,
 } from '@secagg/schema';
-import { buildSignedFields, isWatchKey, type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
-import { DAY_MS } from '../../signing/documents';
+import { buildSignedFields, DAY_MS, isWatchKey, type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
 import { UsageError, pluralise } from '../../../output';
 

@@ -1,7 +1,7 @@
 /** States what a cluster publishes, and how far its sums hide each router's totals. */
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
-import { getSignedBounds, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';
 
 const LONE_EXPOSURE =
   'The policy has no minimum of routers per pair, so a sum reveals a router that alone uses a model or task. It can ' +
@@ -25,7 +25,7 @@ export const describeExposure = ({ layout }: ClusterPolicy): string =>
 
 export const hasSpeed = ({ layout }: ClusterPolicy): boolean => layout?.measures.includes('speed') === true;
 
-export const formatPeriod = (ms: number): string => (ms % 3_600_000 === 0 ? `${ms / 3_600_000} h` : `${ms / 1000} s`);
+export const formatPeriod = (ms: number): string => (ms % HOUR_MS === 0 ? `${ms / HOUR_MS} h` : `${ms / 1000} s`);
 
 export function describeLayout({ layout }: ClusterPolicy): string | undefined {
   if (!layout) return undefined;
