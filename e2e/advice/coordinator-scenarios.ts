@@ -92,7 +92,7 @@ async function abortRound(fleet: Fleet, round: HeldRound): Promise<void> {
   await round.close();
   await round.waitForOutcome();
   // A node settles a round only after its slot has passed.
-  fleet.clock.releaseSlots();
+  await fleet.clock.releaseSlots(fleet.ids.length);
   for (const id of fleet.ids) await fleet.waitUntilSettled(id, round.number);
 }
 

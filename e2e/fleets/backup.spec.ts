@@ -5,7 +5,7 @@ import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } fro
 import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { eventually } from '@secagg/test-support/wait';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { type HeldRound } from '@secagg/testbed/held-round';
 import Libsql from 'libsql';
 import { Fleet } from '../support/fleet';
@@ -37,7 +37,7 @@ async function restoreNode(dataDir: string, ...options: string[]): Promise<void>
 }
 
 /** Replaces the running coordinator. It is a process if `program` is given. */
-async function startCoordinator(dataDir: string, program?: typeof bundled): Promise<void> {
+async function startCoordinator(dataDir: string, program?: typeof findShippedProgram): Promise<void> {
   await fleet.coordinator?.stop();
   await fleet.startCoordinator({ SECAGG_DATA_DIR: at(dataDir) }, program);
 }
@@ -57,9 +57,9 @@ it('backs up a node and the coordinator during a round', async () => {
   await fleet.initialise({ options: '--models m --tasks chat', minRouters: 3, hasPeriods: false });
   fleet.configure({ adaptiveMinimum: false }, { timings, autoEpochs: false });
   // The CLI must back up the databases of other processes.
-  await startCoordinator('data-coordinator', bundled);
+  await startCoordinator('data-coordinator', findShippedProgram);
   await fleet.enrol();
-  await fleet.startNode('router-3', { SECAGG_DATA_DIR: at('data-router-3') }, bundled);
+  await fleet.startNode('router-3', { SECAGG_DATA_DIR: at('data-router-3') }, findShippedProgram);
   await fleet.startNodes();
   await startEpoch();
   await fleet.observe('router-3', 7);
@@ -207,7 +207,7 @@ it('rejects invalid backups and restores that would bring back votes', async () 
 /** Runs the CLI as a process, because the driver may not close a connection until its process exits. */
 async function runCommand(args: readonly string[], settings: Readonly<Record<string, string>>): Promise<string> {
   const env = { ...fleet.clock.environment, ...settings };
-  const child = spawn(process.execPath, [await bundled('cli'), ...args], {
+  const child = spawn(process.execPath, [findShippedProgram('cli'), ...args], {
     cwd: fleet.root,
     env,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ParentClient } from '@secagg/client';
 import { openTotal } from '@secagg/protocol';
 import { type Total } from '@secagg/schema';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
@@ -25,7 +25,7 @@ const readAuthority = (fleet: string): string =>
   readFileSync((fleet === 'east' ? east : west).at('fleet/authority.pub'), 'utf8').trim();
 
 async function startParent(): Promise<void> {
-  const script = await bundled('parent');
+  const script = findShippedProgram('parent');
   const environment = { ...east.clock.environment, SECAGG_CONFIG: 'parent.json', SECAGG_TOKEN_FILE: parentTokenFile };
   parent = new ServiceProcess({ name: 'parent', script, cwd: folder, environment });
   await parent.url;

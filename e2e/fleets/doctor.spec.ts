@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Overview } from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { DAY_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
@@ -160,7 +160,7 @@ it("reports errors from the service's own configuration check", async () => {
   const config = JSON.parse(readFileSync(coordinatorFile, 'utf8'));
   config.clusters[0].minParticipantsPerGrup = 3;
   writeFileSync(`${coordinatorFile}.mistyped`, JSON.stringify(config));
-  const command = ['--', process.execPath, await bundled('coordinator')];
+  const command = ['--', process.execPath, findShippedProgram('coordinator')];
   const { findings } = await doctor({ SECAGG_CONFIG: `${coordinatorFile}.mistyped` }, ...command);
   expect(findings.filter(({ state }) => state === 'fault').map(({ detail }) => detail)).toEqual([
     expect.stringContaining('do you mean minParticipantsPerGroup?'),
@@ -280,7 +280,7 @@ describe('status', () => {
     const port = await new Promise<number>((resolve) =>
       tls.listen(0, '127.0.0.1', () => resolve((tls.address() as AddressInfo).port)),
     );
-    const program = await bundled('cli');
+    const program = findShippedProgram('cli');
     const status = (env: NodeJS.ProcessEnv): Promise<string> =>
       new Promise((resolve) =>
         execFile(process.execPath, [program, 'status', `https://127.0.0.1:${port}`], { env }, (_, out, err) =>

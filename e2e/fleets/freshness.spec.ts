@@ -2,7 +2,7 @@
  * Tests publishing documents and freshness statements to real services, first manually and then from a long-running
  * renewal process.
  */
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Fleet } from '../support/fleet';
@@ -32,7 +32,7 @@ it('publishes freshness statements directly to a coordinator and a node', async 
 it('renews statements repeatedly with an online key', async () => {
   await fleet.secagg('fleet', 'freshness', 'lend');
   const before = (await documents())?.issued_at as string;
-  const script = await bundled('cli');
+  const script = findShippedProgram('cli');
   renewing = spawn(
     process.execPath,
     [script, 'fleet', 'freshness', 'renew', fleet.url, fleet.node('router-0').url, '--every', '0.0002'],

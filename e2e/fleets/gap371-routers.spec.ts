@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { Fleet } from '../support/fleet';
 
@@ -24,7 +24,7 @@ const get = async <T>(url: string, path: string) => (await (await fetch(url + pa
 
 async function startNode(i: number): Promise<void> {
   const settings: Record<string, string> = i === BEHIND_PROXY ? { SECAGG_COORDINATOR_URL: proxy.origin } : {};
-  urls[i] = (await fleet.startNode(ids[i], settings, i === KILLED ? bundled : undefined)).url;
+  urls[i] = (await fleet.startNode(ids[i], settings, i === KILLED ? findShippedProgram : undefined)).url;
 }
 
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 /** Runs real nodes, commands and a parent against a coordinator that only members can read. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { ServiceProcess } from '@secagg/sandbox/processes';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
@@ -142,7 +142,12 @@ it('requires a token at a parent that follows the fleet', async () => {
   const settings = { port: await freePort(), dataDir: 'totals', identityKeyFile: 'parent.key', cohorts: [cohort] };
   writeFileSync(fleet.at('parent.json'), JSON.stringify(settings));
   const environment = { SECAGG_CONFIG: 'parent.json', SECAGG_TOKEN_FILE: fleet.at('parent-token.key') };
-  const parent = new ServiceProcess({ name: 'parent', script: await bundled('parent'), cwd: fleet.root, environment });
+  const parent = new ServiceProcess({
+    name: 'parent',
+    script: findShippedProgram('parent'),
+    cwd: fleet.root,
+    environment,
+  });
   try {
     const url = await parent.url;
     await eventually('the cohort is followed', async () => (await fetch(`${url}/readyz`)).ok);

@@ -3,8 +3,8 @@
  * off long polls, and with skewed clocks.
  */
 import { eventually } from '@secagg/test-support/wait';
-import { bundled } from '@secagg/testbed/bundles';
-import { waitUntilPrepared } from '@secagg/testbed/held-round';
+import { findShippedProgram } from '@secagg/testbed/programs';
+import { sendContributions, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Fault, startFaultyProxy } from '../support/faulty-proxy';
 import { Fleet } from '../support/fleet';
@@ -72,7 +72,7 @@ it('excludes only the node whose clock skew exceeds the tolerance', async () => 
     Object.entries(skewsMs).map(async ([id, skewMs]) => {
       const clock = new ShiftedClock();
       clock.advance(skewMs);
-      await fleet.startNode(id, { CLOCK_SHIFT_FILE: clock.environment.CLOCK_SHIFT_FILE }, bundled);
+      await fleet.startNode(id, { CLOCK_SHIFT_FILE: clock.environment.CLOCK_SHIFT_FILE }, findShippedProgram);
       return clock;
     }),
   );
@@ -84,7 +84,8 @@ it('excludes only the node whose clock skew exceeds the tolerance', async () => 
     ids.map((id) => fleet.node(id).client),
     held.number,
   );
-  for (const clock of clocks) clock.releaseSlots();
+  for (const [i, id] of ['router-0', 'router-1'].entries())
+    await sendContributions(clocks[i], [fleet.node(id).client], held.number);
   const round = await fleet.finishRound(held, ids);
   expect(await countRequests(round)).toBe(46);
   const wrong = await fleet.status('router-4');

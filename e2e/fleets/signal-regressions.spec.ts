@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type FleetRegressions, type PublishedSignal } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
@@ -55,9 +55,9 @@ beforeAll(async () => {
   const options = '--input signals --models large,small --tasks chat --requests-per-pair 4000 --readers anyone';
   await fleet.initialise({ options, hasPeriods: false });
   reportPath = `/v1/clusters/${fleet.cluster}/regressions`;
-  ({ url: origin } = await fleet.startCoordinator({}, bundled));
+  ({ url: origin } = await fleet.startCoordinator({}, findShippedProgram));
   await enrol(ids);
-  await fleet.startNode(KILLED, {}, bundled);
+  await fleet.startNode(KILLED, {}, findShippedProgram);
   await fleet.startNodes();
 });
 

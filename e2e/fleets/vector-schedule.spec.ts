@@ -3,7 +3,7 @@ import { type Overview, type VectorResult } from '@secagg/client';
 import { epsilonToRho } from '@secagg/dp-noise';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { Fleet } from '../support/fleet';
 import { type Running } from '../support/services';
@@ -38,7 +38,7 @@ const INIT =
   async function startReplicas(): Promise<void> {
     replicas = [];
     for (const port of [...ports].reverse())
-      replicas.push(await fleet.startCoordinator({ ...settings, SECAGG_PORT: String(port) }, bundled));
+      replicas.push(await fleet.startCoordinator({ ...settings, SECAGG_PORT: String(port) }, findShippedProgram));
   }
 
   async function readResult(): Promise<void> {

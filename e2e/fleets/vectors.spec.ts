@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RouterNodeClient, type VectorResult } from '@secagg/client';
 import { vectorToBytes } from '@secagg/schema';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
@@ -24,7 +24,10 @@ const nodes: Record<string, RouterNodeClient> = {};
 const urls: Record<string, string> = {};
 
 /** A node retains its port, so that a waiting call survives a restart. Node b is a process, because it is killed. */
-async function startNode(id: string, program: Program | undefined = id === 'b' ? bundled : undefined): Promise<void> {
+async function startNode(
+  id: string,
+  program: Program | undefined = id === 'b' ? findShippedProgram : undefined,
+): Promise<void> {
   const port = id in urls ? new URL(urls[id]).port : String(await freePort());
   await fleet.startNode(id, { SECAGG_PORT: port, SECAGG_MAX_ROUND_RHO: '1000', SECAGG_BUDGET_RHO: '4000' }, program);
   ({ url: urls[id], client: nodes[id] } = fleet.node(id));

@@ -3,7 +3,7 @@ import { RouterNodeClient } from '@secagg/client';
 import { type Forgery } from '@secagg/crypto';
 import { auditTranscript, buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol';
 import { type OpenRound } from '@secagg/schema';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { TestPostgres } from '@secagg/testbed/postgres';
@@ -102,7 +102,7 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
     const start = (port = 0) => CoordinatorProcess.start(fleet, fleet.config({ port, timings }, plan));
     coordinators = [await start()];
     if (store !== 'SQLite') coordinators.push(await start());
-    const script = await bundled('router-node');
+    const script = findShippedProgram('router-node');
     await Promise.all([0, 1, 2, 3].map((i) => startNode(i, coordinators[i % coordinators.length], script)));
     const clients = await Promise.all(nodes.map(async (node) => new RouterNodeClient({ url: await node.url })));
     // Each node has more requests, and more scores, than the policy allows.

@@ -1,6 +1,6 @@
 /** The `sodium-native` package is optional. Tests a round in which the coordinator and a member lack it. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { Fleet } from '../support/fleet';
 import { type Running } from '../support/services';
 
@@ -24,11 +24,11 @@ it('publishes the exact sum with and without native libsodium', async () => {
   writeFileSync(fleet.at('without-package.cjs'), WITHOUT_PACKAGE);
   const without = { NODE_OPTIONS: `--require ${fleet.at('without-package.cjs')}` };
   await fleet.initialise({ options: '--models m --tasks chat', isExact: true });
-  const coordinator = await fleet.startCoordinator(without, bundled);
+  const coordinator = await fleet.startCoordinator(without, findShippedProgram);
   await fleet.enrol();
   const nodes = await Promise.all([
-    fleet.startNode('router-0', {}, bundled),
-    fleet.startNode('router-1', without, bundled),
+    fleet.startNode('router-0', {}, findShippedProgram),
+    fleet.startNode('router-1', without, findShippedProgram),
   ]);
   await fleet.startNodes();
   for (const [i, id] of fleet.ids.entries()) await fleet.observe(id, i + 1);

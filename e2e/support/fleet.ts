@@ -32,7 +32,7 @@ import { secagg } from '../../apps/cli/test/support/secagg';
 import { createNodeConsent, listInitOptions, type PolicyChoice } from './policies';
 import { type App, type Environment, type Running, Services } from './services';
 
-/** Returns the script of a service that runs as a process, such as `bundled` or the result of `extractRelease`. */
+/** Returns the script of a service that runs as a process, such as `findShippedProgram` or the result of `extractRelease`. */
 export type Program = (app: App) => string | Promise<string>;
 
 type Output = Record<string, unknown>;

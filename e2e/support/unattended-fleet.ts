@@ -34,7 +34,7 @@ export class UnattendedFleet {
 
   advance(ms: number): void {
     // A node cannot settle a round that the clock skips until its slot has passed.
-    this.clock.releaseSlots();
+    this.clock.releasePendingSlots();
     this.clock.advance(ms);
   }
 

@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { selectVersions } from '@secagg/testbed/versions';
@@ -66,7 +66,7 @@ describe.each(selectVersions(releases))('a script written against $release', ({ 
           ([, command, words]) => [command, words.split(' ')],
         ),
       );
-    const today = wordsOf(await bundled('cli'));
+    const today = wordsOf(findShippedProgram('cli'));
     const missing = [...wordsOf(before('cli'))].flatMap(([command, words]) =>
       words.filter((word) => !today.get(command)?.includes(word)).map((word) => `secagg ${command} ${word}`),
     );
@@ -81,7 +81,7 @@ describe.each(selectVersions(releases))('a script written against $release', ({ 
     }
     const settingsOf = (script: string): string[] =>
       (JSON.parse(printOnce(script, '--settings')) as Setting[]).map(({ variable, field }) => `${variable} ${field}`);
-    const today = new Set(settingsOf(await bundled(service)));
+    const today = new Set(settingsOf(findShippedProgram(service)));
     expect(today.size).toBeGreaterThan(5);
     expect(settingsOf(before(service)).filter((setting) => !today.has(setting))).toEqual([]);
   });

@@ -2,14 +2,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 
 it.each([
   ['cli', ['settings']],
   ['cli', ['--help']],
   ['coordinator', ['--settings']],
 ] as const)('exits quietly on a closed pipe: %s %p', async (app, args) => {
-  const script = await bundled(app);
+  const script = findShippedProgram(app);
   const child = spawn(process.execPath, [script, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   // Close the pipe before the first byte is written.
   child.stdout.destroy();

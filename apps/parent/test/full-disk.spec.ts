@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ParentClient } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { openTotal } from '@secagg/protocol';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { listen } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
@@ -31,7 +31,7 @@ it('serves totals while the disk is full, and loses no round', async () => {
   writeFileSync(join(directory, 'parent.json'), JSON.stringify(settings));
 
   const start = async (fileBlocks?: number): Promise<string> => {
-    const script = await bundled('parent');
+    const script = findShippedProgram('parent');
     const environment = { SECAGG_CONFIG: 'parent.json' };
     parent = new ServiceProcess({ name: 'parent', script, cwd: directory, environment, fileBlocks });
     return parent.url;

@@ -11,7 +11,7 @@ import { ParentClient } from '@secagg/client';
 import { generateIdentityKey } from '@secagg/crypto';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { listen } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { LocalCohort } from './support/local-cohort';
@@ -56,7 +56,7 @@ const roundsKnown = (): string[] =>
 /** Runs a parent and reads its totals, until it crashes or every round has been read. */
 async function run(crashAt?: string): Promise<void> {
   const environment = { SECAGG_CONFIG: 'parent.json', ...(crashAt ? { SECAGG_UNSAFE_CRASH_AT: crashAt } : {}) };
-  parent = new ServiceProcess({ name: 'parent', script: await bundled('parent'), cwd: directory, environment });
+  parent = new ServiceProcess({ name: 'parent', script: findShippedProgram('parent'), cwd: directory, environment });
   const url = await parent.url.catch((error: unknown) => {
     if (!crashAt) throw error;
   });

@@ -9,7 +9,7 @@ import { startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
 import { TestFleet } from './support/fleet';
 import { lockedBy } from '@secagg/test-support/lock';
-import { prepareSharedThread } from './support/shared-store-thread';
+import { observationProgram } from './support/node-process';
 
 let fleet: TestFleet;
 let node: RouterNode | undefined;
@@ -26,7 +26,7 @@ afterEach(async () => {
 const environment = (overrides: Record<string, string> = {}) =>
   fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', ...overrides });
 const boot = async (overrides?: Record<string, string>) =>
-  startRouterNode({}, { environment: environment(overrides), workerScript: await prepareSharedThread() });
+  startRouterNode({}, { environment: environment(overrides), workerScript: await observationProgram() });
 const start = async (overrides?: Record<string, string>): Promise<void> => {
   node = await boot(overrides);
 };

@@ -158,7 +158,7 @@ async function releaseSlot(from: number): Promise<void> {
   await eventually(`the preparation of round ${from}`, async () =>
     (await node.client.status()).participations.some(({ round }) => round >= from),
   );
-  coordinator.clock.releaseSlots();
+  await coordinator.clock.releaseSlots();
 }
 
 /** Returns the reasons for every rejected round since the node started. */

@@ -2,7 +2,7 @@
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';
-import { prepareSharedThread } from './support/shared-store-thread';
+import { observationProgram } from './support/node-process';
 
 let fleet: TestFleet;
 let node: RouterNode;
@@ -10,7 +10,7 @@ let node: RouterNode;
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   const environment = fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', SECAGG_PRIVACY_UNIT: 'router' });
-  node = await startRouterNode({}, { environment, workerScript: await prepareSharedThread() });
+  node = await startRouterNode({}, { environment, workerScript: await observationProgram() });
 });
 afterEach(async () => {
   await node.close();

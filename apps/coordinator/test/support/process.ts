@@ -1,7 +1,7 @@
 /** Runs the coordinator as a separate process that tests can kill. */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { bundled } from '@secagg/testbed/bundles';
+import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
 import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 import { FleetClient } from './client';
@@ -10,8 +10,8 @@ import { type CoordinatorFleet } from './fleet';
 /** The production build, or one whose checks a test can disable (libs/protocol/test/support/doubles.ts). */
 export type Build = 'as-shipped' | 'with-switches';
 
-const program = (kind: Build = 'as-shipped'): Promise<string> =>
-  kind === 'as-shipped' ? bundled('coordinator') : bundled('coordinator', kind, [withoutChecks()]);
+const program = async (kind: Build = 'as-shipped'): Promise<string> =>
+  kind === 'as-shipped' ? findShippedProgram('coordinator') : buildFaultyService('coordinator', withoutChecks());
 
 /** Runs `--check-config` and returns its exit status and output. */
 export async function checkConfig(

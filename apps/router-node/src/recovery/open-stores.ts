@@ -11,7 +11,6 @@ import {
   readStoredState,
   startStoreThread,
   type StoreKey,
-  type StoreProgram,
   type ThreadHost,
 } from '@secagg/host';
 import { type Participation } from '@secagg/protocol';
@@ -28,7 +27,7 @@ import { type BackupMark, openRouterStore, type RouterStore } from '../store/rou
 
 export interface WorkerOptions {
   /** The bundle of observations-worker.ts. By default, it is next to this module. */
-  readonly workerScript?: StoreProgram;
+  readonly workerScript?: URL | string;
   /** Starts only the core, to test that it is independent of the features. */
   readonly withoutFeatures?: boolean;
 }

@@ -41,7 +41,7 @@ import {
 import { getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { getPeriodMinimum } from '@secagg/protocol/internal';
-import { HELD_ROUND_MS, type RoundNode, waitUntilPrepared } from '@secagg/testbed/held-round';
+import { HELD_ROUND_MS, type RoundNode, releaseSlots, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type TestFleet } from './fleet';
 
@@ -185,7 +185,7 @@ export class CoordinatorDouble {
       this.heldDeadlines.set(key, deadline_ms);
       this.clock.advanceTo(deadline_ms - leftMs);
     }
-    this.clock.releaseSlots();
+    await releaseSlots(this.clock, clients, round);
   }
 
   /** Waits for this many contributions, and then closes the round without waiting for its deadline. */

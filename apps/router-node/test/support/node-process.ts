@@ -1,8 +1,8 @@
-/** Runs real router-node processes from a bundle of the sources. */
+/** Runs real router-node processes. */
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
-import { bundled } from '@secagg/testbed/bundles';
+import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
 import { type Ending, ServiceProcess } from '@secagg/sandbox/processes';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 import { NODE_DOUBLES } from './node-doubles';
@@ -10,8 +10,10 @@ import { NODE_DOUBLES } from './node-doubles';
 /** Selects the production build, or a build whose checks a test can disable. */
 export type Build = 'as-shipped' | 'with-switches';
 
-export const program = (kind: Build = 'as-shipped'): Promise<string> =>
-  kind === 'as-shipped' ? bundled('router-node') : bundled('router-node', kind, [withoutChecks(NODE_DOUBLES)]);
+export const program = async (kind: Build = 'as-shipped'): Promise<string> =>
+  kind === 'as-shipped'
+    ? findShippedProgram('router-node')
+    : buildFaultyService('router-node', withoutChecks(NODE_DOUBLES));
 
 export const observationProgram = async (kind: Build = 'as-shipped'): Promise<string> =>
   join(dirname(await program(kind)), 'observations-worker.js');

@@ -9,8 +9,7 @@ import { type RouterNode } from '../../src/handle';
 import { startRouterNode } from '../../src/service';
 
 import { TestFleet } from './fleet';
-import { createClient, type LogLine, type NodeProcess } from './node-process';
-import { prepareSharedThread } from './shared-store-thread';
+import { createClient, type LogLine, type NodeProcess, observationProgram } from './node-process';
 
 export class LocalNode {
   /** Mirrors a process's exit status. Undefined while the node runs. */
@@ -27,7 +26,7 @@ export class LocalNode {
     return this.node.url;
   }
 
-  /** @param observations the script of a separate thread for the store, which otherwise runs in a shared thread */
+  /** @param observations the script of the store's thread, which is by default the shipped one */
   static async start(
     environment: Record<string, string>,
     observations?: string,
@@ -46,7 +45,7 @@ export class LocalNode {
         },
         environment,
         withoutFeatures,
-        workerScript: observations ?? (await prepareSharedThread()),
+        workerScript: observations ?? (await observationProgram()),
       },
     );
     return new LocalNode(node, createClient(node.url), log);

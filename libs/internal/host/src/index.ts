@@ -82,7 +82,7 @@ export {
 export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
 export { deserializeError, type SerializedError, serializeError } from './threads/errors';
 export { Jobs, type Step, type Urgency } from './threads/jobs';
-export { serveStore, startStoreThread, type StoreProgram, type ThreadHost } from './threads/store-thread';
+export { serveStore, startStoreThread, type ThreadHost } from './threads/store-thread';
 export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';
 export { decodeText, parseJson, parseJsonBody } from './json-text';

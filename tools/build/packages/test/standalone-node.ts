@@ -7,7 +7,7 @@ import { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 
 /** Starts the node before the tests of the calling block. Its coordinator is unavailable, so it runs no rounds. */
@@ -36,7 +36,12 @@ export function useStandaloneNode(): { url: string; readonly token: string } {
       SECAGG_STORE_KEY_FILE: write('store.key', randomBytes(32).toString('hex')),
       SECAGG_TOKEN_FILE: write('token', node.token),
     };
-    service = new ServiceProcess({ name: 'node', script: await bundled('router-node'), cwd: directory, environment });
+    service = new ServiceProcess({
+      name: 'node',
+      script: findShippedProgram('router-node'),
+      cwd: directory,
+      environment,
+    });
     node.url = await service.url;
   });
 

@@ -1,4 +1,4 @@
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { HistoryFleet, type Service } from './history-fleet';
 
 interface OpenApi {
@@ -23,7 +23,7 @@ async function listPaths(fleet: HistoryFleet, service: Service): Promise<string[
 
 (process.platform === 'linux' ? describe : describe.skip)('after a year of rounds', () => {
   it('serves every GET route without reading the history', async () => {
-    const scripts = { coordinator: await bundled('coordinator'), routerNode: await bundled('router-node') };
+    const scripts = { coordinator: findShippedProgram('coordinator'), routerNode: findShippedProgram('router-node') };
     await new HistoryFleet(scripts).use(async (fleet) => {
       await fleet.createHistory(1460);
       for (const service of ['coordinator', 'node'] as const) {

@@ -10,7 +10,7 @@ import { request } from 'undici';
 import { createFixture } from '../src/create-fixture';
 import { coordinatorOperations } from '../src/points';
 import { canTrace } from '../src/power/strace';
-import { bundleScripts, findProblems, runCrashTest } from './run-crash-test';
+import { findProblems, findScripts, runCrashTest } from './run-crash-test';
 
 jest.setTimeout(900_000);
 
@@ -44,9 +44,11 @@ it('detects a node that acknowledges observations before they are durable', asyn
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, process.env.SECAGG_UNSAFE_CRASH_AT ? 4000 : 0);
 `;
+  const find = '  flush(): boolean {\n';
+  const edit = { file: 'apps/router-node/src/worker/observations/intake.ts', find, replace: find + early };
   const problems = await findProblems(
-    'routerNode',
-    [[/( +flush\(\) \{\n)( +const group\d* = \[\];\n)/, `$1${early}$2`]],
+    'router-node',
+    { name: 'early-acknowledgement', edits: [edit] },
     'router before-durable:observations-accepted',
   );
   expect(problems).toMatch(
@@ -59,7 +61,7 @@ it('lists every write operation of the coordinator in coordinator-points.ts', as
   const fixture = await createFixture(
     new CrashFleet(directory, DEFAULT_KIND),
     new UnsafeDraw('operations'),
-    await bundleScripts(),
+    findScripts(),
     () => undefined,
   );
   try {

@@ -14,15 +14,17 @@ it.each([
 });
 
 it('detects a coordinator that issues receipts before contributions are durable', async () => {
+  const edits = [
+    { file: 'libs/internal/http/src/serve.ts', find: 'await settled?.();', replace: '' },
+    {
+      file: 'apps/coordinator/src/journal.ts',
+      find: 'settle.push(() => pending.resolve(step.reply));',
+      replace: 'pending.resolve(step.reply); await new Promise((sent) => setTimeout(sent, 100));',
+    },
+  ];
   const problems = await findProblems(
     'coordinator',
-    [
-      [/await settled\?\.\(\);/, ''],
-      [
-        /settle\d*\.push\(\(\) => pending\.resolve\(step\.reply\)\);/,
-        'pending.resolve(step.reply); await new Promise((sent) => setTimeout(sent, 100));',
-      ],
-    ],
+    { name: 'early-receipts', edits },
     'before-durable:contribution-accepted',
   );
   expect(problems).toMatch(

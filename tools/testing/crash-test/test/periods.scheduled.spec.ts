@@ -2,7 +2,7 @@
  * Kills the processes of a whole recommended fleet during rounds that run in real time.
  * apps/router-node/test/crash.spec.ts reaches the same crash points in one held round.
  */
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { PeriodProcesses } from './period-processes';
 
@@ -12,7 +12,7 @@ let processes: PeriodProcesses;
 afterAll(() => processes.close());
 
 it('accounts for every observation after kills around each durable write', async () => {
-  processes = await PeriodProcesses.create('recommended', bundled);
+  processes = await PeriodProcesses.create('recommended', findShippedProgram);
   const { fleet, launcher, crashPoints } = processes;
   await fleet.start();
   await fleet.report();

@@ -1,5 +1,5 @@
 /** Switches a fleet of real processes that an earlier release created to the recommended policy. */
-import { bundled } from '@secagg/testbed/bundles';
+import { findShippedProgram } from '@secagg/testbed/programs';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { PeriodProcesses } from './period-processes';
@@ -16,7 +16,7 @@ it('starts the first period at the last round before the upgrade', async () => {
   const before = await processes.publishRound();
   await fleet.report();
   await fleet.kill();
-  processes.findProgram = bundled;
+  processes.findProgram = findShippedProgram;
   fleet.signPolicy('recommended');
   await fleet.start();
   const { config, requests } = await processes.publishRound();

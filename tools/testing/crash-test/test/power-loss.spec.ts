@@ -20,7 +20,7 @@ import { runRound } from '@secagg/testbed/crashes/run-round';
 import { createFixture } from '../src/create-fixture';
 import { retryUntil, subject, type Fixture } from '@secagg/testbed/crashes/fixture';
 import { type Acknowledgement, findAcknowledgements } from './acknowledgements';
-import { bundleScripts } from './run-crash-test';
+import { findScripts } from './run-crash-test';
 
 jest.setTimeout(900_000);
 
@@ -85,7 +85,7 @@ async function traceRound(): Promise<{ fixture: Fixture; logs: Record<string, { 
   const fixture = await createFixture(
     new CrashFleet(join(directory, 'fleet'), DEFAULT_KIND, NODES),
     new UnsafeDraw('power'),
-    await bundleScripts(),
+    findScripts(),
     (text) => console.error(text),
     {
       // The test counts the members' messages, so the coordinator must not continue without a slow member.

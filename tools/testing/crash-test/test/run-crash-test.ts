@@ -1,50 +1,56 @@
-/** Runs the crash test on the current sources, optionally with a patched service. */
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** Runs the crash test on the shipped programs, optionally with a patched service. */
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundled } from '@secagg/testbed/bundles';
+import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
+import { type Plugin } from 'esbuild';
 import { crashTest } from '../src/crash-test';
 import { type Scripts } from '../src/create-fixture';
 import { parseCommandLine } from '../src/options';
 
-type Replacements = readonly [from: RegExp, to: string][];
+interface PlantedBug {
+  readonly name: string;
+  /** At most one edit for each source file. The text to find must occur exactly once. */
+  readonly edits: readonly { file: string; find: string; replace: string }[];
+}
 
-export const bundleScripts = async (): Promise<Scripts> => ({
-  coordinator: await bundled('coordinator'),
-  routerNode: await bundled('router-node'),
-  cli: await bundled('cli'),
+export const findScripts = (): Scripts => ({
+  coordinator: findShippedProgram('coordinator'),
+  routerNode: findShippedProgram('router-node'),
+  cli: findShippedProgram('cli'),
 });
 
 /** Returns the report and the printed lines. */
 export async function runCrashTest(args: readonly string[], patched: Partial<Scripts> = {}) {
   const printed: string[] = [];
-  const scripts = { ...(await bundleScripts()), ...patched };
+  const scripts = { ...findScripts(), ...patched };
   const report = await crashTest(parseCommandLine(args), { scripts, print: (text) => printed.push(text) });
   return { ...report, printed };
 }
 
-/** Kills a patched service at the matching crash points, and returns the problems that the crash test reports. */
-export async function findProblems(service: keyof Scripts, replacements: Replacements, only: string): Promise<string> {
-  // Place the copy next to the original, so that its packages still resolve.
-  const original = join((await bundleScripts())[service], '..');
-  const directory = join(original, `../patched-${process.pid}`);
-  const temporary = [directory, `${directory}.compiled`];
-  try {
-    cpSync(original, directory, { recursive: true });
-    patchBundle(directory, replacements);
-    const args = ['--matrix', '--only', only, '--seed', 'ci'];
-    const { problems, printed } = await runCrashTest(args, { [service]: join(directory, 'main.js') });
-    temporary.push(...printed.flatMap((line) => /databases and logs are in (.*)/.exec(line)?.[1] ?? []));
-    return problems.join('\n');
-  } finally {
-    for (const path of temporary) rmSync(path, { recursive: true, force: true });
-  }
+/** Kills a service with a planted bug at the matching crash points, and returns the problems that the test reports. */
+export async function findProblems(service: 'coordinator' | 'router-node', bug: PlantedBug, only: string) {
+  const script = await buildFaultyService(service, plantBug(bug));
+  const scripts = service === 'coordinator' ? { coordinator: script } : { routerNode: script };
+  const { problems, printed } = await runCrashTest(['--matrix', '--only', only, '--seed', 'ci'], scripts);
+  const retained = printed.flatMap((line) => /databases and logs are in (.*)/.exec(line)?.[1] ?? []);
+  for (const directory of retained) rmSync(directory, { recursive: true, force: true });
+  return problems.join('\n');
 }
 
-function patchBundle(directory: string, replacements: Replacements): void {
-  const files = readdirSync(directory).flatMap((name) => (name.endsWith('.cjs') ? join(directory, name) : []));
-  for (const [from, to] of replacements) {
-    const found = files.filter((file) => from.test(readFileSync(file, 'utf8')));
-    if (found.length !== 1) throw new Error(`expected 1 file that matches ${from}, got ${found.length}`);
-    writeFileSync(found[0], readFileSync(found[0], 'utf8').replace(from, to));
+function plantBug({ name, edits }: PlantedBug): Plugin {
+  const sources = new Map<string, string>();
+  for (const { file, find, replace } of edits) {
+    const path = join(__dirname, '../../../..', file);
+    const parts = readFileSync(path, 'utf8').split(find);
+    if (parts.length !== 2) throw new Error(`cannot patch ${file}: expected 1 match, got ${parts.length - 1}`);
+    sources.set(path, parts.join(replace));
   }
+  return {
+    name,
+    setup: ({ onLoad }) =>
+      onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        const contents = sources.get(path);
+        return contents === undefined ? undefined : { contents, loader: 'ts' };
+      }),
+  };
 }

@@ -93,7 +93,7 @@ it('keeps the two services independent', () => {
 
 it('declares every program that a spec starts', () => {
   const started = trackedFiles('*.spec.ts', '*/test/*.ts', 'e2e/*.ts').flatMap((path) =>
-    [...readText(path).matchAll(/(?:bundled\('|dist\/(?:apps|tools)\/)([a-z-]+)/g)].map(([, program]) => ({
+    [...readText(path).matchAll(/(?:findShippedProgram\('|dist\/(?:apps|tools)\/)([a-z-]+)/g)].map(([, program]) => ({
       path,
       program,
     })),

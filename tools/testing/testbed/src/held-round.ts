@@ -22,7 +22,7 @@ import { type RoundConfig, roundConfigMessage, type RoundStatus } from '@secagg/
 import { pollUntil } from '@secagg/test-support/wait';
 import { type ShiftedClock } from './shifted-clock';
 
-/** The settings of a node whose rounds are held. `patch-clock.cjs` recognises the slot's timer by its length. */
+/** The settings of a node whose rounds are held. */
 export const HELD_SLOT = { SECAGG_PREPARE_MS: '70000', SECAGG_SEND_SPREAD_MS: '0' } as const;
 
 /**
@@ -51,12 +51,15 @@ async function readStatus(node: RoundNode): Promise<NodeStatus> {
   return (await response.json()) as NodeStatus;
 }
 
+const findState = (status: NodeStatus, round: number): string | undefined =>
+  status.participations.find((participation) => participation.round === round)?.state;
+
 async function waitForNodes(nodes: readonly RoundNode[], round: number, step: 'prepared' | 'sent'): Promise<void> {
   for (const [index, node] of nodes.entries()) {
     let status: NodeStatus | undefined;
     const isDone = async (): Promise<boolean> => {
       status = await readStatus(node);
-      const state = status.participations.find((participation) => participation.round === round)?.state;
+      const state = findState(status, round);
       return state !== undefined && (step === 'prepared' || state !== 'prepared');
     };
     if (await pollUntil(isDone, WAIT_LIMIT_MS)) continue;
@@ -70,13 +73,20 @@ export const waitUntilPrepared = (nodes: readonly RoundNode[], round: number): P
   waitForNodes(nodes, round, 'prepared');
 
 /**
- * Waits until the nodes are prepared, releases their slots, and waits for their receipts. List every node that joins
- * the round, because the release applies to all nodes on the clock, and one that is still preparing misses its slot. If
- * a node will get no receipt, call `waitUntilPrepared` and `clock.releaseSlots()` instead.
+ * Waits until the nodes are prepared, and releases their slots. List every node that joins the round, because the
+ * release applies to all nodes on the clock, and one that is still preparing waits for its slot in real time.
+ * @throws Error if a node that has not sent its contribution has no slot
  */
-export async function sendContributions(clock: ShiftedClock, nodes: readonly RoundNode[], round: number) {
+export async function releaseSlots(clock: ShiftedClock, nodes: readonly RoundNode[], round: number): Promise<void> {
   await waitUntilPrepared(nodes, round);
-  clock.releaseSlots();
+  const statuses = await Promise.all(nodes.map(readStatus));
+  const waiting = statuses.filter((status) => findState(status, round) === 'prepared');
+  await clock.releaseSlots(waiting.length);
+}
+
+/** Releases the nodes' slots and waits for their receipts. If a node will get none, call {@link releaseSlots}. */
+export async function sendContributions(clock: ShiftedClock, nodes: readonly RoundNode[], round: number) {
+  await releaseSlots(clock, nodes, round);
   await waitForNodes(nodes, round, 'sent');
 }
 

@@ -1,7 +1,6 @@
 /** Provides the programs of each release for compatibility tests. `tools/build/keep-release.mjs` archives them. */
 import { dirname, join } from 'node:path';
 import { extractArchive, type FindProgram, readArchive, type Release } from './release-archive';
-import { bundleReleasePackages } from './release-packages';
 
 /** The released commits, latest first. */
 export const RELEASES = [
@@ -18,9 +17,8 @@ type ReleaseId = (typeof RELEASES)[number];
 
 const workspace = join(__dirname, '../../../..');
 
-/** Extracts a release next to bundles of its dependencies. Returns a function that gives a program's main script. */
-export const extractRelease = (release: ReleaseId): FindProgram =>
-  extractArchive(release, workspace, bundleReleasePackages(workspace));
+/** Extracts a release, and returns a function that gives a program's main script. */
+export const extractRelease = (release: ReleaseId): FindProgram => extractArchive(release, workspace);
 
 /** Extracts a release, and returns the path of its `@secagg/client` as a CommonJS module. */
 export const extractClient = (release: ReleaseId): string =>

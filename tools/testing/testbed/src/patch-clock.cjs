@@ -1,20 +1,25 @@
-/** Makes a thread follow a `ShiftedClock`. The clock's file contains the shift and the number of slot releases. */
-const { readFileSync } = require('node:fs');
+/**
+ * Makes a thread follow a `ShiftedClock`. The clock's file contains the shift in milliseconds. For each send slot, the
+ * thread creates a file next to it, and the test releases the slot by deleting that file.
+ */
+const { existsSync, readFileSync, rmSync, writeFileSync } = require('node:fs');
 const { syncBuiltinESMExports } = require('node:module');
-const { join } = require('node:path');
+const { dirname, join } = require('node:path');
 const threads = require('node:worker_threads');
 
-/**
- * Recognises the send slot of a held round by its delay, which is the remaining time and so is rarely a round number.
- * The services' fixed timeouts are round numbers, such as the deadline of a long poll. A slot that is not recognised
- * passes in real time.
- */
-const isSlotDelay = (delayMs) => delayMs > 60_000 && delayMs < 110_000 && delayMs % 5000 !== 0;
+/** The function in apps/router-node/src/rounds/slot.ts that sets the slot's timer. Every release has the same name. */
+const SLOT_FUNCTION = 'untilSlot';
 const POLL_MS = 20;
 
-function readClock(file) {
-  const [shiftMs, releases] = readFileSync(file, 'utf8').split(' ').map(Number);
-  return { shiftMs, releases };
+let slotCount = 0;
+
+/** Reads V8's call sites (https://v8.dev/docs/stack-trace-api), because formatting a stack for every timer is slow. */
+function isCalledFrom(functionName) {
+  const { prepareStackTrace } = Error;
+  Error.prepareStackTrace = (_error, callSites) => callSites;
+  const callSites = new Error().stack;
+  Error.prepareStackTrace = prepareStackTrace;
+  return callSites.some((callSite) => callSite.getFunctionName() === functionName);
 }
 
 function replace(owner, name, value) {
@@ -32,7 +37,7 @@ function patchDate(scope, file) {
   let shiftMs = 0;
   const now = () => {
     const realMs = readRealClock();
-    if (realMs !== readAtMs) ({ shiftMs } = readClock(file));
+    if (realMs !== readAtMs) shiftMs = Number(readFileSync(file, 'utf8'));
     readAtMs = realMs;
     return realMs + shiftMs;
   };
@@ -44,28 +49,36 @@ function patchDate(scope, file) {
 
 function patchTimers(scope, file) {
   const { setTimeout, clearTimeout, setInterval, clearInterval } = scope;
-  /** Maps each pending slot timer to the interval that polls for its release. */
-  const watchers = new Map();
-  const clear = (timer) => {
-    clearInterval(watchers.get(timer));
-    watchers.delete(timer);
+  /** Maps the timer of each pending slot to its file, and to the interval that polls for its release. */
+  const slots = new Map();
+  const stopPolling = (timer) => {
+    clearInterval(slots.get(timer)?.poll);
+    slots.delete(timer);
+  };
+  const cancel = (timer) => {
+    if (slots.has(timer)) rmSync(slots.get(timer).path, { force: true });
+    stopPolling(timer);
     clearTimeout(timer);
   };
-  const apply = (_target, _this, [callback, delayMs, ...args]) => {
-    if (!isSlotDelay(delayMs)) return setTimeout(callback, delayMs, ...args);
-    const { releases } = readClock(file);
+  const setSlotTimer = (callback, delayMs) => {
+    const path = join(dirname(file), `slot-${process.pid}-${++slotCount}`);
+    writeFileSync(path, '');
+    // A slot that passes in real time leaves its file, so that a release still finds it.
     const fire = () => {
-      clear(timer);
-      callback(...args);
+      stopPolling(timer);
+      clearTimeout(timer);
+      callback();
     };
     const timer = setTimeout(fire, delayMs);
-    watchers.set(timer, setInterval(() => readClock(file).releases > releases && fire(), POLL_MS).unref());
+    const poll = setInterval(() => existsSync(path) || fire(), POLL_MS).unref();
+    slots.set(timer, { path, poll });
     return timer;
   };
+  const apply = (_target, _this, args) => (isCalledFrom(SLOT_FUNCTION) ? setSlotTimer(...args) : setTimeout(...args));
   return [
     replace(scope, 'setTimeout', new Proxy(setTimeout, { apply })),
-    replace(scope, 'clearTimeout', clear),
-    () => watchers.forEach((watcher) => clearInterval(watcher)),
+    replace(scope, 'clearTimeout', cancel),
+    () => slots.forEach(({ poll }) => clearInterval(poll)),
   ];
 }
 

@@ -1,3 +1,2 @@
 /** Preload this file with `--require` to make a process follow the `ShiftedClock` that CLOCK_SHIFT_FILE names. */
-require('./tune-v8.cjs');
 require('./patch-clock.cjs').patchClock(process.env.CLOCK_SHIFT_FILE, [globalThis]);

@@ -2,11 +2,12 @@
  * A wall clock that a test advances. Processes follow it if they start with `environment`, which also works for
  * archived releases. Services inside the Jest worker follow the clock that {@link ShiftedClock.install} returns.
  */
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import { renameFile } from '@secagg/host';
+import { pollUntil } from '@secagg/test-support/wait';
 
 interface ClockPatch {
   patchClock(file: string, scopes: readonly object[]): void;
@@ -21,15 +22,22 @@ const outerScope = runInThisContext('globalThis') as typeof globalThis;
 const loadPatch = (): ClockPatch =>
   outerScope.process.getBuiltinModule('node:module').createRequire(__filename)('./patch-clock.cjs') as ClockPatch;
 
+function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
 export class ShiftedClock {
   private static installed: ShiftedClock | undefined;
 
   readonly environment: Readonly<Record<string, string>>;
   private shiftMs = 0;
-  private releases = 0;
   private users = 0;
 
-  constructor(directory: string = mkdtempSync(join(tmpdir(), 'secagg-clock-'))) {
+  constructor(private readonly directory: string = mkdtempSync(join(tmpdir(), 'secagg-clock-'))) {
     this.environment = {
       CLOCK_SHIFT_FILE: join(directory, 'clock'),
       NODE_OPTIONS: `--require ${JSON.stringify(require.resolve('./shift-clock-preload.cjs'))}`,
@@ -76,15 +84,31 @@ export class ShiftedClock {
     this.advance(Math.max(0, timeMs - this.nowMs));
   }
 
-  /** Fires the pending send slots of held rounds, without moving the wall clock. See `held-round.ts`. */
-  releaseSlots(): void {
-    this.releases++;
-    this.save();
+  /**
+   * Waits until the nodes on this clock have set at least `count` send slots, and then fires every slot's timer. The
+   * wall clock does not move. See `held-round.ts`.
+   * @throws Error if there are fewer slots after `limitMs`, which only guards against hangs
+   */
+  async releaseSlots(count = 1, limitMs = 60_000): Promise<void> {
+    if (!(await pollUntil(() => this.listSlots().length >= count, limitMs)))
+      throw new Error(`cannot release the send slots: expected at least ${count}, found ${this.listSlots().length}`);
+    this.releasePendingSlots();
+  }
+
+  /** Fires the timers of the existing slots. Use it only if the scenario may have none. */
+  releasePendingSlots(): void {
+    for (const name of this.listSlots()) rmSync(join(this.directory, name), { force: true });
+  }
+
+  /** Returns the files that patch-clock.cjs has created for slots, apart from those of killed nodes. */
+  private listSlots(): string[] {
+    const names = readdirSync(this.directory).filter((name) => name.startsWith('slot-'));
+    return names.filter((name) => isRunning(Number(name.split('-')[1])));
   }
 
   private save(): void {
     const file = this.environment.CLOCK_SHIFT_FILE;
-    writeFileSync(`${file}.next`, `${this.shiftMs} ${this.releases}`);
+    writeFileSync(`${file}.next`, String(this.shiftMs));
     // On Windows, a plain rename fails while a node's worker thread is reading the file.
     renameFile(`${file}.next`, file);
   }

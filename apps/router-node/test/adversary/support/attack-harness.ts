@@ -335,7 +335,7 @@ export class AttackHarness {
     const { round, from } = this.held;
     const lines = this.node(VICTIM).log.slice(from);
     if (lines.some((line) => line.msg === 'contribution prepared' && line.round === round))
-      this.coordinator.clock.releaseSlots();
+      this.coordinator.clock.releasePendingSlots();
   }
 
   /** Abandons all open rounds, so that no node waits for them. */

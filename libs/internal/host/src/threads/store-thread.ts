@@ -1,7 +1,6 @@
 /**
  * Runs a store in a worker thread. This file contains both the worker's side and the main thread's proxy.
  */
-import { type EventEmitter } from 'node:events';
 import { type MessagePort, Worker } from 'node:worker_threads';
 import { SecaggError } from '@secagg/schema';
 import { type ServiceContext } from '../start-service';
@@ -61,18 +60,8 @@ export async function serveStore(
 
 export type ThreadHost = Pick<ServiceContext<unknown>, 'logger' | 'onFailure' | 'failed' | 'ownsProcess'>;
 
-/** The part of a `Worker` that the proxy uses. It emits `message`, `error` and `exit`. */
-interface StoreWorker extends EventEmitter {
-  postMessage(message: unknown, transfers?: readonly ArrayBuffer[]): void;
-  terminate(): unknown;
-}
-
-/** The script of a new thread, or a function that opens the store in an existing thread, as tests do. */
-export type StoreProgram = URL | string | ((options: object) => StoreWorker);
-
-function startWorker(program: StoreProgram, options: object, host: ThreadHost): StoreWorker {
-  if (typeof program === 'function') return program(options);
-  return new Worker(program, {
+function startWorker(script: URL | string, options: object, host: ThreadHost): Worker {
+  return new Worker(script, {
     workerData: options,
     // A busy thread would grow its young generation to V8's limit, which is at least twice as large.
     resourceLimits: { maxYoungGenerationSizeMb: 24 },
@@ -86,12 +75,12 @@ function startWorker(program: StoreProgram, options: object, host: ThreadHost): 
  * unexpectedly, the service fails.
  */
 export async function startStoreThread<S extends Store>(
-  program: StoreProgram,
+  script: URL | string,
   options: object,
   host: ThreadHost,
   transfers: Transfers<S>,
 ): Promise<S> {
-  const worker = startWorker(program, options, host);
+  const worker = startWorker(script, options, host);
   const exited = new Promise((resolve) => worker.once('exit', resolve));
   const waiting = new Map<number, { resolve: (value: unknown) => void; reject: (error: unknown) => void }>();
   let calls = OPEN;
