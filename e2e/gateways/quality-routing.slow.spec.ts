@@ -28,7 +28,7 @@ import {
   litellmProgram,
   startLitellm,
 } from '@secagg/sandbox/litellm';
-import { type Provider, type ProviderCall, startProvider } from '@secagg/sandbox/provider';
+import { type Provider, type ProviderCall, startProvider } from '@secagg/test-support/provider';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';
 

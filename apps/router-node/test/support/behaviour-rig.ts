@@ -5,7 +5,7 @@
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { listen } from '@secagg/test-support/ports';
-import { type Provider, startProvider } from '@secagg/sandbox/provider';
+import { type Provider, startProvider } from '@secagg/test-support/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { type BehaviourRow, type Outcome } from './behaviour-table';
 import { TestFleet } from './fleet';

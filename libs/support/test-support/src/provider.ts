@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { createServer, type ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { listen } from '@secagg/test-support/ports';
+import { listen } from './ports';
 
 /** The body of a request to the provider. */
 export interface ProviderCall {
