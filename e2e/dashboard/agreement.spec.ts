@@ -4,8 +4,9 @@ import { type PublishedSignal } from '@secagg/client';
 import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
 import { findChromium, launchBrowser, openPage, openWindow } from './support/browser';
-import { DashboardFleet } from './support/fleet';
+import { finishScheduledRound, ROUTERS, setUpDashboards, startRouter } from './support/setup';
 
 const chromium = findChromium();
 
@@ -54,7 +55,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
 }
 
 (chromium ? describe : describe.skip)('the displays of one round', () => {
-  let fleet: DashboardFleet;
+  let fleet: Fleet;
   let browser: Browser;
   let context: BrowserContext;
   let csv: string[][];
@@ -99,15 +100,16 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
   }
 
   beforeAll(async () => {
+    fleet = new Fleet(ROUTERS, 'north');
     // With one task, a model's row must equal the row of its only pair.
-    fleet = new DashboardFleet({ tasks: [], maxRequests: 4000 });
-    urls.coordinator = await fleet.startCoordinator(['general']);
-    const nodes = await Promise.all(fleet.routers.slice(0, 3).map((id) => fleet.startRouter(id)));
-    await Promise.all(nodes.map((url) => fleet.report(url, 0, TRAFFIC)));
+    await setUpDashboards(fleet, { tasks: [], maxRequests: 4000 }, ['general']);
+    urls.coordinator = (await fleet.startCoordinator()).url;
+    await Promise.all(ROUTERS.slice(0, 3).map((id) => startRouter(fleet, id)));
+    await Promise.all([...fleet.nodes.values()].map(({ client }) => client.postObservations(TRAFFIC)));
     // The last router completes the committee, which starts the first round.
-    nodes.push(await fleet.startRouter('router-3'));
-    await fleet.finishRound(1, nodes);
-    [urls.node] = nodes;
+    await startRouter(fleet, 'router-3');
+    await finishScheduledRound(fleet, 1);
+    urls.node = fleet.node('router-0').url;
     await eventually('the node has verified the round', async () => (await get(`${urls.node}/v1/signal`)).ok);
     csv = (await printResult('--csv')).map((line) => line.split(','));
     browser = await launchBrowser(chromium as string);
@@ -115,7 +117,7 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
   });
   afterAll(async () => {
     await browser?.close();
-    await fleet?.stop();
+    await fleet?.close();
   });
 
   it('has both a full interval and a lower bound in the CSV', () => {

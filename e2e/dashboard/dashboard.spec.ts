@@ -15,7 +15,9 @@ import {
   openWindow,
 } from './support/browser';
 import { expectText, toggleDetails } from './support/page-actions';
-import { DashboardFleet, ROUND_MS } from './support/fleet';
+import { finishScheduledRound, ROUND_MS, ROUTERS, setUpDashboards, startRouter } from './support/setup';
+import { generateTraffic, reportRareTask, reportScores, routeRequests, simulateOutage } from './support/traffic';
+import { Fleet } from '../support/fleet';
 import { simulateRegression, simulateUnevenFleet } from '../../apps/dashboard/test/support/reports';
 
 const chromium = findChromium();
@@ -31,15 +33,16 @@ withBrowser('the dashboard', () => {
   let browser: Browser;
   let context: BrowserContext;
   let elsewhere: BrowserContext;
-  let fleet: DashboardFleet;
+  let fleet: Fleet;
+  let createLoginLink: () => string;
   let coordinator: OpenedPage;
   let router: OpenedPage;
-  const routerUrls: string[] = [];
 
   beforeAll(async () => {
+    fleet = new Fleet(ROUTERS, 'north');
     // Without the measure quality, noise cannot hide the notice that the rounds contain no scores.
-    fleet = new DashboardFleet({ measures: ['success', 'latency', 'cost'] });
-    const [url] = await Promise.all([
+    createLoginLink = await setUpDashboards(fleet, { measures: ['success', 'latency', 'cost'] });
+    await Promise.all([
       fleet.startCoordinator(),
       launchBrowser(chromium as string).then(async (started) => {
         browser = started;
@@ -47,11 +50,11 @@ withBrowser('the dashboard', () => {
         elsewhere = await openWindow(browser);
       }),
     ]);
-    coordinator = await openPage(context, `${url}/dashboard`);
+    coordinator = await openPage(context, `${fleet.url}/dashboard`);
   });
   afterAll(async () => {
     await browser?.close();
-    await fleet?.stop();
+    await fleet?.close();
   });
 
   /** Opens a page in a second browser profile that has no session, with canned responses for some paths. */
@@ -104,8 +107,8 @@ withBrowser('the dashboard', () => {
     );
     expect(await findPageProblems(page, 'coordinator-empty')).toEqual([]);
 
-    routerUrls.push(await fleet.startRouter('router-0'));
-    router = await openPage(context, `${routerUrls[0]}/dashboard/`);
+    await startRouter(fleet, 'router-0');
+    router = await openPage(context, `${fleet.node('router-0').url}/dashboard/`);
     await logIn(router.page);
     await router.page.getByText('Fleet, rounds and privacy').click();
     expect(await router.page.getByText(/routing/i).count()).toBe(0);
@@ -134,7 +137,7 @@ withBrowser('the dashboard', () => {
   });
 
   it('accepts a signed login link only once', async () => {
-    const link = fleet.loginLink();
+    const link = createLoginLink();
     const first = await openElsewhere(link);
     await expectText(first.page, 'alice');
     // The signed request must not remain in the browser history.
@@ -248,15 +251,17 @@ withBrowser('the dashboard', () => {
   });
 
   it('shows the results and privacy cost of a healthy system', async () => {
-    routerUrls.push(...(await Promise.all(['router-1', 'router-2'].map((id) => fleet.startRouter(id)))));
-    await Promise.all(routerUrls.map((url) => fleet.report(url, 0)));
+    const report = (day: number): Promise<unknown> =>
+      Promise.all([...fleet.nodes.values()].map(({ client }) => client.postObservations(generateTraffic(day))));
+    await Promise.all(['router-1', 'router-2'].map((id) => startRouter(fleet, id)));
+    await report(0);
     // The last router completes the committee, which starts the first round.
-    routerUrls.push(await fleet.startRouter('router-3'));
-    await fleet.finishRound(1, routerUrls);
+    await startRouter(fleet, 'router-3');
+    await finishScheduledRound(fleet, 1);
     for (let day = 1; day < PUBLISHED; day++) {
-      await Promise.all(routerUrls.map((url) => fleet.report(url, day)));
+      await report(day);
       fleet.clock.advance(DAY_MS);
-      await fleet.finishRound(day + 1, routerUrls);
+      await finishScheduledRound(fleet, day + 1);
     }
     await logInAgain(coordinator);
     await logInAgain(router);
@@ -321,7 +326,7 @@ withBrowser('the dashboard', () => {
   });
 
   it('shows no estimate for a task without requests', async () => {
-    await fleet.reportRareTask(routerUrls[0]);
+    await reportRareTask(fleet.node('router-0').client);
     const map = router.page.getByRole('region', { name: 'Models by task' });
     await map.getByText('poetry').waitFor();
     expect(await map.getByRole('row', { name: 'atlas-pro' }).getByRole('cell').allTextContents()).toEqual([
@@ -332,17 +337,17 @@ withBrowser('the dashboard', () => {
   });
 
   it('warns that no scores are arriving', async () => {
-    await fleet.route(routerUrls[1], 5);
-    const { page } = await openElsewhere(`${routerUrls[1]}/dashboard/`);
+    await routeRequests(fleet.node('router-1').client, 5);
+    const { page } = await openElsewhere(`${fleet.node('router-1').url}/dashboard/`);
     await logIn(page);
     await expectText(page, 'No quality scores have arrived', 'ROUTER_NODE_JUDGE');
     await page.close();
   });
 
   it('compares routing with the default model', async () => {
-    await fleet.reportScores(routerUrls[0]);
+    await reportScores(fleet.node('router-0').client);
     for (let hour = 0; hour < 3; hour++) {
-      await fleet.route(routerUrls[0], 150, true);
+      await routeRequests(fleet.node('router-0').client, 150, true);
       fleet.clock.advance(HOUR_MS);
     }
     const { page } = router;
@@ -357,7 +362,7 @@ withBrowser('the dashboard', () => {
 
   it('reports failures and the suggested fixes', async () => {
     const { page } = coordinator;
-    await Promise.all([fleet.stopService('router-2'), fleet.stopService('router-3')]);
+    await Promise.all([fleet.stopNode('router-2'), fleet.stopNode('router-3')]);
     fleet.clock.advance(DAY_MS);
     await logInAgain(coordinator);
     await toggleDetails(page);
@@ -370,7 +375,7 @@ withBrowser('the dashboard', () => {
     expect(await findPageProblems(page, 'coordinator-failing')).toEqual([]);
     expect(coordinator.complaints).toEqual([]);
 
-    await fleet.stopService('coordinator');
+    await fleet.coordinator?.stop();
     await expectText(page, 'Not responding: showing the last known state');
     await logInAgain(router);
     await expectText(router.page, 'This router cannot participate in rounds');
@@ -378,7 +383,7 @@ withBrowser('the dashboard', () => {
   });
 
   it('shows an unhealthy model and the latest routing decisions', async () => {
-    const model = await fleet.simulateOutage(routerUrls[0]);
+    const model = await simulateOutage(fleet.node('router-0').client);
     await router.page.getByText('Model health and latest decisions').click();
     await expectText(router.page, `Routing is avoiding ${model} because of errors or timeouts.`, 'highest score');
     expect(await findPageProblems(router.page, 'router-outage')).toEqual([]);

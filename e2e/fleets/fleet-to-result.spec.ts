@@ -1,8 +1,9 @@
 /** Sets up a fleet with certificates that are issued by hand, and verifies a result as an operator would. */
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually, startEpoch } from '../support/manual-setup';
 
 const routers = ['router-0', 'router-1', 'router-2'];
-const fleet = new TrialFleet(routers);
+const fleet = new Fleet(routers);
 afterAll(() => fleet.close());
 
 const secagg = (...args: string[]) => fleet.secagg(...args);
@@ -10,13 +11,13 @@ const secagg = (...args: string[]) => fleet.secagg(...args);
 it('goes from an empty directory to a verified result', async () => {
   const policy = '--committee 3 --threshold 2 --min-participants 2 --assumed-colluders 0 --unsafe-no-noise';
   const plan = { keys: ['m:chat', 'm:code'], minParticipantsPerGroup: 2, privacy: { rho: 'unsafe-none' } };
-  await fleet.create(policy.split(' '), plan);
+  await setUpManually(fleet, policy.split(' '), plan);
   const { cluster } = fleet;
   const { url } = await fleet.startCoordinator();
   const nodes = await Promise.all(
     routers.map(async (id) => (await fleet.startNode(id, { SECAGG_UNSAFE_NO_NOISE: 'true' })).url),
   );
-  expect(await fleet.startEpoch()).toMatchObject({ epoch: 1, members: routers, threshold: 2 });
+  expect(await startEpoch(fleet)).toMatchObject({ epoch: 1, members: routers, threshold: 2 });
   for (const [i, node] of nodes.entries()) {
     const body = JSON.stringify(
       Array.from({ length: 10 }, (_, j) => ({ model: 'm', task: 'chat', success: j < 5 + i, latency_s: 1 + i })),

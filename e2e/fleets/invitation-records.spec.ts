@@ -2,11 +2,12 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { deployCoordinator, initFleet } from '../support/membership';
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 beforeEach(() => {
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => {
   jest.restoreAllMocks();
@@ -15,10 +16,10 @@ afterEach(() => {
 
 // `--owners` requires named nodes, and the released CLI below predates that option.
 describe('in a fleet without named nodes', () => {
-  beforeEach(() => fleet.init('--cluster eu'));
+  beforeEach(() => initFleet(fleet, '--cluster eu'));
 
   it('shares the directory with a released CLI', async () => {
-    await fleet.startCoordinator();
+    await deployCoordinator(fleet);
     await fleet.json('routers invite a');
     await fleet.json('fleet hand-over');
     const command = ['fleet', 'issue', 'b', '--roles', 'router', '--dir', fleet.directory.path];
@@ -44,7 +45,7 @@ describe('in a fleet without named nodes', () => {
 it('warns about expired invitations until they are replaced', async () => {
   const invite = async (names: string): Promise<string> =>
     String((await fleet.json(`routers invite ${names} --preapprove`)).warnings);
-  await fleet.init('--owners several --nodes a,b,c,d');
+  await initFleet(fleet, '--owners several --nodes a,b,c,d');
   jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 73 * 3_600_000);
   expect(await invite('a b c')).toContain('still counts d, whose invitations or certificates have expired');
   expect(await invite('d')).not.toContain('expired');

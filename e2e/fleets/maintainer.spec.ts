@@ -27,12 +27,13 @@ import {
 import { DAY_MS } from '@secagg/schema/internal';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { readSecret } from '../../apps/cli/src/files';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { initFleet, maintain } from '../support/membership';
 
 const node = { id: 'a' as PartyId, secretKey: new Uint8Array(32).fill(1) };
 const otherKey = new Uint8Array(32).fill(2);
 const realNow = Date.now;
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 let server: Server;
 let view: FleetView;
 let proof: Uint8Array;
@@ -87,13 +88,13 @@ beforeEach(async () => {
             .end(JSON.stringify({ type: 'about:blank', title: code, status: 403, code, detail: message })),
       );
   });
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
   fleet.url = await listen(server);
-  await fleet.init('--owners several --nodes a,b,c,d');
+  await initFleet(fleet, '--owners several --nodes a,b,c,d');
   view = verifyFleet(fleet.directory.publicKey(), fleet.directory.documents());
   proof = new Uint8Array(fs.readFileSync(fleet.directory.at('freshness.cbor')));
   relay(askToEnrol(readToken('a'), node.secretKey));
-  expect(await fleet.maintain()).toEqual(['approved a', 'signed freshness']);
+  expect(await maintain(fleet)).toEqual(['approved a', 'signed freshness']);
 });
 afterEach(() => {
   jest.restoreAllMocks();
@@ -104,16 +105,16 @@ afterEach(() => {
 
 it('signs freshness after a day, and nothing before', async () => {
   days = 0.75;
-  expect(await fleet.maintain()).toEqual([]);
+  expect(await maintain(fleet)).toEqual([]);
   days = 1;
-  expect(await fleet.maintain()).toEqual(['signed freshness']);
+  expect(await maintain(fleet)).toEqual(['signed freshness']);
 });
 
 it('keeps every document valid for 405 days without any request', async () => {
   const renewals: string[] = [];
   for (days = 5; days <= 405; days += 5) {
     for (const id of listMembers()) expect(getDaysLeft(id)).toBeGreaterThan(2);
-    renewals.push(...(await fleet.maintain()).filter((event) => event !== 'signed freshness'));
+    renewals.push(...(await maintain(fleet)).filter((event) => event !== 'signed freshness'));
   }
   expect(renewals).toEqual(['a', 'coordinator', 'operator', 'policy', 'roster'].map((name) => `renewed ${name}`));
 });
@@ -125,17 +126,17 @@ it('retains lifetimes, even if a hand-over signed the policy again', async () =>
   await fleet.json('fleet hand-over');
   await fleet.json('fleet roster --days 10');
   days = 39;
-  await fleet.maintain();
+  await maintain(fleet);
   const ends = [view.policy, view.certificates.get(node.id), view.roster].map((signed) => signed?.not_after_ms ?? 0);
   expect(ends.map((endMs) => Math.round((endMs - Date.now()) / DAY_MS))).toEqual([40, 30, 10]);
 });
 
 it("approves a node's new key only near the expiry", async () => {
   relay(askToRenew(view, node, otherKey, Date.now()));
-  expect(await fleet.maintain()).toEqual([]);
+  expect(await maintain(fleet)).toEqual([]);
   days = 340;
   relay(askToRenew(view, node, otherKey, Date.now()));
-  expect(await fleet.maintain()).toContain('renewed a');
+  expect(await maintain(fleet)).toContain('renewed a');
   expect(view.certificates.get(node.id)?.public_key).toEqual(identityPublicKey(otherKey));
 });
 
@@ -158,7 +159,7 @@ it('completes a pass that was interrupted before any one of its writes', async (
     writesLeft = writes;
     ({ status } = await fleet.run('fleet maintain --once', copy));
     writesLeft = Infinity;
-    await fleet.maintain(copy);
+    await maintain(fleet, copy);
     expect(listMembers()).toEqual(['a', 'b', 'coordinator', 'operator']);
     expect(getDaysLeft(node.id)).toBeGreaterThan(0.5);
   }
@@ -167,16 +168,16 @@ it('completes a pass that was interrupted before any one of its writes', async (
 
 it('approves a node once if two maintainers run concurrently', async () => {
   relay(askToEnrol(readToken('b'), otherKey));
-  expect((await Promise.all([fleet.maintain(), fleet.maintain()])).flat()).toEqual(['approved b', 'signed freshness']);
+  expect((await Promise.all([maintain(fleet), maintain(fleet)])).flat()).toEqual(['approved b', 'signed freshness']);
 });
 
 it('builds on a revocation that another copy published', async () => {
   fs.cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
   await fleet.json('routers revoke a', 'copy');
   days = 360;
-  await fleet.maintain();
-  expect(await fleet.maintain('copy')).toEqual(['signed freshness']);
-  expect(await fleet.maintain()).toEqual([]);
+  await maintain(fleet);
+  expect(await maintain(fleet, 'copy')).toEqual(['signed freshness']);
+  expect(await maintain(fleet)).toEqual([]);
   expect(listMembers()).toEqual(['coordinator', 'operator']);
 });
 
@@ -184,7 +185,7 @@ describe('with a malicious coordinator', () => {
   it('lets a revocation proceed while an upload stalls', async () => {
     relay(askToEnrol(readToken('b'), otherKey));
     beforeUpload = () => fleet.json('routers revoke a');
-    await fleet.maintain();
+    await maintain(fleet);
     expect(listMembers()).toEqual(['b', 'coordinator', 'operator']);
   });
 
@@ -203,7 +204,7 @@ describe('with a malicious coordinator', () => {
   it("does not replace the operator's key", async () => {
     days = 340;
     relay(askToRenew(view, { id: 'operator' as PartyId, secretKey: readOperatorKey() }, otherKey, Date.now()));
-    expect(await fleet.maintain()).toEqual(['signed freshness']);
+    expect(await maintain(fleet)).toEqual(['signed freshness']);
   });
 
   it('does not readmit a revoked node from a replayed roster and request', async () => {
@@ -211,7 +212,7 @@ describe('with a malicious coordinator', () => {
     await fleet.json('routers revoke a');
     for (days of [0, 360]) {
       view = old;
-      await fleet.maintain();
+      await maintain(fleet);
       expect(listMembers()).toEqual(['coordinator', 'operator']);
     }
   });
@@ -230,6 +231,6 @@ describe('with a malicious coordinator', () => {
   it('continues to renew if a request is malformed', async () => {
     requests = [new Uint8Array(3)];
     days = 360;
-    expect(await fleet.maintain()).toContain('renewed a');
+    expect(await maintain(fleet)).toContain('renewed a');
   });
 });

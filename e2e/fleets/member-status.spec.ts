@@ -13,7 +13,8 @@ import { withCoordinator } from '../../apps/cli/src/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { findChromium, launchBrowser, openWindow } from '../dashboard/support/browser';
 import { Services } from '../support/services';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { initFleet, maintain } from '../support/membership';
 
 jest.setTimeout(400_000);
 
@@ -24,7 +25,7 @@ const RESTORED = NODES.slice(2);
 /** Short polls let the coordinator see every node soon after the clock has advanced. */
 const SETTINGS = { ...HELD_SLOT, SECAGG_POLL_WAIT_MS: '2000', SECAGG_RETRY_MAX_MS: '1000' };
 
-const fleet = new MaintainedFleet();
+const fleet = new Fleet();
 const services = new Map<string, Services>();
 const urls: Record<string, string> = {};
 let clock: ShiftedClock;
@@ -136,7 +137,7 @@ beforeAll(async () => {
   browser = chromium === undefined ? undefined : await launchBrowser(chromium);
   context = browser && (await openWindow(browser));
   clock = ShiftedClock.install();
-  await fleet.init(`--owners several --nodes ${NODES.join()},pune --min-participants 3 --assumed-colluders 0`);
+  await initFleet(fleet, `--owners several --nodes ${NODES.join()},pune --min-participants 3 --assumed-colluders 0`);
   const file = fleet.directory.at('parties/coordinator/coordinator.json');
   const config = JSON.parse(readFileSync(file, 'utf8')) as { clusters: object[] };
   const clusters = config.clusters.map((plan) => ({ ...plan, durationMs: HELD_ROUND_MS }));
@@ -148,7 +149,7 @@ beforeAll(async () => {
     const invitation = fleet.directory.at('invitations', `${name}.txt`);
     await fleet.json(`join ${fleet.url} @${invitation} --port ${await freePort()}`, `homes/${name}/${name}`);
   }
-  await fleet.maintain();
+  await maintain(fleet);
   await start('berlin');
   await eventually('the admission', async () => Boolean((await readStatus()).certificate));
 });
@@ -177,7 +178,7 @@ it('runs doctor without arguments', async () =>
 
 it('reports a fleet that never forms, and an expired invitation', async () => {
   clock.advance(73 * HOUR_MS);
-  await fleet.maintain();
+  await maintain(fleet);
   await expectStopped(true);
   for (const line of ['status', 'routers list'])
     expect((await runAsOperator(line)).out).toMatch(/pune did not join.*secagg routers revoke pune/);
@@ -210,7 +211,7 @@ it('reports an overdue result after two nodes have stopped', async () => {
     await services.get(name)?.close();
   }
   clock.advance(53 * HOUR_MS);
-  await fleet.maintain();
+  await maintain(fleet);
   await expectStopped(true);
   expect((await runAsMember('berlin', 'status')).out).toMatch(/53 hours ago[^]*New regressions are unknown/);
   await expectPage(`${urls.berlin}/dashboard/`, "The fleet's result is overdue", 'member-stopped');

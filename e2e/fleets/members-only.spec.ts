@@ -5,13 +5,14 @@ import { findShippedProgram } from '@secagg/testbed/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { admit, fetchPublished, initFleet, joinFleet, maintain } from '../support/membership';
 
 jest.setTimeout(180_000);
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 beforeEach(() => {
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => fleet.close());
 
@@ -21,7 +22,7 @@ const startCoordinator = (): Promise<string> =>
   fleet.services.start('coordinator', fleet.at('server/coordinator.json'), { SECAGG_LOGINS_FILE: fleet.at('logins') });
 
 async function start(options = '--owners several'): Promise<Record<string, unknown>> {
-  const created = await fleet.init(`--nodes a,b,c,d,e,f ${options}`);
+  const created = await initFleet(fleet, `--nodes a,b,c,d,e,f ${options}`);
   writeToken('login.key', (await json('login', 'add', 'reader', '--file', fleet.at('logins'))).token);
   cpSync(fleet.directory.at('parties/coordinator'), fleet.at('server'), { recursive: true });
   await startCoordinator();
@@ -57,8 +58,8 @@ const readAsStranger = async (): Promise<number> => (await fetch(`${fleet.url}/v
 
 it('lets commands read with any local key or a token', async () => {
   expect((await start()).readers).toContain('only members');
-  await fleet.admit('a');
-  expect((await fleet.join('a')).out).toContain('only members');
+  await admit(fleet, 'a');
+  expect((await joinFleet(fleet, 'a')).out).toContain('only members');
   const shown = 'readers    only members';
   expect((await secagg('status', fleet.url)).err).toContain('--token-file');
   expect((await secagg('status', fleet.url, '--token-file', fleet.at('login.key'))).out).toContain(shown);
@@ -76,20 +77,20 @@ it('lets commands read with any local key or a token', async () => {
 
 it('admits a pending node after a restore, and reports its revocation', async () => {
   await start();
-  await fleet.join('f');
+  await joinFleet(fleet, 'f');
   expect(await runWith('SECAGG_CONFIG', 'f/router-node.json', 'doctor')).toContain('f is not on the roster');
   await restoreCoordinator();
   const node = await startNode('f');
   await waitForReason(node, 'not_on_roster');
-  expect(await fleet.maintain()).toContain('approved f');
+  expect(await maintain(fleet)).toContain('approved f');
   await eventually('a recorded poll', async () =>
     (await runWith('SECAGG_FLEET_DIR', 'fleet', 'status', '--json')).includes('"not_upgraded": []'),
   );
   await fleet.json('routers revoke f');
   await waitForReason(node, 'certificate_revoked');
-  expect((await fleet.join('f')).err).toContain('revoked');
+  expect((await joinFleet(fleet, 'f')).err).toContain('revoked');
   await fleet.json('routers invite f --preapprove');
-  await fleet.admit('f');
+  await admit(fleet, 'f');
 });
 
 it('maintains a coordinator that was restored from before a hand-over', async () => {
@@ -97,14 +98,14 @@ it('maintains a coordinator that was restored from before a hand-over', async ()
   await fleet.json('fleet hand-over');
   rmSync(fleet.directory.at('parties/operator/identity.key'));
   await restoreCoordinator();
-  await fleet.maintain();
-  expect((await fleet.fetchPublished()).roster.hand_overs).toHaveLength(1);
+  await maintain(fleet);
+  expect((await fetchPublished(fleet)).roster.hand_overs).toHaveLength(1);
 });
 
 it('changes the readers only with --readers, after checking the nodes', async () => {
   expect((await start('--periods')).readers).toContain('anyone');
   await fleet.json('fleet upgrade --owners several');
-  await fleet.admit('a');
+  await admit(fleet, 'a');
   expect((await fleet.run('fleet upgrade --readers members')).err).toContain('started: a;');
   expect(await readAsStranger()).toBe(200);
   await fleet.json('fleet upgrade --readers members --force');
@@ -119,7 +120,7 @@ it('approves a foreign invitation only by name', async () => {
   cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
   await fleet.json('routers invite x --preapprove', 'copy');
   await fleet.json(`join ${fleet.url} @${fleet.at('copy/invitations/x.txt')}`, 'x');
-  await fleet.join('a');
+  await joinFleet(fleet, 'a');
   expect(await fleet.json('routers approve --all')).toMatchObject({
     approved: [{ id: 'a' }],
     refused: [expect.stringContaining('x: skipped')],
@@ -153,7 +154,7 @@ it('requires a token at a parent that follows the fleet', async () => {
     await eventually('the cohort is followed', async () => (await fetch(`${url}/readyz`)).ok);
     for (const path of ['/v1/totals', '/v1/cohorts', `/v1/fleets/acme/clusters/${cohort.cluster}/rounds/1`])
       expect((await fetch(url + path)).status).toBe(401);
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     await startNode('a', {
       SECAGG_PARENT_URL: url,
       SECAGG_PARENT_KEY: parentKey,

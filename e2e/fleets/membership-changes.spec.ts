@@ -7,20 +7,21 @@ import { eventually } from '@secagg/test-support/wait';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { formatShortInvitation, parseAnyInvitation } from '../../apps/cli/src/invitation-format/short-invitation';
 import { withRouterNode } from '../../apps/cli/src/services';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { admit, deployCoordinator, findInvitationFile, initFleet, joinFleet, maintain } from '../support/membership';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const readRealClock = Date.now.bind(Date);
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 let shiftMs: number;
 beforeEach(() => {
   shiftMs = 0;
   // The embedded services run outside Jest's context.
   for (const clock of [Date, runInThisContext('Date') as DateConstructor])
     jest.spyOn(clock, 'now').mockImplementation(() => readRealClock() + shiftMs);
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => fleet.close().finally(() => jest.restoreAllMocks()));
 
@@ -29,14 +30,14 @@ function shiftClock(ms: number): void {
 }
 
 async function start(options: string, ...admitted: string[]): Promise<void> {
-  await fleet.init(`--nodes a,b,c,d,e,f ${options}`.trim());
-  await fleet.startCoordinator();
-  await fleet.admit(...admitted);
+  await initFleet(fleet, `--nodes a,b,c,d,e,f ${options}`.trim());
+  await deployCoordinator(fleet);
+  await admit(fleet, ...admitted);
 }
 
 describe('a replaced node', () => {
   const getRoundUnits = (): number => fleet.directory.policy().clusters[0].max_round_rho_units;
-  const readToken = () => readInvitationFile(fleet.findInvitationFile('f')).get('f')!;
+  const readToken = () => readInvitationFile(findInvitationFile(fleet, 'f')).get('f')!;
   async function invite() {
     await fleet.json('routers invite f --preapprove');
     return readToken().predecessor;
@@ -49,7 +50,7 @@ describe('a replaced node', () => {
       rmSync(fleet.at('f'), { recursive: true });
       await fleet.json('routers revoke f');
       await invite();
-      await fleet.admit('f');
+      await admit(fleet, 'f');
     }
     expect(parseAnyInvitation(formatShortInvitation(readToken()))).toEqual(readToken());
     const url = await fleet.services.start('router-node', fleet.at('f', 'router-node.json'), { SECAGG_PORT: '0' });
@@ -90,8 +91,8 @@ describe('a replaced node', () => {
     await start('--owners several', 'f');
     cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
     for (const epsilon of [1, 0.5]) await fleet.json(`fleet policy --cluster default --epsilon ${epsilon}`, 'copy');
-    await fleet.maintain('copy');
-    await fleet.maintain();
+    await maintain(fleet, 'copy');
+    await maintain(fleet);
     await fleet.json('routers revoke f');
     expect(await invite()).toBeUndefined();
   });
@@ -113,23 +114,23 @@ describe('when six running routers become nine', () => {
     ['the next result', () => claimResult(2)],
     ['one period without a result', () => shiftClock(6 * HOUR)],
   ])('admits them after %s', async (_, proceed) => {
-    for (const name of ['g', 'h', 'i']) await fleet.join(name);
+    for (const name of ['g', 'h', 'i']) await joinFleet(fleet, name);
     expect(String((await fleet.json('fleet maintain --once')).warnings)).toContain('deferred the admission of g');
     shiftClock(5 * HOUR);
-    expect(await fleet.maintain()).toEqual([]);
+    expect(await maintain(fleet)).toEqual([]);
     proceed();
-    expect(await fleet.maintain()).toEqual(expect.arrayContaining(['approved g', 'approved h', 'approved i']));
+    expect(await maintain(fleet)).toEqual(expect.arrayContaining(['approved g', 'approved h', 'approved i']));
   });
 
   it('defers only the ninth if they join one at a time', async () => {
-    for (const name of ['g', 'h']) await fleet.admit(name);
-    await fleet.join('i');
-    expect(await fleet.maintain()).toEqual([]);
+    for (const name of ['g', 'h']) await admit(fleet, name);
+    await joinFleet(fleet, 'i');
+    expect(await maintain(fleet)).toEqual([]);
   });
 
   it('does not let their invitations expire', async () => {
     await fleet.json('routers invite g h i --preapprove --hours 1');
-    await fleet.admit('g', 'h', 'i');
+    await admit(fleet, 'g', 'h', 'i');
     expect(fleet.directory.policy().clusters[0].min_participants_per_group).toBe(7);
   });
 });

@@ -8,11 +8,12 @@ import { createMetrics } from '@secagg/metrics';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { deployCoordinator, initFleet, maintain } from '../support/membership';
 
 jest.setTimeout(120_000);
 
-const fleet = new MaintainedFleet();
+const fleet = new Fleet();
 const MODEL_SERIES = /^router_routed_requests_total\{model="/m;
 const FOREIGN = { host: 'prometheus.example' };
 const GATEWAY_TOKEN = 'the-token-of-the-gateway';
@@ -43,11 +44,11 @@ async function startNode(name: string) {
 
 let node: Awaited<ReturnType<typeof startNode>>;
 beforeAll(async () => {
-  await fleet.init('--nodes a,b,c,d --owners several');
-  await fleet.startCoordinator();
+  await initFleet(fleet, '--nodes a,b,c,d --owners several');
+  await deployCoordinator(fleet);
   for (const name of ['a', 'b'])
     await fleet.json(`join ${fleet.url} @${fleet.at(`fleet/invitations/${name}.txt`)}`, name);
-  await fleet.maintain();
+  await maintain(fleet);
   writeFileSync(fleet.at('token'), GATEWAY_TOKEN, { mode: 0o600 });
   node = await startNode('a');
 });

@@ -5,12 +5,21 @@ import { eventually } from '@secagg/test-support/wait';
 import { type PartyId } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { withRouterNode } from '../../apps/cli/src/services';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import {
+  admit,
+  deployCoordinator,
+  fetchPublished,
+  initFleet,
+  joinFleet,
+  locateSharedInvitations,
+  maintain,
+} from '../support/membership';
 import { secagg } from '../../apps/cli/test/support/secagg';
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 beforeEach(() => {
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => {
   delete process.env.SECAGG_ID;
@@ -18,7 +27,7 @@ afterEach(() => {
   return fleet.close();
 });
 
-const fetchCertificate = async (id: string) => (await fleet.fetchPublished()).certificates.get(id as PartyId);
+const fetchCertificate = async (id: string) => (await fetchPublished(fleet)).certificates.get(id as PartyId);
 const failure = (text: string) => ({ status: 1, err: expect.stringContaining(text) });
 const readWarnings = async (command: string) => ((await fleet.json(command)).warnings as string[] | undefined)?.join();
 
@@ -29,7 +38,7 @@ describe('fleet init --nodes', () => {
     ['a,b,c,d', 4, 3, 1, /only corrupt committee members/],
     ['a,b,c', 3, 3, 1, /add a fourth node/],
   ])('sizes the policy for %s without --owners', async (nodes, size, minimum, colluders, warning) => {
-    const { warnings = [] } = await fleet.init(`--nodes ${nodes}`);
+    const { warnings = [] } = await initFleet(fleet, `--nodes ${nodes}`);
     const { committee, clusters } = fleet.directory.policy();
     expect(committee).toMatchObject({ size, threshold: 2, candidates: nodes.split(',').slice(0, size).sort() });
     expect(clusters).toMatchObject([{ min_participants_per_group: minimum, min_assumed_colluders: colluders }]);
@@ -44,8 +53,8 @@ describe('fleet init --nodes', () => {
   });
 
   it('keeps the shared invitation file secret', async () => {
-    expect(JSON.stringify(await fleet.init('--owners one --nodes a,b,c'))).not.toContain('secagg1-');
-    expect(statSync(fleet.file).mode & 0o777).toBe(0o600);
+    expect(JSON.stringify(await initFleet(fleet, '--owners one --nodes a,b,c'))).not.toContain('secagg1-');
+    expect(statSync(locateSharedInvitations(fleet)).mode & 0o777).toBe(0o600);
     expect(readFileSync(fleet.directory.at('.gitignore'), 'utf8')).toContain('invitations.txt');
   });
 
@@ -60,16 +69,16 @@ describe('fleet init --nodes', () => {
   });
 
   it('keeps committee-only candidates out of the cluster', async () => {
-    await fleet.init('--owners several --nodes a,b,c --candidates w,x,y,z');
-    await fleet.startCoordinator();
+    await initFleet(fleet, '--owners several --nodes a,b,c --candidates w,x,y,z');
+    await deployCoordinator(fleet);
     await fleet.json('routers invite x --preapprove');
-    await fleet.admit('a', 'w', 'x');
-    expect((await fleet.fetchPublished()).policy.clusters[0].members).toEqual(['a', 'b', 'c']);
+    await admit(fleet, 'a', 'w', 'x');
+    expect((await fetchPublished(fleet)).policy.clusters[0].members).toEqual(['a', 'b', 'c']);
     expect((await fetchCertificate('x'))?.roles).toEqual(['committee']);
     await fleet.json('routers invite y --preapprove --roles router,committee');
-    await fleet.join('y');
+    await joinFleet(fleet, 'y');
     // The policy cannot include y as a router, which must not block other nodes.
-    await fleet.admit('b');
+    await admit(fleet, 'b');
     expect(await readWarnings('fleet maintain --once')).toContain('cannot approve y');
   });
 });
@@ -93,31 +102,38 @@ describe('fleet up', () => {
 
 // Several owners have no shared file.
 describe('the shared invitation file', () => {
-  beforeEach(() => fleet.init('--owners one --nodes a,b,c'));
+  beforeEach(() => initFleet(fleet, '--owners one --nodes a,b,c'));
 
   it.each(['\r\n', '\r', ' \n\n# note\n\t'])('may have a BOM and the separator %j', (separator) => {
-    const expected = readInvitationFile(fleet.file);
-    writeFileSync(fleet.file, `\ufeff${readFileSync(fleet.file, 'utf8').replaceAll('\n', separator)}`);
-    expect(readInvitationFile(fleet.file)).toEqual(expected);
+    const expected = readInvitationFile(locateSharedInvitations(fleet));
+    writeFileSync(
+      locateSharedInvitations(fleet),
+      `\ufeff${readFileSync(locateSharedInvitations(fleet), 'utf8').replaceAll('\n', separator)}`,
+    );
+    expect(readInvitationFile(locateSharedInvitations(fleet))).toEqual(expected);
   });
 
   it('reports a truncated line without its text', () => {
-    const [first, second] = readFileSync(fleet.file, 'utf8').split('\n');
+    const [first, second] = readFileSync(locateSharedInvitations(fleet), 'utf8').split('\n');
     for (let length = 1; length < second.length; length += 7) {
-      writeFileSync(fleet.file, `${first}\n${second.slice(0, length)}`);
-      expect(() => readInvitationFile(fleet.file)).toThrow(/line 2: (?!.*secagg1-\w)/);
+      writeFileSync(locateSharedInvitations(fleet), `${first}\n${second.slice(0, length)}`);
+      expect(() => readInvitationFile(locateSharedInvitations(fleet))).toThrow(/line 2: (?!.*secagg1-\w)/);
     }
   });
 
   it('names the encoding of a UTF-16 file', async () => {
-    writeFileSync(fleet.file, `\ufeff${readFileSync(fleet.file, 'utf8')}`, 'utf16le');
-    expect(await fleet.join('a')).toMatchObject(failure('UTF-8'));
+    writeFileSync(
+      locateSharedInvitations(fleet),
+      `\ufeff${readFileSync(locateSharedInvitations(fleet), 'utf8')}`,
+      'utf16le',
+    );
+    expect(await joinFleet(fleet, 'a')).toMatchObject(failure('UTF-8'));
   });
 });
 
 it('proposes candidates if the routers have their own names', async () => {
   // `--owners` requires named nodes.
-  await fleet.init('--cluster eu');
+  await initFleet(fleet, '--cluster eu');
   expect(await readWarnings('routers invite a b c d e')).toMatch(
     /no round can run.*fleet policy --candidates a,b,c,d /,
   );
@@ -126,46 +142,46 @@ it('proposes candidates if the routers have their own names', async () => {
 
 describe('with a coordinator', () => {
   beforeEach(async () => {
-    await fleet.init('--owners several --nodes a,b,c,d,e,f');
-    await fleet.startCoordinator();
+    await initFleet(fleet, '--owners several --nodes a,b,c,d,e,f');
+    await deployCoordinator(fleet);
   });
 
   it('rejects an expired invitation', async () => {
     const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() - 73 * 3_600_000);
     await fleet.json('routers invite a --preapprove');
     clock.mockRestore();
-    expect(await fleet.join('a')).toMatchObject(failure('expired'));
+    expect(await joinFleet(fleet, 'a')).toMatchObject(failure('expired'));
   });
 
   it('gives new candidates the committee role, whether certified or invited', async () => {
-    await fleet.admit('e');
+    await admit(fleet, 'e');
     await fleet.json('fleet policy --candidates a,b,e,f');
-    await fleet.admit('f');
+    await admit(fleet, 'f');
     for (const id of ['e', 'f']) expect((await fetchCertificate(id))?.roles).toEqual(['committee', 'router']);
   });
 
   it('warns when a revocation empties a seat or stops the rounds', async () => {
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     expect(await readWarnings('routers revoke a')).toMatch(/^a committee seat is empty.*--candidates b,c,d,e /);
     expect(await readWarnings('routers revoke b')).toMatch(/^no round can run.*needs 5 routers and has 4/);
   });
 
   it.each(['routers revoke a', 'routers invite a --preapprove'])('cancels an invitation with %s', async (command) => {
-    await fleet.join('a');
+    await joinFleet(fleet, 'a');
     await fleet.json(command);
-    expect(await fleet.maintain()).toEqual([]);
+    expect(await maintain(fleet)).toEqual([]);
     expect(await fleet.run('routers approve --all')).toMatchObject(failure('cancelled'));
   });
 
   it('readmits a revoked node under a new key', async () => {
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     const before = await fetchCertificate('a');
     await fleet.json('routers revoke a');
-    expect(await fleet.join('a')).toMatchObject(failure('was revoked'));
+    expect(await joinFleet(fleet, 'a')).toMatchObject(failure('was revoked'));
     await fleet.json('routers invite a --preapprove');
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     expect((await fetchCertificate('a'))?.public_key).not.toEqual(before?.public_key);
-    expect((await fleet.join('a')).out).toContain('already on the roster');
+    expect((await joinFleet(fleet, 'a')).out).toContain('already on the roster');
   });
 
   it('exits with status 1 from one pass without the coordinator', async () => {
@@ -176,35 +192,35 @@ describe('with a coordinator', () => {
 
 describe('with a shared invitation file', () => {
   beforeEach(async () => {
-    await fleet.init('--owners one --nodes a,b,c,d,e,f');
-    await fleet.startCoordinator();
+    await initFleet(fleet, '--owners one --nodes a,b,c,d,e,f');
+    await deployCoordinator(fleet);
   });
 
   it('names a node by its directory, then SECAGG_ID, then the host', async () => {
     const host = hostname().toLowerCase().split('.')[0];
-    expect(await fleet.join('one')).toMatchObject(failure(`no invitation for ${host}`));
+    expect(await joinFleet(fleet, 'one')).toMatchObject(failure(`no invitation for ${host}`));
     await fleet.json(`routers invite ${host} --preapprove`);
-    expect(JSON.parse((await fleet.join('one')).out)).toMatchObject({ id: host });
+    expect(JSON.parse((await joinFleet(fleet, 'one')).out)).toMatchObject({ id: host });
     process.env.SECAGG_ID = 'b';
-    expect(JSON.parse((await fleet.join('one')).out)).toMatchObject({ id: host });
-    expect(JSON.parse((await fleet.join('two')).out)).toMatchObject({ id: 'b' });
+    expect(JSON.parse((await joinFleet(fleet, 'one')).out)).toMatchObject({ id: host });
+    expect(JSON.parse((await joinFleet(fleet, 'two')).out)).toMatchObject({ id: 'b' });
   });
 });
 
 // With `--owners`, `approve --all` skips foreign invitations, and a replaced node pays only for its bounded spending.
 describe('with a coordinator of a fleet without --owners', () => {
   beforeEach(async () => {
-    await fleet.init('--nodes a,b,c,d,e,f');
-    await fleet.startCoordinator();
+    await initFleet(fleet, '--nodes a,b,c,d,e,f');
+    await deployCoordinator(fleet);
   });
 
   it("leaves another copy's invitation to manual approval, which warns", async () => {
     cpSync(fleet.directory.path, fleet.at('copy'), { recursive: true });
     await fleet.json('routers invite a --preapprove', 'copy');
-    cpSync(fleet.at('copy', 'invitations.txt'), fleet.file);
-    await fleet.join('a');
-    expect(await fleet.maintain()).toEqual([]);
-    await fleet.join('b');
+    cpSync(fleet.at('copy', 'invitations.txt'), locateSharedInvitations(fleet));
+    await joinFleet(fleet, 'a');
+    expect(await maintain(fleet)).toEqual([]);
+    await joinFleet(fleet, 'b');
     expect((await fleet.json('routers approve --all')).warnings).toEqual([
       expect.stringMatching(/^a: .* did not issue/),
     ]);
@@ -214,14 +230,14 @@ describe('with a coordinator of a fleet without --owners', () => {
     ['its whole budget', [], (total: number) => total],
     ['the assumed rho', ['--assume-spent-rho', '0.25'], () => 0.25],
   ])('replaces an emptied node, and charges %s', async (_, options, getSpent) => {
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     rmSync(fleet.at('a'), { recursive: true });
-    expect(await fleet.join('a')).toMatchObject(failure('duplicate'));
+    expect(await joinFleet(fleet, 'a')).toMatchObject(failure('duplicate'));
     await fleet.json('routers revoke a');
-    expect(await fleet.join('a')).toMatchObject(failure('duplicate'));
+    expect(await joinFleet(fleet, 'a')).toMatchObject(failure('duplicate'));
     await fleet.json('routers invite a --preapprove');
-    await fleet.join('a', ...options);
-    await fleet.admit('a');
+    await joinFleet(fleet, 'a', ...options);
+    await admit(fleet, 'a');
     const config = fleet.at('a', 'router-node.json');
     const url = await fleet.services.start('router-node', config, { SECAGG_PORT: '0' });
     const { budgetRho } = JSON.parse(readFileSync(config, 'utf8')) as { budgetRho: number };

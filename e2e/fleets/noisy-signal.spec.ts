@@ -1,9 +1,10 @@
 /** Both services withhold a noisy latency from the plain signal of a round with unit `router`. */
 import { type PublishedSignal } from '@secagg/client';
 import { defaultFields, requestNorm } from '@secagg/schema';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually, startCommittee } from '../support/manual-setup';
 
-const fleet = new TrialFleet(['a', 'b', 'c']);
+const fleet = new Fleet(['a', 'b', 'c']);
 const REQUESTS = 100;
 let round: number;
 
@@ -14,9 +15,9 @@ beforeAll(async () => {
   const routerClipNorm = REQUESTS * requestNorm({ fields: defaultFields(fields) });
   const privacy = { unit: 'router', routerClipNorm, rho: 60 };
   const plan = { minParticipantsPerGroup: 3, fields, privacy };
-  await fleet.create(`${policy} --candidates a,b,c --committee 3`.split(' '), plan);
+  await setUpManually(fleet, `${policy} --candidates a,b,c --committee 3`.split(' '), plan);
   await fleet.startCoordinator();
-  await fleet.startNodes({ SECAGG_PRIVACY_UNIT: 'router', SECAGG_MAX_ROUND_RHO: '100', SECAGG_BUDGET_RHO: '100' });
+  await startCommittee(fleet, { SECAGG_PRIVACY_UNIT: 'router', SECAGG_MAX_ROUND_RHO: '100', SECAGG_BUDGET_RHO: '100' });
   for (const id of fleet.ids) await fleet.observe(id, REQUESTS);
   round = await fleet.runRound();
 });

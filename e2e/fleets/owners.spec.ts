@@ -6,13 +6,21 @@ import { type ClusterPolicy, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { readJson } from '../../apps/cli/src/files';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import {
+  admit,
+  deployCoordinator,
+  fetchPublished,
+  initFleet,
+  locateSharedInvitations,
+  maintain,
+} from '../support/membership';
 
 jest.setTimeout(120_000);
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 beforeEach(() => {
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => {
   jest.restoreAllMocks();
@@ -44,15 +52,12 @@ function configureLimit(maxParticipants: number): void {
 }
 
 async function start(options = ''): Promise<void> {
-  await fleet.init(`${NODES} ${options}`.trim());
-  await fleet.startCoordinator();
+  await initFleet(fleet, `${NODES} ${options}`.trim());
+  await deployCoordinator(fleet);
 }
 
 /** Reloads the coordinator's real configuration, which fails if its plan cannot run under the policy. */
-async function applyPlan(
-  changes: object = {},
-  config = fleet.at('server/coordinator.json'),
-): ReturnType<MaintainedFleet['run']> {
+async function applyPlan(changes: object = {}, config = fleet.at('server/coordinator.json')): ReturnType<Fleet['run']> {
   writeFileSync(
     fleet.at('plan.json'),
     JSON.stringify({ clusters: [{ ...readConfiguration().clusters[0], ...changes }] }),
@@ -114,11 +119,11 @@ describe('fleet init --owners', () => {
     [20, '--owners one --threshold 2', '2-of-4'],
     [20, '--periods', '2-of-4'],
   ])('gives %i nodes with %s a %s committee', async (count, options, expected) => {
-    expect((await fleet.init(`--nodes ${listNames(count)} ${options} --dry-run`)).committee).toContain(expected);
+    expect((await initFleet(fleet, `--nodes ${listNames(count)} ${options} --dry-run`)).committee).toContain(expected);
   });
 
   it('fits the retention to large proofs, and configures no participant limit', async () => {
-    const { disk } = await fleet.init(`--owners one --nodes ${listNames(100)} --models ${listNames(250)}`);
+    const { disk } = await initFleet(fleet, `--owners one --nodes ${listNames(100)} --models ${listNames(250)}`);
     const { clusters, transcriptRetentionMs } = readConfiguration();
     expect(clusters[0].maxParticipants).toBeUndefined();
     expect(disk).toContain(`20 GB to retain them for ${transcriptRetentionMs / 86_400_000} days`);
@@ -127,26 +132,26 @@ describe('fleet init --owners', () => {
 
 describe('fleet init without --owners', () => {
   it('mentions the option, and explains that --epsilon is a limit', async () => {
-    const { recommendation, warnings } = await fleet.init(`${NODES} --epsilon 2`);
+    const { recommendation, warnings } = await initFleet(fleet, `${NODES} --epsilon 2`);
     expect(recommendation).toContain('--owners');
     expect(String(warnings)).toContain('planned at epsilon 0.5');
     expect(fleet.directory.record()).not.toHaveProperty('owners');
   });
 
   it('combines repeated lists', async () => {
-    await fleet.init('--nodes a,b --nodes c,d --models n --tasks code');
+    await initFleet(fleet, '--nodes a,b --nodes c,d --models n --tasks code');
     expect(readConfiguration().clusters[0]).toMatchObject({ models: ['m', 'n'], tasks: ['chat', 'code'] });
-    expect(readInvitationFile(fleet.file).size).toBe(4);
+    expect(readInvitationFile(locateSharedInvitations(fleet)).size).toBe(4);
   });
 
   it('lets a later --measures or --candidates override an earlier one', async () => {
-    await fleet.init(`${NODES} --measures success,cost --measures success --candidates e,f --candidates a,b,c,d`);
+    await initFleet(fleet, `${NODES} --measures success,cost --measures success --candidates e,f --candidates a,b,c,d`);
     const { clusters, committee } = fleet.directory.policy();
     expect([clusters[0].layout?.measures, committee.candidates]).toEqual([['success'], ['a', 'b', 'c', 'd']]);
   });
 
   it('configures the IPv6 loopback address of its URL', async () => {
-    await fleet.init(`${NODES} --coordinator http://[::1]:8400`);
+    await initFleet(fleet, `${NODES} --coordinator http://[::1]:8400`);
     expect(readConfiguration().host).toBe('::1');
   });
 });
@@ -161,7 +166,7 @@ describe('with several owners', () => {
       expect([...readInvitationFile(locateFile(name)).keys()]).toEqual([name]);
       expect(statSync(locateFile(name)).mode & 0o777).toBe(0o600);
     }
-    expect(existsSync(fleet.file)).toBe(false);
+    expect(existsSync(locateSharedInvitations(fleet))).toBe(false);
     expect(readFileSync(fleet.directory.at('.gitignore'), 'utf8')).toContain('invitations/');
   });
 
@@ -172,7 +177,7 @@ describe('with several owners', () => {
         /2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.05\./,
       );
       expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', maxRequestsPerRound: 100_000 });
-      expect(await fleet.maintain()).toContain('approved f');
+      expect(await maintain(fleet)).toContain('approved f');
       await fleet.json('routers revoke f');
       await fleet.json('routers invite f --preapprove');
     }
@@ -246,7 +251,7 @@ describe('fleet upgrade --owners', () => {
       for (const text of [err, String(warnings)]) expect(text).toContain("directory's: it adds the models n; if");
       expect(changes).toContain('maximum epsilon: 0.5 (was: 1)');
       expect(String(warnings)).toContain('routers invite a b c d e f --preapprove');
-      const { committee, clusters } = (await fleet.fetchPublished()).policy;
+      const { committee, clusters } = (await fetchPublished(fleet)).policy;
       expect(clusters[0].layout?.pairs).toEqual({
         models: ['m', 'n'],
         tasks: ['chat', 'general'],
@@ -262,7 +267,7 @@ describe('fleet upgrade --owners', () => {
 
   it('names a node of an unknown release, and signs nothing', async () => {
     await start();
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     expect((await fleet.run('fleet upgrade --owners one')).err).toContain('started: a;');
     const { changes, warnings } = await fleet.json('fleet upgrade --owners one --dry-run');
     expect(changes).toContain('proofs: on (was: off)');
@@ -283,11 +288,11 @@ describe('fleet upgrade --owners', () => {
 
 it('adds speed with --measures only after it has named the old nodes', async () => {
   await start('--owners one --measures success');
-  await fleet.admit('a');
+  await admit(fleet, 'a');
   const command = 'fleet upgrade --measures success,speed';
   expect((await fleet.run(command)).err).toMatch(/older than 0\.8\.0.*: a;/);
   await fleet.json(`${command} --force`);
-  expect((await fleet.fetchPublished()).policy.clusters[0].layout).toMatchObject({
+  expect((await fetchPublished(fleet)).policy.clusters[0].layout).toMatchObject({
     version: 2,
     measures: ['success', 'speed'],
   });
@@ -295,20 +300,20 @@ it('adds speed with --measures only after it has named the old nodes', async () 
 
 describe('a later command', () => {
   it('warns if an invitation exceeds the configured maxParticipants', async () => {
-    await fleet.init(`${NODES} --owners several`);
+    await initFleet(fleet, `${NODES} --owners several`);
     configureLimit(7);
     expect(String((await fleet.json('routers invite g')).warnings)).not.toContain('cannot include');
     expect(String((await fleet.json('routers invite h')).warnings)).toMatch(/all 8 routers.*maxParticipants to 7/);
   });
 
   it("invites even if the coordinator's configuration is unreadable", async () => {
-    await fleet.init(`${NODES} --owners several`);
+    await initFleet(fleet, `${NODES} --owners several`);
     writeFileSync(fleet.directory.at('parties/coordinator/coordinator.json'), '{');
     expect((await fleet.run('routers invite g')).status).toBe(0);
   });
 
   it('checks that the routers still fit in a transcript', async () => {
-    await fleet.init(`${NODES} --cluster eu --owners one --input signals --models ${listNames(250)}`);
+    await initFleet(fleet, `${NODES} --cluster eu --owners one --input signals --models ${listNames(250)}`);
     await fleet.json('fleet policy --cluster eu --min-participants 900');
     expect((await fleet.run('fleet policy --cluster eu --input requests')).err).toContain('a transcript can store');
   });
@@ -319,7 +324,7 @@ describe('a later command', () => {
     expect((await fleet.run('cluster remove-model m')).status).toBe(1);
     expect((await fleet.run('cluster remove-model x')).err).toContain('unknown model x');
     expect(await fleet.json('cluster remove-model m')).toMatchObject({ models: ['n'], policy: 2 });
-    expect((await fleet.fetchPublished()).policy.version).toBe(2);
+    expect((await fetchPublished(fleet)).policy.version).toBe(2);
   });
 
   it('lowers the limit although the directory already records several owners', async () => {
@@ -341,7 +346,7 @@ describe('a later command', () => {
   it('adds a minimum per pair only after naming the nodes of an unknown release', async () => {
     await start('--owners several --min-routers-per-pair 1');
     await fleet.json(`join ${fleet.url} @${locateFile('a')}`, 'a');
-    await fleet.maintain();
+    await maintain(fleet);
     expect((await fleet.run('fleet upgrade --min-routers-per-pair 3')).err).toMatch(/older than 0\.8\.0.*: a;/);
     await fleet.json('fleet upgrade --min-routers-per-pair 3 --force');
     expect(readCluster().layout?.pairs?.minimum?.routers).toBe(3);
@@ -372,7 +377,7 @@ describe('a later command', () => {
   });
 
   it('rejects suites that cannot add up the signed pairs', async () => {
-    await fleet.init(`${NODES} --owners one --verified-inputs off`);
+    await initFleet(fleet, `${NODES} --owners one --verified-inputs off`);
     configureLimit(1000);
     expect((await fleet.run('fleet policy --suites rlwe-2048')).err).toContain('a lower --requests-per-pair');
     await fleet.json('fleet policy --suites pad');

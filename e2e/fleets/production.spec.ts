@@ -2,10 +2,15 @@
  * Operates the guide's production layout from the maintainer's directory alone, with the default policy and its
  * six-hour periods. The tests are consecutive steps in the life of one fleet.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Overview } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
+import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { epochMessage } from '@secagg/schema';
 import { canRunNginx } from '@secagg/testbed/nginx';
-import { ProductionFleet } from '../support/production-fleet';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
+import { addNodes, deployBehindNginx, destroyNode, readAsStranger } from '../support/production-layout';
 
 jest.setTimeout(600_000);
 
@@ -20,8 +25,11 @@ const SURVIVORS = NINE.slice(2);
 const MODELS = ['kept', 'new'];
 /** Half of one node's requests is far more than the noise in a count. */
 const REQUESTS = 1000;
+const WAIT_LIMIT_MS = 180_000;
+const POLL_MS = 400;
 
-let fleet: ProductionFleet;
+let fleet: Fleet;
+let maintainer: ServiceProcess;
 let round = 0;
 let hasFailed = false;
 
@@ -33,12 +41,51 @@ const step = (run: () => Promise<void>) => async (): Promise<void> => {
   hasFailed = false;
 };
 
+async function waitFor(what: string, condition: (overview: Overview) => boolean | Promise<boolean>): Promise<Overview> {
+  for (const endMs = performance.now() + WAIT_LIMIT_MS; performance.now() < endMs; await pause(POLL_MS)) {
+    const overview = await fleet.client.overview();
+    if (await condition(overview)) return overview;
+  }
+  const services = [['coordinator', fleet.coordinator] as const, ...fleet.nodes];
+  const logs = services.map(([name, service]) => `${name}:\n${service?.log().slice(-1500)}`);
+  logs.push(`maintainer:\n${maintainer.lastWords(6)}`);
+  throw new Error([`timed out waiting for ${what}`, (await secagg('status')).out, ...logs].join('\n\n'));
+}
+
+/** Waits until at least this many routers are polling, and a full committee serves under the published policy. */
+function settle(routers: number): Promise<Overview> {
+  return waitFor(`${routers} routers and a committee`, async ({ clusters, committee, documents, epoch }) => {
+    const answering = epoch?.members.filter(({ answers }) => answers).length;
+    if (Number(clusters[0].waiting) < routers || clusters[0].next === null || answering !== committee.seats)
+      return false;
+    const certificate = await fleet.client.currentEpoch();
+    return certificate !== undefined && epochMessage.decode(certificate.body).policy_version === documents.policy;
+  });
+}
+
+/** Skips to the time that the coordinator has scheduled, and finishes that round with these nodes. */
+async function runScheduledRound(routers: number, participants: readonly string[]): Promise<void> {
+  const [before] = (await settle(routers)).clusters;
+  const last = before.latest?.round ?? 0;
+  fleet.clock.advanceTo(Date.parse(String(before.next)));
+  await waitFor(`round ${last + 1}`, ({ clusters: [{ latest, next, waiting }] }) => {
+    if (Number(latest?.round) > last) return true;
+    // The coordinator waits for dead routers that took part in the previous round.
+    const lacksRouters = routers < (before.latest?.contributions ?? 0);
+    if (lacksRouters && waiting === routers && Date.parse(String(next)) > fleet.clock.nowMs)
+      fleet.clock.advance(30_000);
+    return false;
+  });
+  const held = await fleet.waitForRound(last);
+  await held.finish(participants.map((name) => fleet.node(name).client));
+}
+
 async function report(nodes: readonly string[], models: readonly string[]): Promise<void> {
   const rows = models.flatMap((model) =>
     Array.from({ length: REQUESTS }, () => ({ model, task: 'general', success: true, latency_s: 1 })),
   );
   for (const name of nodes) {
-    const response = await fetch(`${fleet.getService(name).url}/v1/observations`, {
+    const response = await fetch(`${fleet.node(name).url}/v1/observations`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(rows),
@@ -49,16 +96,16 @@ async function report(nodes: readonly string[], models: readonly string[]): Prom
 
 /** Runs the next scheduled round, whose verified result must count one report per model from every participant. */
 async function expectResult(running: readonly string[], models: string[], senders = running): Promise<void> {
-  await fleet.runRound(running.length, senders);
+  await runScheduledRound(running.length, senders);
   const participants = senders.length;
-  const { signal } = JSON.parse(await fleet.succeed('round result')) as PublishedResult;
+  const { signal } = (await fleet.secagg('round', 'result')) as unknown as PublishedResult;
   expect(signal).toMatchObject({ aggregation_round: ++round, participant_count: participants });
   const reports = Object.entries(signal.reward_signals).map(([key, { total_samples: count }]) => [
     key,
     Math.round(count / REQUESTS),
   ]);
   expect(reports).toEqual(models.map((model) => [`${model}:general`, participants]));
-  await fleet.settle(running.length);
+  await settle(running.length);
 }
 
 /** Checks what `status` tells the operator, and that a stranger learns nothing. */
@@ -70,8 +117,8 @@ async function expectStatus(
   let status: unknown;
   let out = '';
   // After the clock has jumped, a running node appears missing until its next poll.
-  await fleet.waitFor('status to show the running nodes', async () => {
-    ({ status, out } = await fleet.run('status --json'));
+  await waitFor('status to show the running nodes', async () => {
+    ({ status, out } = await secagg('status', '--json'));
     const seen = (JSON.parse(out) as Overview).contacts?.filter((contact) => contact.in_contact) ?? [];
     return seen.length >= connected.length;
   });
@@ -92,28 +139,28 @@ async function expectNothingPublic(cluster: string): Promise<void> {
   const ofCluster = ['signal', 'catalogue', 'rounds/latest', 'rounds/open?router=lima&wait_ms=0', ...ofRound];
   const ofFleet = ['overview', 'fleet', 'freshness', 'enrolments', 'epochs/current'];
   for (const path of [...ofFleet, ...ofCluster.map((rest) => `clusters/${cluster}/${rest}`)])
-    expect([path, await fleet.readAsStranger(`/v1/${path}`)]).toEqual([path, 401]);
-  for (const path of ['/metrics', '/readyz']) expect([path, await fleet.readAsStranger(path)]).toEqual([path, 404]);
+    expect([path, await readAsStranger(fleet, `/v1/${path}`)]).toEqual([path, 401]);
+  for (const path of ['/metrics', '/readyz']) expect([path, await readAsStranger(fleet, path)]).toEqual([path, 404]);
 }
 
 async function passAnHour(running: readonly string[]): Promise<void> {
   fleet.clock.advance(HOUR_MS);
-  await fleet.settle(running.length);
+  await settle(running.length);
 }
 
 (canRunNginx() ? describe : describe.skip)('a fleet of several owners behind nginx', () => {
-  beforeAll(() => {
-    fleet = new ProductionFleet();
-    return fleet.start(`--owners several --models kept,old --nodes ${SIX.join()}`);
+  beforeAll(async () => {
+    fleet = new Fleet(SIX);
+    maintainer = await deployBehindNginx(fleet, `--owners several --models kept,old --nodes ${SIX.join()}`);
   });
-  afterAll(() => fleet.stop());
+  afterAll(() => fleet.close());
 
   it(
     'names the nodes that it waits for, and then publishes',
     step(async () => {
       expect(await expectStatus([], ['no_routers'])).toMatchObject({ invited: SIX });
-      await fleet.join(SIX);
-      await fleet.settle(SIX.length);
+      await addNodes(fleet, SIX);
+      await settle(SIX.length);
       await passAnHour(SIX);
       await report(SIX, ['kept', 'old']);
       await expectResult(SIX, ['kept', 'old']);
@@ -125,9 +172,9 @@ async function passAnHour(running: readonly string[]): Promise<void> {
     'adds and removes models without losing the period',
     step(async () => {
       await report(SIX, ['kept', 'old']);
-      await fleet.succeed('cluster add-model new');
+      await fleet.operate('cluster add-model new');
       await report(SIX, ['new']);
-      await fleet.succeed('cluster remove-model old');
+      await fleet.operate('cluster remove-model old');
       await expectResult(SIX, MODELS);
       await expectStatus(SIX);
     }),
@@ -138,17 +185,17 @@ async function passAnHour(running: readonly string[]): Promise<void> {
     step(async () => {
       await report(SIX, MODELS);
       await passAnHour(SIX);
-      await fleet.succeed(`routers invite ${ADDED.join(' ')} --preapprove`);
+      await fleet.operate(`routers invite ${ADDED.join(' ')} --preapprove`);
       // Eight routers need a minimum of six, so only the ninth must wait.
       const eight = NINE.slice(0, -1);
-      await fleet.join(ADDED.slice(0, -1));
-      await fleet.settle(eight.length);
-      await fleet.join(ADDED.slice(-1));
-      await fleet.waitFor('a deferral', () => fleet.maintainer.lastWords().includes('deferred the admission of seoul'));
-      await fleet.settle(eight.length);
+      await addNodes(fleet, ADDED.slice(0, -1));
+      await settle(eight.length);
+      await addNodes(fleet, ADDED.slice(-1));
+      await waitFor('a deferral', () => maintainer.lastWords().includes('deferred the admission of seoul'));
+      await settle(eight.length);
       await expectStatus(eight, ['approval']);
       await expectResult(eight, MODELS, SIX);
-      await fleet.settle(NINE.length);
+      await settle(NINE.length);
       await expectStatus(NINE);
     }),
   );
@@ -158,13 +205,13 @@ async function passAnHour(running: readonly string[]): Promise<void> {
     step(async () => {
       const others = NINE.filter((name) => name !== REPLACED);
       await report(NINE, MODELS);
-      await fleet.destroy(REPLACED);
-      await fleet.waitFor('its poll to end', ({ clusters }) => clusters[0].waiting === others.length);
+      await destroyNode(fleet, REPLACED);
+      await waitFor('its poll to end', ({ clusters }) => clusters[0].waiting === others.length);
       await passAnHour(others);
       await expectStatus(others, [], [REPLACED]);
-      await fleet.succeed(`routers revoke ${REPLACED}`);
-      await fleet.succeed(`routers invite ${REPLACED} --preapprove`);
-      await fleet.join([REPLACED]);
+      await fleet.operate(`routers revoke ${REPLACED}`);
+      await fleet.operate(`routers invite ${REPLACED} --preapprove`);
+      await addNodes(fleet, [REPLACED]);
       await expectResult(NINE, MODELS, others);
       await expectStatus(NINE);
     }),
@@ -174,18 +221,18 @@ async function passAnHour(running: readonly string[]): Promise<void> {
     'recovers from two dead candidates with the remedy that status prints',
     step(async () => {
       await report(NINE, MODELS);
-      for (const name of DEAD) await fleet.destroy(name);
-      await fleet.waitFor('their polls to end', ({ clusters }) => clusters[0].waiting === SURVIVORS.length);
+      for (const name of DEAD) await destroyNode(fleet, name);
+      await waitFor('their polls to end', ({ clusters }) => clusters[0].waiting === SURVIVORS.length);
       fleet.clock.advance(HOUR_MS);
-      await fleet.waitFor(
+      await waitFor(
         'the survivors to poll',
         ({ clusters, epoch }) =>
           clusters[0].next !== null && epoch?.members.filter(({ answers }) => answers).length === 2,
       );
       const [problem] = (await expectStatus(SURVIVORS, ['members_silent'], DEAD)).due;
       expect(problem).toMatchObject({ severity: 'broken', detail: expect.stringContaining(DEAD.join(', ')) });
-      const remedy = /members_silent.*\n.*\(secagg (.+)\)/.exec((await fleet.run('status')).out)?.[1];
-      await fleet.succeed(String(remedy).replace('NAMES', SURVIVORS.slice(0, 4).join()));
+      const remedy = /members_silent.*\n.*\(secagg (.+)\)/.exec((await secagg('status')).out)?.[1];
+      await fleet.operate(String(remedy).replace('NAMES', SURVIVORS.slice(0, 4).join()));
       // A round needs all seven survivors, so the replaced node must have some budget left.
       await expectResult(SURVIVORS, MODELS);
       await expectStatus(SURVIVORS, [], DEAD);

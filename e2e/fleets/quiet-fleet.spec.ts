@@ -3,9 +3,9 @@ import { coordinatorRole, emptyCoordinator, evolveCoordinator } from '@secagg/pr
 import { decodeCanonical, encodeCanonical, type FleetPolicy } from '@secagg/schema';
 import { readJson } from '../../apps/cli/src/files';
 import { type Period, type Rates, SimulatedSchedule } from '../../apps/coordinator/test/support/simulated-schedule';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
 
-const fleet = new MaintainedFleet();
+const fleet = new Fleet();
 let policy: FleetPolicy;
 let plan: { readonly trigger: object };
 

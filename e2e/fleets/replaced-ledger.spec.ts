@@ -4,16 +4,17 @@ import { eventually } from '@secagg/test-support/wait';
 import { setUpStandalone } from '../../apps/cli/src/joining/standalone';
 import { withRouterNode } from '../../apps/cli/src/services';
 import { Services } from '../support/services';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { admit, deployCoordinator, findInvitationFile, initFleet, joinFleet, maintain } from '../support/membership';
 
 jest.setTimeout(120_000);
 
-const fleet = new MaintainedFleet();
+const fleet = new Fleet();
 beforeAll(async () => {
   // With public documents, even a node that the fleet does not know begins a ledger.
-  await fleet.init('--nodes a,b,c,d,e,f,g --owners several --readers anyone');
-  await fleet.startCoordinator();
-  await fleet.admit('a', 'b', 'c', 'd', 'e', 'f', 'g');
+  await initFleet(fleet, '--nodes a,b,c,d,e,f,g --owners several --readers anyone');
+  await deployCoordinator(fleet);
+  await admit(fleet, 'a', 'b', 'c', 'd', 'e', 'f', 'g');
 });
 afterAll(() => fleet.close());
 
@@ -38,8 +39,8 @@ async function inviteAgain(name: string): Promise<void> {
 /** Returns the output of `join`. */
 async function replaceNode(name: string, ...options: string[]): Promise<string> {
   await inviteAgain(name);
-  const { out } = await fleet.join(name, ...options);
-  expect(await fleet.maintain()).toContain(`approved ${name}`);
+  const { out } = await joinFleet(fleet, name, ...options);
+  expect(await maintain(fleet)).toContain(`approved ${name}`);
   return out;
 }
 
@@ -79,10 +80,10 @@ describe("when the directory's ledger lacks the predecessor's spending", () => {
   it('rejects a copy that ran before its replacement', async () => {
     removeUntracked('d');
     // This fails because the name is in use, but it generates a key with which the node can start.
-    await fleet.join('d');
+    await joinFleet(fleet, 'd');
     await runNode('d');
     await inviteAgain('d');
-    expect(await fleet.join('d')).toMatchObject(rejection);
+    expect(await joinFleet(fleet, 'd')).toMatchObject(rejection);
   });
 
   it('rejects the directory of an earlier node of that name', async () => {
@@ -91,7 +92,7 @@ describe("when the directory's ledger lacks the predecessor's spending", () => {
     rmSync(fleet.at('e'), { recursive: true });
     await replaceNode('e');
     await inviteAgain('e');
-    expect(await fleet.run(`join ${fleet.url} @${fleet.findInvitationFile('e')}`, 'earlier')).toMatchObject(rejection);
+    expect(await fleet.run(`join ${fleet.url} @${findInvitationFile(fleet, 'e')}`, 'earlier')).toMatchObject(rejection);
   });
 });
 
@@ -107,8 +108,8 @@ describe('with --assume-spent-rho', () => {
     await setUpStandalone(fleet.at('g'), undefined, {});
     createEmptyDatabase('g');
     await inviteAgain('g');
-    expect(await fleet.join('g', '--assume-spent-rho', '0')).toMatchObject({ status: 0 });
-    expect(await fleet.join('g', '--assume-spent-rho', '0')).toMatchObject({ status: 0 });
+    expect(await joinFleet(fleet, 'g', '--assume-spent-rho', '0')).toMatchObject({ status: 0 });
+    expect(await joinFleet(fleet, 'g', '--assume-spent-rho', '0')).toMatchObject({ status: 0 });
     expect(await runNode('g')).toBe(0);
   });
 });

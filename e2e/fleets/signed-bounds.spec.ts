@@ -1,17 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { deployCoordinator, initFleet, joinFleet, maintain } from '../support/membership';
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 beforeEach(() => {
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => fleet.close());
 
 const readLayout = () => fleet.directory.policy().clusters[0].layout;
 
 it('retains the configured latency bound in the first signed layout', async () => {
-  await fleet.init('--cluster eu');
+  await initFleet(fleet, '--cluster eu');
   const path = fleet.directory.at('parties', 'coordinator', 'coordinator.json');
   const config = JSON.parse(readFileSync(path, 'utf8'));
   config.clusters[0].fields.latencyBoundSeconds = 300;
@@ -21,17 +22,17 @@ it('retains the configured latency bound in the first signed layout', async () =
 });
 
 it('records the current cost bound when cost is first declared', async () => {
-  await fleet.init('--nodes a,b,c --input signals');
-  await fleet.startCoordinator();
-  await fleet.join('a', '--signal-measures', 'latency');
+  await initFleet(fleet, '--nodes a,b,c --input signals');
+  await deployCoordinator(fleet);
+  await joinFleet(fleet, 'a', '--signal-measures', 'latency');
   await fleet.json('fleet policy --cluster default --max-usd-per-million-tokens 5000');
-  await fleet.maintain();
-  await fleet.join('a', '--signal-measures', 'all');
+  await maintain(fleet);
+  await joinFleet(fleet, 'a', '--signal-measures', 'all');
   expect(readNodeSettings(fleet.at('a'))).toMatchObject({ signalMaxCostUsdPerToken: 0.005 });
 });
 
 it('changes the latency bound of a fleet with sampled rounds', async () => {
-  await fleet.init('--nodes a,b,c,d --sampled');
+  await initFleet(fleet, '--nodes a,b,c,d --sampled');
   await fleet.json('fleet policy --cluster default --max-latency-s 200');
   expect(readLayout()?.max_latency_ms).toBe(200_000);
 });

@@ -1,19 +1,20 @@
 /** The commands that choose a cluster's input, measures and periods. */
 import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { admit, deployCoordinator, fetchPublished, initFleet, joinFleet, maintain } from '../support/membership';
 
-let fleet: MaintainedFleet;
+let fleet: Fleet;
 beforeEach(() => {
-  fleet = new MaintainedFleet();
+  fleet = new Fleet();
 });
 afterEach(() => fleet.close());
 
 const ALL = ['success', 'latency', 'quality', 'cost'];
 const readCluster = () => fleet.directory.policy().clusters[0];
-const readMinimum = async () => (await fleet.fetchPublished()).policy.clusters[0].min_participants_per_group;
+const readMinimum = async () => (await fetchPublished(fleet)).policy.clusters[0].min_participants_per_group;
 async function start(options: string): Promise<void> {
-  await fleet.init(options);
-  await fleet.startCoordinator();
+  await initFleet(fleet, options);
+  await deployCoordinator(fleet);
 }
 
 describe('fleet init', () => {
@@ -48,7 +49,7 @@ describe('fleet init', () => {
 describe('the minimum of a cluster with periods', () => {
   it('counts named nodes until they are revoked, joined or not', async () => {
     await start('--nodes a,b,c,d,e,f,g,h,i');
-    await fleet.admit('a');
+    await admit(fleet, 'a');
     expect(await readMinimum()).toBe(7);
     await fleet.json('routers revoke i');
     expect(await readMinimum()).toBe(6);
@@ -60,7 +61,7 @@ describe('the minimum of a cluster with periods', () => {
     await start('--nodes a,b,c,d --min-participants all');
     await fleet.json('routers invite e --preapprove');
     expect(await readMinimum()).toBe(4);
-    await fleet.admit('e');
+    await admit(fleet, 'e');
     expect(await readMinimum()).toBe(5);
   });
 });
@@ -82,27 +83,27 @@ describe('join with --input signals', () => {
   beforeEach(() => start('--nodes a,b,c --input signals --max-latency-s 30'));
 
   it('prints no spending ceiling for routing', async () => {
-    expect(JSON.parse((await fleet.join('a')).out)).not.toHaveProperty('spending_ceiling');
+    expect(JSON.parse((await joinFleet(fleet, 'a')).out)).not.toHaveProperty('spending_ceiling');
   });
 
   it('retains the declared bound if a later policy lowers it', async () => {
-    expect((await fleet.join('a', '--signal-measures', 'latency')).out).toContain('timeouts included');
+    expect((await joinFleet(fleet, 'a', '--signal-measures', 'latency')).out).toContain('timeouts included');
     await fleet.json('fleet policy --cluster default --max-latency-s 5');
-    await fleet.maintain();
-    await fleet.join('a', '--signal-measures', 'all');
+    await maintain(fleet);
+    await joinFleet(fleet, 'a', '--signal-measures', 'all');
     expect(readNodeSettings(fleet.at('a'))).toMatchObject({ signalMaxLatencyS: 30, signalMeasures: ALL.slice(1) });
   });
 
   it.each(['--signal-rate-decimals 2', '--signal-measures quality'])('rejects %s', async (options) => {
-    expect((await fleet.join('a', ...options.split(' '))).err).toContain('--measures success');
+    expect((await joinFleet(fleet, 'a', ...options.split(' '))).err).toContain('--measures success');
   });
 });
 
 it.each(['requests', 'signals'])('creates a fleet for %s without a note about routing', async (input) => {
-  expect(await fleet.init(`--nodes a,b,c --input ${input}`)).not.toHaveProperty('routing');
+  expect(await initFleet(fleet, `--nodes a,b,c --input ${input}`)).not.toHaveProperty('routing');
 });
 
 it('warns if promoting a router leaves one honest participant', async () => {
-  await fleet.init('--nodes a,b,c,d --candidates w,x,y,z');
+  await initFleet(fleet, '--nodes a,b,c,d --candidates w,x,y,z');
   expect(String((await fleet.json('fleet policy --candidates x,y,z,a')).warnings)).toContain('only one honest router');
 });

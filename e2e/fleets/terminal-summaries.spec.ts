@@ -3,11 +3,12 @@ import { cpSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Terminal } from '@secagg/testbed/terminal';
 import { json, onTerminal } from '../../apps/cli/test/support/secagg';
-import { MaintainedFleet } from '../support/maintained-fleet';
+import { Fleet } from '../support/fleet';
+import { deployCoordinator, initFleet } from '../support/membership';
 
 jest.setTimeout(120_000);
 
-const fleet = new MaintainedFleet();
+const fleet = new Fleet();
 const main = resolve(__dirname, '../../dist/tools/cli/main.js');
 
 async function show(line: string): Promise<string> {
@@ -21,8 +22,8 @@ const readNextCommand = (text: string): string => /^Next, .*:\n +(.*)/m.exec(tex
 
 beforeAll(async () => {
   process.env.SECAGG_FLEET_DIR = fleet.directory.path;
-  await fleet.init('--owners several --nodes a,b,c,d,e,f');
-  await fleet.startCoordinator();
+  await initFleet(fleet, '--owners several --nodes a,b,c,d,e,f');
+  await deployCoordinator(fleet);
 });
 afterAll(() => {
   delete process.env.SECAGG_FLEET_DIR;

@@ -6,17 +6,18 @@ import { readFileSync } from 'node:fs';
 import { type RouterNodeClient } from '@secagg/client';
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { canTrain, TrainingFleet } from '../support/training-fleet';
+import { type Fleet } from '../support/fleet';
+import { canTrain, createTrainingFleet, startTrainingFleet, train } from '../support/training';
 
 const ROUNDS = 5;
 
 (canTrain ? describe : describe.skip)('with ten nodes and a total epsilon of 8', () => {
-  let fleet: TrainingFleet;
+  let fleet: Fleet;
   let node: RouterNodeClient;
 
   beforeAll(async () => {
-    fleet = new TrainingFleet();
-    await fleet.start();
+    fleet = createTrainingFleet();
+    await startTrainingFleet(fleet);
     node = fleet.node(fleet.ids[0]).client;
   });
   afterAll(() => fleet.close());
@@ -39,7 +40,7 @@ const ROUNDS = 5;
   });
 
   it('trains the same classifier at every party', async () => {
-    const { outputs, accuracies } = await fleet.train(ROUNDS);
+    const { outputs, accuracies } = await train(fleet, ROUNDS);
     for (const output of outputs) expect(output).toMatch(/step 1: round \d+ does not include .*\nstep 1: skipped/);
     expect(accuracies).toHaveLength(1);
     // The noise is fresh in each run. The accuracy has a mean of 0.87 and a standard deviation of 0.02, with a long

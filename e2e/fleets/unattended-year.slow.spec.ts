@@ -1,12 +1,16 @@
 /** Runs the recommended fleet for 400 days, in which no operator intervenes. */
+import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type PublishedResult } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/schema/internal';
+import { freePort } from '@secagg/test-support/ports';
 import { pollUntil } from '@secagg/test-support/wait';
-import { UnattendedFleet } from '../support/unattended-fleet';
+import { HELD_ROUND_MS, type RoundNode, sendContributions } from '@secagg/testbed/held-round';
+import { readJson } from '../../apps/cli/src/files';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { Fleet } from '../support/fleet';
 
 jest.setTimeout(1_200_000);
 
@@ -16,33 +20,90 @@ const WORKER_SUCCESS_RATES = [0.9, 0.6, 0.3, 0.2];
 const REQUESTS_PER_WORKER = 300;
 /** A freshness statement is valid for a week. */
 const STEP_DAYS = 5;
+/** Short steps cannot overshoot the deadline by enough to expire the timeouts of the next phase. */
+const SKIP_MS = 15_000;
+const INSTALL = join(__dirname, '../../tools/build/packages/src/install.mjs');
 
-const directory = mkdtempSync(join(tmpdir(), 'secagg-year-'));
-let fleet: UnattendedFleet;
+const fleet = new Fleet(NODES);
 let day = 0;
 
+/** Starts the coordinator and the maintainer with `fleet up`, from the installed package. */
+async function startInstalledFleet(): Promise<void> {
+  execFileSync(process.execPath, [INSTALL, fleet.root, 'secagg']);
+  fleet.url = `http://127.0.0.1:${await freePort()}`;
+  fleet.token = String((await fleet.operate('login add reader --file logins')).token);
+  const policy = `--owners several --nodes ${NODES.join()} --models a,b --tasks chat --input signals`;
+  fleet.coordinator = await fleet.services.spawn({
+    name: 'fleet up',
+    script: fleet.at('node_modules/secagg/dist/tools/cli/main.js'),
+    cwd: fleet.root,
+    environment: { ...fleet.clock.environment, SECAGG_LOGINS_FILE: fleet.at('logins') },
+    wrap: (command) => [...command, 'fleet', 'up', fleet.name, '--coordinator', fleet.url, ...policy.split(' ')],
+  });
+}
+
+async function lengthenRounds(): Promise<void> {
+  const { clusters } = readJson(fleet.coordinatorFile) as { clusters: object[] };
+  writeFileSync(fleet.at('held.json'), JSON.stringify({ clusters: [{ ...clusters[0], durationMs: HELD_ROUND_MS }] }));
+  await fleet.operate('cluster apply held.json');
+}
+
 beforeAll(async () => {
-  fleet = new UnattendedFleet(directory);
-  await fleet.start(NODES, '--models a,b --tasks chat --input signals', '--several-senders --signal-measures latency');
+  await startInstalledFleet();
+  await lengthenRounds();
+  // The nodes run with the settings that `join` has written, and with no others.
+  fleet.getNodeSetup = (id) => ({ file: fleet.at(id, 'router-node.json') });
+  for (const id of NODES) {
+    const options = `--port ${await freePort()} --several-senders --signal-measures latency`;
+    await fleet.operate(`join ${fleet.url} @fleet/invitations/${id}.txt ${options}`);
+    await fleet.startNode(id);
+  }
 });
-afterAll(async () => {
-  await fleet.stop();
-  rmSync(directory, { recursive: true, force: true });
-});
+afterAll(() => fleet.close());
+
+function advance(ms: number): void {
+  // A node cannot settle a round that the clock skips until its slot has passed.
+  fleet.clock.releasePendingSlots();
+  fleet.clock.advance(ms);
+}
+
+/** Makes the pass that the running maintainer would make within five seconds. */
+const maintain = (): Promise<unknown> => fleet.operate('fleet maintain --once');
+
+async function runStatus(): Promise<{ status: number; output: string }> {
+  const { status, out, err } = await secagg('status');
+  return { status, output: out + err };
+}
+
+/**
+ * Lets the nodes contribute to a held round, and skips the rest of its duration. Does nothing until every node has
+ * joined or rejected the round. A node may reject a round that was announced while the clock was skipping days.
+ */
+async function closeRound(round: number): Promise<void> {
+  const senders: RoundNode[] = [];
+  for (const { client } of fleet.nodes.values()) {
+    const status = await client.status();
+    if (status.participations.some((participation) => participation.round === round)) senders.push(client);
+    else if (status.last_refusal?.round !== round) return;
+  }
+  await sendContributions(fleet.clock, senders, round);
+  fleet.clock.advance(SKIP_MS);
+}
 
 async function waitFor(what: string, condition: () => Promise<boolean>): Promise<void> {
   if (await pollUntil(condition, 180_000)) return;
-  const logs = [fleet.coordinator.lastWords(8), ...[...fleet.nodes.values()].map((node) => node.log().slice(-2000))];
-  throw new Error(
-    `timed out on day ${day} waiting for ${what}\n${(await fleet.run('status')).output}${logs.join('\n\n')}`,
-  );
+  const logs = [
+    fleet.coordinator?.process.lastWords(8),
+    ...[...fleet.nodes.values()].map((node) => node.log().slice(-2000)),
+  ];
+  throw new Error(`timed out on day ${day} waiting for ${what}\n${(await runStatus()).output}${logs.join('\n\n')}`);
 }
 
 const callNodes = (path: string, createRequest?: () => RequestInit): Promise<Response[]> =>
   Promise.all([...fleet.nodes.values()].map((node) => fetch(`${node.url}${path}`, createRequest?.())));
 
 async function sendSignals(): Promise<void> {
-  const [{ cluster }] = (await fleet.overview()).clusters;
+  const [{ cluster }] = (await fleet.client.overview()).clusters;
   const header = { schema_version: 1, aggregation_round: 1, participant_count: 1, cluster_hash: cluster };
   const send = (success_rate: number) =>
     callNodes('/v1/signal', () => ({
@@ -50,8 +111,8 @@ async function sendSignals(): Promise<void> {
       headers: { 'content-type': 'application/json', 'idempotency-key': randomUUID() },
       body: JSON.stringify({
         ...header,
-        period_start: new Date(fleet.nowMs - 60_000).toISOString(),
-        timestamp: new Date(fleet.nowMs).toISOString(),
+        period_start: new Date(fleet.clock.nowMs - 60_000).toISOString(),
+        timestamp: new Date(fleet.clock.nowMs).toISOString(),
         reward_signals: { 'a:chat': { total_samples: REQUESTS_PER_WORKER, success_rate, avg_latency: 2 } },
       }),
     }));
@@ -65,12 +126,12 @@ async function sendSignals(): Promise<void> {
  */
 const finishRounds = (): Promise<void> =>
   waitFor('the rounds to finish', async () => {
-    const { epoch, routers, clusters } = await fleet.overview();
+    const { epoch, routers, clusters } = await fleet.client.overview();
     const [{ latest, next }] = clusters;
-    if (latest?.phase === 'collecting') await fleet.closeRound(latest.round);
+    if (latest?.phase === 'collecting') await closeRound(latest.round);
     if (epoch === null || routers < NODES.length || latest?.finished_at === null) return false;
-    const dueInMs = Date.parse(next ?? '') - fleet.nowMs;
-    if (dueInMs > 0 && dueInMs <= 60_000 && fleet.nodes.size < NODES.length) fleet.advance(dueInMs);
+    const dueInMs = Date.parse(next ?? '') - fleet.clock.nowMs;
+    if (dueInMs > 0 && dueInMs <= 60_000 && fleet.nodes.size < NODES.length) advance(dueInMs);
     return dueInMs > 60_000;
   });
 
@@ -78,9 +139,9 @@ const finishRounds = (): Promise<void> =>
 async function expectResultAfter(days: number): Promise<void> {
   await finishRounds();
   await sendSignals();
-  fleet.advance(days * DAY_MS);
+  advance(days * DAY_MS);
   day += days;
-  const startMs = fleet.nowMs;
+  const startMs = fleet.clock.nowMs;
   await finishRounds();
   let results: Partial<PublishedResult>[] = [];
   await waitFor('a verified result', async () => {
@@ -102,23 +163,22 @@ async function expectResultAfter(days: number): Promise<void> {
 it('publishes the signals of four workers per node', () => expectResultAfter(1));
 
 it('publishes after a committee member has failed permanently', async () => {
-  await fleet.nodes.get('eu-0')?.stop();
-  fleet.nodes.delete('eu-0');
+  await fleet.stopNode('eu-0');
   await expectResultAfter(STEP_DAYS);
-  expect(await fleet.run('status')).toEqual({ status: 2, output: expect.stringMatching(/seat_empty.*eu-0/) });
+  expect(await runStatus()).toEqual({ status: 2, output: expect.stringMatching(/seat_empty.*eu-0/) });
 });
 
 it('publishes after 200 and 400 days, when the original documents have expired', async () => {
-  const originalEndMs = Date.parse((await fleet.overview()).documents.ends);
+  const originalEndMs = Date.parse((await fleet.client.overview()).documents.ends);
   for (const resultDay of [200, 400]) {
-    await fleet.maintain();
+    await maintain();
     for (; day < resultDay - STEP_DAYS; day += STEP_DAYS) {
-      fleet.advance(STEP_DAYS * DAY_MS);
-      await fleet.maintain();
+      advance(STEP_DAYS * DAY_MS);
+      await maintain();
     }
     await expectResultAfter(STEP_DAYS);
   }
-  expect(fleet.nowMs).toBeGreaterThan(originalEndMs);
-  const { due } = await fleet.overview();
+  expect(fleet.clock.nowMs).toBeGreaterThan(originalEndMs);
+  const { due } = await fleet.client.overview();
   expect(due.filter(({ severity }) => severity !== 'note').map(({ reason }) => reason)).toEqual(['seat_empty']);
 });

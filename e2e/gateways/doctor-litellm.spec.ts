@@ -8,7 +8,8 @@ import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } fr
 import { eventually } from '@secagg/test-support/wait';
 import { type Finding } from '../../apps/cli/src/doctor/finding';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually } from '../support/manual-setup';
 
 if (litellmProgram === undefined) process.stderr.write('SKIPPED: LiteLLM is not installed (.ci/install-programs)\n');
 
@@ -31,7 +32,7 @@ describe('secagg doctor --litellm', () => {
 });
 
 (litellmProgram === undefined ? describe.skip : describe)('with a real proxy and node', () => {
-  let fleet: TrialFleet;
+  let fleet: Fleet;
   let litellm: Litellm;
   let provider: Provider;
   let link: TestProxy;
@@ -67,10 +68,10 @@ describe('secagg doctor --litellm', () => {
   const faultWith = (check: string, action: string) => [{ check, action: expect.stringContaining(action) as string }];
 
   beforeAll(async () => {
-    fleet = new TrialFleet(['r1', 'r2', 'r3', 'r4']);
+    fleet = new Fleet(['r1', 'r2', 'r3', 'r4']);
     provider = await startProvider(() => behaviour);
     link = await TestProxy.start((request) => intercept(request));
-    await fleet.create(['--committee', '4', '--threshold', '2']);
+    await setUpManually(fleet, ['--committee', '4', '--threshold', '2']);
     writeFileSync(fleet.at('token'), TOKEN, { mode: 0o600 });
     await fleet.startNode('r1', {
       SECAGG_TOKEN_FILE: fleet.at('token'),

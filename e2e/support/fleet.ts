@@ -1,6 +1,7 @@
 /**
- * The fleet of the end-to-end tests. The CLI creates it with the recommended policy, its services are embedded, and its
- * rounds are held until the test drives them.
+ * The fleet of services for tests. It owns a temporary directory, a clock and the running services, and it holds each
+ * round until the test drives it. `start` creates it with the CLI and the recommended policy. For other ways to create
+ * its files, see ../README.md.
  *
  * @example
  * ```ts
@@ -28,14 +29,23 @@ import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-dir
 import { readJson } from '../../apps/cli/src/files';
 import { findReaderKeys } from '../../apps/cli/src/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/services';
-import { secagg } from '../../apps/cli/test/support/secagg';
+import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { createNodeConsent, listInitOptions, type PolicyChoice } from './policies';
 import { type App, type Environment, type Running, Services } from './services';
 
-/** Returns the script of a service that runs as a process, such as `findShippedProgram` or the result of `extractRelease`. */
+/** Finds the script of a service's process. Use `findShippedProgram`, or the result of `extractRelease`. */
 export type Program = (app: App) => string | Promise<string>;
 
+/** The configuration with which a node starts. The environment overrides the file. */
+interface NodeSetup {
+  readonly file?: string;
+  readonly environment?: Environment;
+}
+
 type Output = Record<string, unknown>;
+
+/** A node listens on any free port, and reconnects quickly after its coordinator has restarted. */
+export const NODE_DEFAULTS = { SECAGG_PORT: '0', SECAGG_RETRY_MAX_MS: '300' };
 
 const home = process.cwd();
 /** The smallest fleet that the recommended policy allows. */
@@ -54,8 +64,16 @@ export class Fleet {
   cluster = '';
   /** If this is set, services that start from now on run as processes. */
   program: Program | undefined;
-  protected coordinatorFile = this.directory.at('parties', 'coordinator', 'coordinator.json');
-  protected operator = 'operator';
+  /** A login token. If this is set, `client` sends it instead of signing its reads. */
+  token = '';
+  /** The party that starts rounds. */
+  operator = 'operator';
+  coordinatorFile = this.directory.at('parties', 'coordinator', 'coordinator.json');
+  /** By default, a node starts from the file that `enrol` has written. */
+  getNodeSetup = (id: string): NodeSetup => ({
+    file: this.at(id, 'router-node.json'),
+    environment: { ...NODE_DEFAULTS, ...this.consent },
+  });
   private consent: Environment = {};
   private installedClock: ShiftedClock | undefined;
   private reader: { readonly url: string; readonly client: CoordinatorClient } | undefined;
@@ -71,15 +89,10 @@ export class Fleet {
     return (this.installedClock ??= ShiftedClock.install());
   }
 
-  /** A client of the coordinator that signs its reads with the keys in the fleet directory. */
+  /** A client of the coordinator that reads with the login token, or with the keys in the fleet directory. */
   get client(): CoordinatorClient {
     if (this.reader?.url !== this.url) {
-      const { keys } = findReaderKeys({ directory: this.directory });
-      const sign = keys && this.directory.policy().readers === 'members';
-      const client = new CoordinatorClient({
-        url: this.url,
-        signRead: sign ? (target, atMs) => signRead(keys, target, atMs) : undefined,
-      });
+      const client = this.createClient();
       this.clients.push(client);
       this.reader = { url: this.url, client };
     }
@@ -101,6 +114,19 @@ export class Fleet {
   /** Splits the line at spaces. Pass absolute paths in `args`, because the temporary directory can contain spaces. */
   operate(line: string, ...args: string[]): Promise<Output> {
     return this.secagg(...line.trim().split(' '), ...args, '--json');
+  }
+
+  /**
+   * Runs a command that may fail. Unlike `operate`, it passes `--dir` and leaves the working directory unchanged, so
+   * later commands do not find the fleet's keys by themselves.
+   */
+  run(line: string, directory = 'fleet'): ReturnType<typeof secagg> {
+    return secagg(...line.split(' '), '--dir', this.at(directory));
+  }
+
+  /** Like `run`, but expects success without anything on standard error, and returns the output. */
+  json(line: string, directory = 'fleet'): Promise<Output> {
+    return json(...line.split(' '), '--dir', this.at(directory), '--json');
   }
 
   /** Creates the fleet, admits all nodes, and starts every service. */
@@ -155,11 +181,9 @@ export class Fleet {
   }
 
   async startNode(id: string, settings: Environment = {}, program = this.program): Promise<Running> {
-    const environment = { ...HELD_SLOT, SECAGG_PORT: '0', SECAGG_RETRY_MAX_MS: '300', ...this.consent, ...settings };
-    const node = await this.launch('router-node', this.findNodeConfig(id), environment, program);
-    const tokenFile = this.at(id, 'token.key');
-    const token = existsSync(tokenFile) ? readFileSync(tokenFile, 'utf8').trim() : undefined;
-    const client = new RouterNodeClient({ url: node.url, token, timeoutMs: WAIT_LIMIT_MS });
+    const { file, environment } = this.getNodeSetup(id);
+    const node = await this.launch('router-node', file, { ...HELD_SLOT, ...environment, ...settings }, program);
+    const client = new RouterNodeClient({ url: node.url, token: this.readNodeToken(id), timeoutMs: WAIT_LIMIT_MS });
     this.clients.push(client);
     this.nodes.set(id, Object.assign(node, { client }));
     return node;
@@ -204,8 +228,10 @@ export class Fleet {
 
   /** Waits for a node's first priors. Until then, the first two releases reject rankings although they listen. */
   waitForPriors(id: string): Promise<void> {
+    const token = this.readNodeToken(id);
+    const headers = token === undefined ? undefined : { authorization: `Bearer ${token}` };
     return eventually(`the first priors of ${id}`, async () => {
-      const response = await fetch(`${this.node(id).url}/v1/priors`);
+      const response = await fetch(`${this.node(id).url}/v1/priors`, { headers });
       await response.arrayBuffer();
       return response.ok;
     });
@@ -274,8 +300,17 @@ export class Fleet {
     removeDirectory(this.root);
   }
 
-  protected findNodeConfig(id: string): string | undefined {
-    return this.at(id, 'router-node.json');
+  private createClient(): CoordinatorClient {
+    const { url, token, directory } = this;
+    if (token !== '') return new CoordinatorClient({ url, token });
+    const { keys } = findReaderKeys({ directory });
+    if (!keys || directory.policy().readers !== 'members') return new CoordinatorClient({ url });
+    return new CoordinatorClient({ url, signRead: (target, atMs) => signRead(keys, target, atMs) });
+  }
+
+  private readNodeToken(id: string): string | undefined {
+    const file = this.at(id, 'token.key');
+    return existsSync(file) ? readFileSync(file, 'utf8').trim() : undefined;
   }
 
   private async launch(app: App, file: string | undefined, settings: Environment, program: Program | undefined) {

@@ -33,7 +33,7 @@ const loadLibrary = () =>
   >;
 
 export class Services {
-  private readonly stops: Running['stop'][] = [];
+  private readonly stops: (() => unknown)[] = [];
 
   /** Embeds a service, and resolves to its URL. */
   async start(app: App, configFile: string, environment: Environment = {}): Promise<string> {
@@ -67,6 +67,11 @@ export class Services {
     const stop = (): Promise<unknown> => service.kill();
     this.stops.push(stop);
     return { url: await service.url, process: service, log: () => lines.join('\n'), stop };
+  }
+
+  /** Registers something else that must stop with the services, such as a proxy. */
+  onClose(stop: () => unknown): void {
+    this.stops.push(stop);
   }
 
   /** Stops the services in reverse order, so that the nodes stop before their coordinator. */

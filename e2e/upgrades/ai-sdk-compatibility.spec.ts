@@ -6,17 +6,18 @@ import { selectVersions } from '@secagg/testbed/versions';
 import { type Behaviour, type Provider, startProvider } from '@secagg/test-support/provider';
 import { until } from '@secagg/test-support/wait';
 import { streamText } from 'ai';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually } from '../support/manual-setup';
 
 describe.each(selectVersions(RELEASES))('with the node of %s', (release) => {
-  const fleet = new TrialFleet(['router-0']);
+  const fleet = new Fleet(['router-0']);
   const controller = new AbortController();
   let provider: Provider;
   const behaviours: Behaviour[] = [{ fault: 'overflow_event', beforeContent: true }, 503, 'abort'];
 
   beforeAll(async () => {
     fleet.program = extractRelease(release);
-    await fleet.create([]);
+    await setUpManually(fleet, []);
     await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: 'http://127.0.0.1:9' });
     await fleet.waitForPriors('router-0');
     provider = await startProvider(async ({ model, messages }) => {

@@ -11,7 +11,8 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
 import { type Running } from '../support/services';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually, startEpoch } from '../support/manual-setup';
 
 const workspace = join(__dirname, '../..');
 const releases = RELEASES.map((release) => ({ release, before: extractRelease(release) }));
@@ -107,7 +108,7 @@ const WITH_CURRENT_SCHEMA: readonly string[] = ['f8a6cc4a', 'd7019ca6'];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {
   const ids = Array.from({ length: size }, (_, i) => `router-${i}`);
-  const fleet = new TrialFleet(ids);
+  const fleet = new Fleet(ids);
   let authorization = '';
   afterAll(() => fleet.close());
 
@@ -183,12 +184,12 @@ describe.each(fleets)('a fleet of $release with $database', ({ release, before, 
       const majority = Math.ceil(size / 2);
       const policy = `--committee ${size} --threshold ${majority} --min-participants ${majority} --assumed-colluders 0`;
       const plan = { minParticipantsPerGroup: majority, maxParticipants: size, privacy: { rho: 'unsafe-none' } };
-      await fleet.create([...policy.split(' '), '--unsafe-no-noise'], plan);
+      await setUpManually(fleet, [...policy.split(' '), '--unsafe-no-noise'], plan);
       fleet.configure({}, config);
       const login = ['login', 'add', 'reader', '--role', 'operator', '--file', 'logins'];
       authorization = `Bearer ${(await fleet.secagg(...login)).token as string}`;
       await start();
-      await fleet.startEpoch();
+      await startEpoch(fleet);
       await playRound(1);
       await playRound(2);
       await waitForHistory(2);

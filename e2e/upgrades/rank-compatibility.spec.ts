@@ -2,7 +2,8 @@
 import * as currentClient from '@secagg/client';
 import { extractClient, extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { selectVersions } from '@secagg/testbed/versions';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually } from '../support/manual-setup';
 
 type Client = currentClient.RouterNodeClient;
 
@@ -43,13 +44,13 @@ const pairs = selectVersions(RELEASES).flatMap((release) => [
 
 describe.each(pairs)('the client of $client with the node of $node', ({ release, node }) => {
   const { requests, reads } = features[release];
-  const fleet = new TrialFleet(['router-0']);
+  const fleet = new Fleet(['router-0']);
   let client: Client;
 
   beforeAll(async () => {
     fleet.program = node === 'today' ? undefined : extractRelease(release);
     const library: typeof currentClient = node === 'today' ? jest.requireActual(extractClient(release)) : currentClient;
-    await fleet.create([]);
+    await setUpManually(fleet, []);
     await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: 'http://127.0.0.1:9' });
     await fleet.waitForPriors('router-0');
     client = new library.RouterNodeClient({ url: fleet.node('router-0').url });

@@ -4,12 +4,13 @@
  */
 import { lastRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
-import { TrialFleet } from '../support/trial-fleet';
+import { Fleet } from '../support/fleet';
+import { setUpManually, startCommittee } from '../support/manual-setup';
 
 const ids = ['router-0', 'router-1', 'router-2', 'router-3'];
 const plan = { minParticipantsPerGroup: 2, maxParticipants: 4, privacy: { rho: 'unsafe-none' } };
 const environment = { SECAGG_UNSAFE_NO_NOISE: 'true' };
-const fleet = new TrialFleet(ids);
+const fleet = new Fleet(ids);
 afterAll(() => fleet.close());
 
 /** Runs a round. Each round has different observations, so that results cannot be confused. */
@@ -23,7 +24,8 @@ async function runRound(round: number): Promise<void> {
 it('keeps publishing rounds during a rolling upgrade', async () => {
   const before = lastRelease();
   fleet.program = before;
-  await fleet.create(
+  await setUpManually(
+    fleet,
     [
       ...['--committee', '4', '--threshold', '2', '--min-participants', '2', '--assumed-colluders', '0'],
       '--unsafe-no-noise',
@@ -32,7 +34,7 @@ it('keeps publishing rounds during a rolling upgrade', async () => {
   );
   fleet.configure({}, { port: await freePort() });
   await fleet.startCoordinator();
-  await fleet.startNodes(environment);
+  await startCommittee(fleet, environment);
   await runRound(1);
 
   fleet.program = undefined;

@@ -1,0 +1,53 @@
+/** The steps of tests that invite, admit and revoke nodes without running rounds. */
+import { cpSync, existsSync } from 'node:fs';
+import { type FleetView, verifyFleet } from '@secagg/protocol';
+import { freePort } from '@secagg/test-support/ports';
+import { withCoordinator } from '../../apps/cli/src/services';
+import { secagg } from '../../apps/cli/test/support/secagg';
+import { type Fleet } from './fleet';
+import { type Running } from './services';
+
+/** Runs `fleet init` for the pair `m:chat`. Unlike `Fleet.initialise`, it leaves the policy and the plan as they are. */
+export async function initFleet(fleet: Fleet, options: string): Promise<Record<string, unknown>> {
+  fleet.url ||= `http://127.0.0.1:${await freePort()}`;
+  return fleet.json(`fleet init ${fleet.name} --models m --tasks chat --coordinator ${fleet.url} ${options}`);
+}
+
+/**
+ * Starts the coordinator from a copy of its directory, in `server`, so that it never sees the maintainer's files. It
+ * does not install the fleet's clock, so a test can mock `Date.now` for the CLI alone.
+ */
+export function deployCoordinator(fleet: Fleet): Promise<Running> {
+  cpSync(fleet.directory.at('parties', 'coordinator'), fleet.at('server'), { recursive: true });
+  return fleet.services.embed('coordinator', fleet.at('server', 'coordinator.json'), {});
+}
+
+export const locateSharedInvitations = (fleet: Fleet): string => fleet.directory.at('invitations.txt');
+
+/** Returns the node's own invitation file, which only fleets with several owners have, or else the shared file. */
+export function findInvitationFile(fleet: Fleet, name: string): string {
+  const own = fleet.directory.at('invitations', `${name}.txt`);
+  return existsSync(own) ? own : locateSharedInvitations(fleet);
+}
+
+export function joinFleet(fleet: Fleet, name: string, ...options: string[]): ReturnType<typeof secagg> {
+  return secagg('join', fleet.url, `@${findInvitationFile(fleet, name)}`, '--dir', fleet.at(name), ...options);
+}
+
+/** Runs one pass of the maintainer, and returns its events. */
+export async function maintain(fleet: Fleet, directory = 'fleet'): Promise<string[]> {
+  return (await fleet.json('fleet maintain --once', directory)).events as string[];
+}
+
+/** Lets the nodes join, and expects the maintainer to approve them. */
+export async function admit(fleet: Fleet, ...names: string[]): Promise<void> {
+  for (const name of names) expect(await joinFleet(fleet, name)).toMatchObject({ status: 0 });
+  expect(await maintain(fleet)).toEqual(expect.arrayContaining(names.map((name) => `approved ${name}`)));
+}
+
+/** Returns the verified documents that the coordinator serves. */
+export function fetchPublished(fleet: Fleet): Promise<FleetView> {
+  return withCoordinator(fleet.url, { directory: fleet.directory }, async (client) =>
+    verifyFleet(fleet.directory.publicKey(), await client.fleet()),
+  );
+}
