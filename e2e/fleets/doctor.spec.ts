@@ -7,6 +7,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { type Overview } from '@secagg/client';
 import { findShippedProgram } from '@secagg/testbed/programs';
 import { DAY_MS } from '@secagg/schema/internal';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
@@ -20,6 +21,7 @@ const listening = (server: Server): Promise<number> =>
   new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port)));
 const before = { ...process.env };
 let other = 0;
+let unreachableUrl = '';
 
 const router = (changes: Record<string, string> = {}): Record<string, string> => ({
   SECAGG_CONFIG: fleet.at('r1/router-node.json'),
@@ -43,6 +45,7 @@ async function doctor(environment: Record<string, string>, ...args: string[]) {
 }
 
 beforeAll(async () => {
+  unreachableUrl = await claimUnreachableUrl();
   // The fixture's short period would exhaust the budget, which the doctor reports.
   const policy = `--owners several --nodes ${fleet.ids.join()}`;
   await fleet.initialise({ policy, options: '--models m --tasks chat', isScheduled: true });
@@ -99,7 +102,7 @@ it('reports an environment that configures no service', async () => {
 it.each<[string, () => Record<string, string>, string, RegExp]>([
   [
     'a wrong URL',
-    () => ({ SECAGG_COORDINATOR_URL: 'http://127.0.0.1:1' }),
+    () => ({ SECAGG_COORDINATOR_URL: unreachableUrl }),
     'coordinator_unreachable',
     /coordinatorUrl/,
   ],
@@ -296,5 +299,5 @@ describe('status', () => {
   }, 600_000);
 
   it('exits with 1 if the service is unreachable', async () =>
-    expect(await secagg('status', 'http://127.0.0.1:1')).toMatchObject({ status: 1, out: '' }));
+    expect(await secagg('status', unreachableUrl)).toMatchObject({ status: 1, out: '' }));
 });

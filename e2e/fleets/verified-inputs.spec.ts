@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { policyMessage, signedMessage } from '@secagg/schema';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
 
@@ -36,8 +37,9 @@ it('warns that loose limits do not protect routing', async () => {
 it.each([
   ['--unit router', 'requires --unit request'],
   ['--unit both', 'requires --unit request'],
-  ['--coordinator http://127.0.0.1:1 --vector-length 8 --l2-bound 1', 'cannot be combined with vectors'],
+  ['--coordinator URL --vector-length 8 --l2-bound 1', 'cannot be combined with vectors'],
 ])('rejects a new fleet with %s', async (options, message) => {
-  const { err } = await secagg(...toArguments(`init demo --cluster eu --verified-inputs 10000,1000 ${options}`));
+  const flags = options.replace('URL', await claimUnreachableUrl());
+  const { err } = await secagg(...toArguments(`init demo --cluster eu --verified-inputs 10000,1000 ${flags}`));
   expect(err).toContain(message);
 });

@@ -19,13 +19,14 @@ const originalEnvironment = { ...process.env };
 
 describe('secagg doctor --litellm', () => {
   it.each([
-    [['--litellm', 'localhost:4000'], {}, 'http:// or https://'],
-    [['--litellm', 'http://user:secret@127.0.0.1:1'], {}, 'must not contain credentials'],
-    [['--litellm', 'http://127.0.0.1:1'], { LITELLM_KEY: 'secret\nsecret' }, 'LITELLM_KEY must contain one key'],
-    [['--node', 'http://127.0.0.1:1'], {}, 'need --litellm'],
+    [['--litellm', 'localhost:PORT'], {}, 'http:// or https://'],
+    [['--litellm', 'http://user:secret@127.0.0.1:PORT'], {}, 'must not contain credentials'],
+    [['--litellm', 'http://127.0.0.1:PORT'], { LITELLM_KEY: 'secret\nsecret' }, 'LITELLM_KEY must contain one key'],
+    [['--node', 'http://127.0.0.1:PORT'], {}, 'need --litellm'],
   ])('rejects %j without printing a secret', async (args, environment, message) => {
     process.env = { ...originalEnvironment, ...environment };
-    const { status, err } = await secagg('doctor', ...args);
+    const port = String(await freePort());
+    const { status, err } = await secagg('doctor', ...args.map((arg) => arg.replace('PORT', port)));
     expect([status, err]).toEqual([2, expect.stringContaining(message)]);
     expect(err).not.toContain('secret');
   });

@@ -4,6 +4,7 @@ import { createRoutedModel } from '@secagg/ai-sdk';
 import { extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { selectVersions } from '@secagg/testbed/versions';
 import { type Behaviour, type Provider, startProvider } from '@secagg/test-support/provider';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { streamText } from 'ai';
 import { Fleet } from '../support/fleet';
@@ -18,7 +19,7 @@ describe.each(selectVersions(RELEASES))('with the node of %s', (release) => {
   beforeAll(async () => {
     fleet.program = extractRelease(release);
     await setUpManually(fleet, []);
-    await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: 'http://127.0.0.1:9' });
+    await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: await claimUnreachableUrl() });
     await fleet.waitForPriors('router-0');
     provider = await startProvider(async ({ model, messages }) => {
       // Respond only after all calls are ranked, because the report of one call could change the model of the next.

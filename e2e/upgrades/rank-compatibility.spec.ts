@@ -1,5 +1,6 @@
 /** Runs the routing calls of released clients against today's node, and of today's client against released nodes. */
 import * as currentClient from '@secagg/client';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { extractClient, extractRelease, RELEASES } from '@secagg/testbed/last-release';
 import { selectVersions } from '@secagg/testbed/versions';
 import { Fleet } from '../support/fleet';
@@ -51,7 +52,7 @@ describe.each(pairs)('the client of $client with the node of $node', ({ release,
     fleet.program = node === 'today' ? undefined : extractRelease(release);
     const library: typeof currentClient = node === 'today' ? jest.requireActual(extractClient(release)) : currentClient;
     await setUpManually(fleet, []);
-    await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: 'http://127.0.0.1:9' });
+    await fleet.startNode('router-0', { SECAGG_COORDINATOR_URL: await claimUnreachableUrl() });
     await fleet.waitForPriors('router-0');
     client = new library.RouterNodeClient({ url: fleet.node('router-0').url });
   });
