@@ -13,6 +13,8 @@ jest.setTimeout(300_000);
 const NODES = ['a', 'b', 'c'];
 const fleet = new Fleet(NODES);
 let result: PublishedResult;
+/** The output of `round result`. */
+let printed: Awaited<ReturnType<typeof secagg>>;
 let transcripts: Transcript[];
 let urls: string[];
 let proxy: TestProxy;
@@ -28,6 +30,12 @@ async function report(url: string, model: string, count: number): Promise<void> 
   if (!response.ok) throw new Error(await response.text());
 }
 
+function waitForAttestedOutcome(): Promise<void> {
+  const { cluster_hash: cluster, aggregation_round: round } = result.signal;
+  const readOutcome = () => fleet.client.outcome(cluster, round, { waitMs: 5000 });
+  return eventually('the attested outcome', async () => (await readOutcome()) !== undefined, 60_000);
+}
+
 beforeAll(async () => {
   await fleet.initialise({ options: '--models lone,shared --tasks chat --measures success', hasPeriods: false });
   await fleet.startCoordinator();
@@ -38,6 +46,15 @@ beforeAll(async () => {
   });
   await fleet.startNodes({ SECAGG_COORDINATOR_URL: proxy.origin });
   urls = NODES.map((id) => fleet.node(id).url);
+
+  for (const url of urls) await report(url, 'shared', 600);
+  await report(urls[0], 'lone', 2000);
+  await fleet.runRound();
+  printed = await secagg('round', 'result');
+  if (printed.status !== 0) throw new Error(printed.err);
+  result = JSON.parse(printed.out) as PublishedResult;
+  const { cluster_hash: cluster, aggregation_round: round } = result.signal;
+  transcripts = await Promise.all([fleet.client.transcript(cluster, round), fleet.client.presence(cluster, round)]);
 });
 afterAll(async () => {
   await fleet.close();
@@ -45,25 +62,16 @@ afterAll(async () => {
 });
 
 it('publishes the shared model, and names the lone one', async () => {
-  for (const url of urls) await report(url, 'shared', 600);
-  await report(urls[0], 'lone', 2000);
-  await fleet.runRound();
-  const { out, err } = await secagg('round', 'result');
-  expect(err).toBe('');
-  result = JSON.parse(out) as PublishedResult;
+  expect(printed.err).toBe('');
   expect(Object.keys(result.signal.reward_signals)).toEqual(['shared:general']);
   expect(result.withheld).toContainEqual({ key: 'lone:general', reason: 'few_routers' });
   expect((await onTerminal('round', 'result')).out.replace(/\s+/g, ' ')).toMatch(
     /too few routers had enough requests: lone.* about 3 routers have \d+ requests each/,
   );
-  const { cluster_hash: cluster, aggregation_round: round } = result.signal;
-  transcripts = await Promise.all([fleet.client.transcript(cluster, round), fleet.client.presence(cluster, round)]);
 });
 
 it('lets the members attest, and warns no node of exposure', async () => {
-  const { cluster_hash: cluster, aggregation_round: round } = result.signal;
-  const readOutcome = () => fleet.client.outcome(cluster, round, { waitMs: 5000 });
-  await eventually('the attested outcome', async () => (await readOutcome()) !== undefined, 60_000);
+  await waitForAttestedOutcome();
   expect(await (await fetch(`${urls[0]}/v1/status`)).text()).not.toContain('dominates_sum');
 });
 
@@ -81,30 +89,39 @@ it('names the lone model only in the status of its user', async () => {
   expect((await fleet.status('a')).requests?.summary).toContain('10 of them are in pairs that stayed encrypted');
 });
 
-it('sends masks only in answers', async () => {
-  await fleet.services.close();
-  const kinds = messages.flatMap(({ path }) => /\/rounds\/\d+\/(\w+)/.exec(path)?.[1] ?? []);
-  // These messages contain only ciphertexts, hashes and signatures.
-  const opaque = ['contributions', 'outcomes', 'reports', 'transfers', 'votes'];
-  expect([...new Set(kinds)].filter((kind) => !opaque.includes(kind))).toEqual(['answers']);
-});
+describe('after the round has ended and the services have stopped', () => {
+  beforeAll(async () => {
+    await waitForAttestedOutcome();
+    await fleet.services.close();
+  });
 
-it('never gives the coordinator a mask of the lone model', async () => {
-  const { round, sums } = auditTranscript(fleet.directory.publicKey(), transcripts[0]) as OpenedRound;
-  const { keys, fields } = round.config.layout;
-  const listNonzero = (words: ArrayLike<number>, key: string): string[] =>
-    fields.filter((_, f) => words[keys.indexOf(key) * fields.length + f] !== 0).map(({ name }) => name);
-  const stored = await readStoredPieces(fleet.directory.at('parties', 'coordinator', 'data', 'coordinator.db'));
-  // Each of the three pieces arrives in both openings.
-  expect(stored.length).toBeGreaterThanOrEqual(6);
-  const answers = messages
-    .filter(({ path }) => path.endsWith('/answers'))
-    .map(({ body }) => answerBodyMessage.decode(new Uint8Array(body)));
-  expect(answers.length).toBeGreaterThanOrEqual(4);
-  const pieces = [...stored, ...[...answers, ...transcripts].flatMap((each) => each.pieces.map(({ words }) => words))];
-  const vectors = [sums[0].values, ...pieces.map((words) => unpack(words, 48, round.dimension))];
-  for (const words of vectors) expect(listNonzero(words, 'lone:general')).toEqual(['presence']);
-  expect(listNonzero(sums[0].values, 'shared:general')).toHaveLength(fields.length);
+  it('sends masks only in answers', () => {
+    const kinds = messages.flatMap(({ path }) => /\/rounds\/\d+\/(\w+)/.exec(path)?.[1] ?? []);
+    // These messages contain only ciphertexts, hashes and signatures.
+    const opaque = ['contributions', 'outcomes', 'reports', 'transfers', 'votes'];
+    expect([...new Set(kinds)].filter((kind) => !opaque.includes(kind))).toEqual(['answers']);
+  });
+
+  it('never gives the coordinator a mask of the lone model', async () => {
+    const { round, sums } = auditTranscript(fleet.directory.publicKey(), transcripts[0]) as OpenedRound;
+    const { keys, fields } = round.config.layout;
+    const listNonzero = (words: ArrayLike<number>, key: string): string[] =>
+      fields.filter((_, f) => words[keys.indexOf(key) * fields.length + f] !== 0).map(({ name }) => name);
+    const stored = await readStoredPieces(fleet.directory.at('parties', 'coordinator', 'data', 'coordinator.db'));
+    // Each of the three pieces arrives in both openings.
+    expect(stored.length).toBeGreaterThanOrEqual(6);
+    const answers = messages
+      .filter(({ path }) => path.endsWith('/answers'))
+      .map(({ body }) => answerBodyMessage.decode(new Uint8Array(body)));
+    expect(answers.length).toBeGreaterThanOrEqual(4);
+    const pieces = [
+      ...stored,
+      ...[...answers, ...transcripts].flatMap((each) => each.pieces.map(({ words }) => words)),
+    ];
+    const vectors = [sums[0].values, ...pieces.map((words) => unpack(words, 48, round.dimension))];
+    for (const words of vectors) expect(listNonzero(words, 'lone:general')).toEqual(['presence']);
+    expect(listNonzero(sums[0].values, 'shared:general')).toHaveLength(fields.length);
+  });
 });
 
 it('yields only random words if a reader decrypts the lone model anyway', () => {
