@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { type Trial } from '../src/attack/report';
+import { type AttackOutcome } from '../src/attack/report';
 
 const script = resolve(__dirname, '../../../../dist/tools/demo/main.js');
 const runDemo = (...args: string[]) => promisify(execFile)(process.execPath, [script, ...args]);
@@ -14,8 +14,8 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 describe('with two malicious routers', () => {
   const attackers = ['malicious-0', 'malicious-1'];
   let output: string;
-  let result: Record<'without_proofs' | 'with_proofs', Trial>;
-  const readRate = ({ signal }: Trial): number => signal.reward_signals['good:chat'].success_rate;
+  let result: Record<'without_proofs' | 'with_proofs', AttackOutcome>;
+  const readRate = ({ signal }: AttackOutcome): number => signal.reward_signals['good:chat'].success_rate;
 
   beforeAll(async () => {
     // The success rate is 0.9 for the model `good`, and 0.6 for the model `poor`.

@@ -10,7 +10,7 @@ import { makePlan } from '../plan';
 import { type Demo, postObservations, runRound, startRound, waitUntilSettled } from '../run-round';
 import { Backlog, ServedSignal, splitRows } from '../truth';
 import { type Attack, spawnMaliciousRouter } from './malicious-router';
-import { formatAttack, type Trial } from './report';
+import { formatAttack, type AttackOutcome } from './report';
 import { chooseTargets, type Target } from './targets';
 
 interface Scenario extends ToolContext {
@@ -28,8 +28,8 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
   const rows = loadRows(options, print);
   const targets = chooseTargets(rows);
   const scenario = { ...context, options, rows, targets, script, logProgress: createProgressPrinter(print) };
-  const unprotected = await runTrial(scenario, false);
-  const verified = await runTrial(scenario, true);
+  const unprotected = await runAttackedRound(scenario, false);
+  const verified = await runAttackedRound(scenario, true);
   for (const line of ['', ...formatAttack(targets, unprotected, verified)]) print(line);
   writeJson(options.out, { targets, without_proofs: unprotected, with_proofs: verified });
   const problems = [...unprotected.problems, ...verified.problems];
@@ -38,24 +38,24 @@ export async function runAttackDemo(options: DemoOptions, context: ToolContext, 
 }
 
 /** Runs one attacked round in a new fleet. The fleet's directory is retained if anything fails. */
-async function runTrial(scenario: Scenario, verifiedInputs: boolean): Promise<Trial> {
+async function runAttackedRound(scenario: Scenario, verifiedInputs: boolean): Promise<AttackOutcome> {
   const { options, rows, scripts, logProgress } = scenario;
   logProgress(
     verifiedInputs ? 'fleet 2 of 2: the policy requires proofs' : 'fleet 1 of 2: the policy does not require proofs',
   );
   const fleet = new DemoFleet({ ...options, verifiedInputs }, makePlan(rows, options), scripts);
-  let trial: Trial | undefined;
+  let outcome: AttackOutcome | undefined;
   try {
-    trial = await attackFleet(scenario, fleet);
-    return trial;
+    outcome = await attackFleet(scenario, fleet);
+    return outcome;
   } finally {
     await fleet.stop();
-    if (trial?.problems.length === 0) fleet.removeFiles();
+    if (outcome?.problems.length === 0) fleet.removeFiles();
     else logProgress(`logs are kept in ${fleet.folder}`);
   }
 }
 
-async function attackFleet({ rows, targets, script, logProgress }: Scenario, fleet: DemoFleet): Promise<Trial> {
+async function attackFleet({ rows, targets, script, logProgress }: Scenario, fleet: DemoFleet): Promise<AttackOutcome> {
   const demo = { fleet, backlog: new Backlog(), served: new ServedSignal(), logProgress };
   const { attackers, options } = fleet;
   await startFleet(demo, [], {});
@@ -83,11 +83,11 @@ async function attackFleet({ rows, targets, script, logProgress }: Scenario, fle
 
   const included = attackers.filter((id) => participants.includes(id));
   const named = await listNamedRouters(fleet);
-  const trial = { signal: result.signal, attackers, included, named };
+  const summary = { signal: result.signal, attackers, included, named };
   if (!options.verifiedInputs) {
     // The result is expected to differ from the true values.
     const distortions = findProblems(comparison, true);
-    return { ...trial, quarantined: [], problems: report.problems.filter((text) => !distortions.includes(text)) };
+    return { ...summary, quarantined: [], problems: report.problems.filter((text) => !distortions.includes(text)) };
   }
   const responses = await sendAll(fleet, script, await startRound(fleet), () => ({ erasedSuccesses: {} }));
   responses.forEach((response, i) =>
@@ -101,7 +101,7 @@ async function attackFleet({ rows, targets, script, logProgress }: Scenario, fle
     ...attackers.filter((id) => !quarantined.includes(id)).map((id) => `${id} is not quarantined`),
     ...fleet.routers.filter((id) => named.includes(id)).map((id) => `evidence names the honest router ${id}`),
   ];
-  return { ...trial, quarantined, problems };
+  return { ...summary, quarantined, problems };
 }
 
 const describeResponse = (response: string): string =>

@@ -4,7 +4,7 @@ import { layOut } from '../report/table';
 import { type Target } from './targets';
 
 /** The outcome of one attacked round. */
-export interface Trial {
+export interface AttackOutcome {
   readonly signal: FederatedRewardSignal;
   readonly attackers: readonly string[];
   /** The attackers whose contributions are part of the result. */
@@ -20,9 +20,16 @@ export interface Trial {
 const formatRate = (rate: number | undefined): string =>
   rate === undefined ? 'withheld' : `${(100 * rate).toFixed(1)}%`;
 
-export function formatAttack(targets: readonly Target[], ...trials: [unprotected: Trial, verified: Trial]): string[] {
-  const { length } = trials[0].attackers;
-  const compare = (title: string, format: (trial: Trial) => string): string[] => [title, '', ...trials.map(format)];
+export function formatAttack(
+  targets: readonly Target[],
+  ...outcomes: [unprotected: AttackOutcome, verified: AttackOutcome]
+): string[] {
+  const { length } = outcomes[0].attackers;
+  const compare = (title: string, format: (outcome: AttackOutcome) => string): string[] => [
+    title,
+    '',
+    ...outcomes.map(format),
+  ];
   const count = (routers: readonly string[]): string => `${routers.length} of ${length}`;
   return [
     `${length === 1 ? 'One malicious router tries' : `${length} malicious routers try`} to erase half of the ` +
@@ -33,7 +40,7 @@ export function formatAttack(targets: readonly Target[], ...trials: [unprotected
       ...targets.map(({ key, requests, successes }) => [
         key,
         formatRate(successes / requests),
-        ...trials.map(({ signal }) => formatRate(signal.reward_signals[key]?.success_rate)),
+        ...outcomes.map(({ signal }) => formatRate(signal.reward_signals[key]?.success_rate)),
       ]),
       ['', '', '', ''],
       compare('attackers included in the result', ({ included }) => count(included)),
