@@ -1,4 +1,4 @@
-import { trackRegressions } from '@secagg/regressions';
+import { trackRegressions } from '../src';
 import { createPair, createRequests, History } from './history';
 
 const EXACT = { isExact: true };

@@ -1,9 +1,11 @@
 import { createSignedLayout } from '@secagg/schema/internal';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
-import { createRequests, History } from './history';
+import { History } from './history';
+import { type Rows } from './noisy-sums';
 
 const RUNS = 100;
 const SPREAD = 0.6;
+const REQUEST = { model: 'a', task: 'chat', success: true, quality: 0.7 };
 
 describe.each([
   [1000, 0],
@@ -16,9 +18,10 @@ describe.each([
     let covered = 0;
     for (let run = 0; run < RUNS; run++) {
       const median = 4 * 2 ** random();
-      const rows = Array.from({ length: count }, () => median * Math.exp(SPREAD * gaussian())).flatMap((latency) =>
-        createRequests('a:chat', { count: 1, success: 1, latency }),
-      );
+      const rows: Rows = Array.from({ length: count }, () => [
+        { ...REQUEST, latency_s: median * Math.exp(SPREAD * gaussian()) },
+        1,
+      ]);
       const options = { signed: createSignedLayout(), extraKeys: ['a:chat'] };
       const { all_models } = new History(`run ${run}`).add(emptyRounds, [], options).add(1, rows, options).report;
       const current = all_models.measures.find(({ measure }) => measure === 'latency')?.current;

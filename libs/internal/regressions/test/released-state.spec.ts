@@ -1,4 +1,4 @@
-import { buildRegressionReport, type RegressionState, trackRegressions } from '@secagg/regressions';
+import { buildRegressionReport, type RegressionState, trackRegressions } from '../src';
 import { createRequests, History } from './history';
 
 /** Release d4c6b0b7 stored this state after task x slowed from 4 to 9 s. The current rule raises no such alarm. */

@@ -1,5 +1,5 @@
 /** Situations that steady, simulated traffic does not contain. */
-import { describeRegression, listRegressionConditions } from '@secagg/regressions';
+import { describeRegression, listRegressionConditions } from '../src';
 import { createRequests, History } from './history';
 
 const EXACT = { isExact: true };

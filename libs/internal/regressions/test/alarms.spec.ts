@@ -1,10 +1,5 @@
 import { buildWatchKeys } from '@secagg/schema/internal';
-import {
-  buildRegressionReport,
-  describeDetection,
-  describeRegression,
-  summariseUnusedRound,
-} from '@secagg/regressions';
+import { buildRegressionReport, describeDetection, describeRegression, summariseUnusedRound } from '../src';
 import { createPair, createRequests, History } from './history';
 
 const NO_ALARM = { regressions: [], ended: [] };

@@ -1,11 +1,3 @@
-import { unsafeSeededRandom } from '@secagg/test-support/random';
-import {
-  createLayout,
-  createSignedRoundLayout,
-  planShareVariance,
-  type Rows,
-  sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
 import { decodeSums, type FieldOptions, joinKey, splitSignalKey } from '@secagg/schema';
 import {
   buildWatchKeys,
@@ -13,13 +5,9 @@ import {
   regressionReportSchema,
   type SignedLayout,
 } from '@secagg/schema/internal';
-import {
-  buildRegressionReport,
-  RETAINED_ROUNDS,
-  type RoundSummary,
-  summariseRound,
-  trackRegressions,
-} from '@secagg/regressions';
+import { gaussianFrom, hashSeed, uniform } from '@secagg/test-support/random';
+import { buildRegressionReport, RETAINED_ROUNDS, type RoundSummary, summariseRound, trackRegressions } from '../src';
+import { createLayout, createSignedRoundLayout, planShareVariance, type Rows, sumRows } from './noisy-sums';
 
 interface RoundOptions {
   readonly extraKeys?: readonly string[];
@@ -53,10 +41,10 @@ const HEADER = { aggregation_round: 1, cluster_hash: 'ab'.repeat(16), timestamp:
 export class History {
   readonly rounds: RoundSummary[] = [];
   private state = trackRegressions([]);
-  private readonly random;
+  private readonly gaussian: () => number;
 
   constructor(seed = 'history') {
-    this.random = unsafeSeededRandom(seed);
+    this.gaussian = gaussianFrom(uniform(hashSeed(seed)));
   }
 
   add(count: number, rows: Rows, options: RoundOptions = {}): this {
@@ -68,10 +56,10 @@ export class History {
     const noiseVariance = isExact ? 0 : 6 * planShareVariance(layout, 5);
     for (let i = 0; i < count; i++) {
       const round = this.rounds.length + 1;
-      const summed = sumRows(layout, rows, noiseVariance, this.random);
+      const sums = sumRows(layout, rows, noiseVariance, this.gaussian);
       const source = isRobust
-        ? { kind: 'result' as const, ...decodeSums(layout, summed.sums, { noiseVariance, header: HEADER }) }
-        : summed;
+        ? { kind: 'result' as const, ...decodeSums(layout, sums, { noiseVariance, header: HEADER }) }
+        : { kind: 'sums' as const, sums, noiseVariance };
       const timeMs = round * hours * 3_600_000;
       this.rounds.push(store(summariseRound({ round, timeMs, participants, layout, source, drawnEpsilon })));
       this.state = store(trackRegressions(this.rounds.slice(-RETAINED_ROUNDS), this.state));
