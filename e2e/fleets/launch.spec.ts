@@ -51,7 +51,7 @@ describe('when the node starts', () => {
 
   it('ignores SIGHUP, and exits with status 0 on SIGTERM', async () => {
     node.signal('SIGHUP');
-    await eventually('the warning', () => node.lastWords().includes('ignoring SIGHUP'));
+    await eventually('the warning', () => node.readLogTail().includes('ignoring SIGHUP'));
     expect(await node.stop()).toEqual({ code: 0, signal: null });
   });
 });
@@ -62,7 +62,7 @@ it("exits with status 1 and reports a failed node's status", async () => {
   const node = spawnCli(['join', url, invitation, '--start', '--port', String((taken.address() as AddressInfo).port)]);
   expect(await node.ended.finally(() => taken.close())).toEqual({ code: 1, signal: null });
   await eventually('the error', () =>
-    /secagg: refused: the router-node exited with status \d\d/.test(node.lastWords()),
+    /secagg: refused: the router-node exited with status \d\d/.test(node.readLogTail()),
   );
 });
 
@@ -107,11 +107,11 @@ it('waits for fleet up, and later restarts without it or the file', async () => 
     String(await freePort()),
   ];
   const node = spawnCli(args, { SECAGG_ID: 'b' });
-  await eventually('the node waits', () => node.lastWords().includes('waiting for the coordinator'));
+  await eventually('the node waits', () => node.readLogTail().includes('waiting for the coordinator'));
   // Earlier releases recorded only the last occurrence of a list.
   const up = spawnCli(['fleet', 'up', '--models', 'x,y', '--nodes', 'a,z', ...options]);
   await eventually('the warnings', () =>
-    ['ignores x, y;', 'ignores z;'].every((text) => up.lastWords().includes(text)),
+    ['ignores x, y;', 'ignores z;'].every((text) => up.readLogTail().includes(text)),
   );
   await node.url;
   await eventually('the approval', () => existsSync(join(directory, 'acme/parties/b/certificate.cbor')));

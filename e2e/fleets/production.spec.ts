@@ -48,7 +48,7 @@ async function waitFor(what: string, condition: (overview: Overview) => boolean 
   }
   const services = [['coordinator', fleet.coordinator] as const, ...fleet.nodes];
   const logs = services.map(([name, service]) => `${name}:\n${service?.log().slice(-1500)}`);
-  logs.push(`maintainer:\n${maintainer.lastWords(6)}`);
+  logs.push(`maintainer:\n${maintainer.readLogTail(6)}`);
   throw new Error([`timed out waiting for ${what}`, (await secagg('status')).out, ...logs].join('\n\n'));
 }
 
@@ -191,7 +191,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
       await addNodes(fleet, ADDED.slice(0, -1));
       await settle(eight.length);
       await addNodes(fleet, ADDED.slice(-1));
-      await waitFor('a deferral', () => maintainer.lastWords().includes('deferred the admission of seoul'));
+      await waitFor('a deferral', () => maintainer.readLogTail().includes('deferred the admission of seoul'));
       await settle(eight.length);
       await expectStatus(eight, ['approval']);
       await expectResult(eight, MODELS, SIX);

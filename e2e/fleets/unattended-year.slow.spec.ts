@@ -93,7 +93,7 @@ async function closeRound(round: number): Promise<void> {
 async function waitFor(what: string, condition: () => Promise<boolean>): Promise<void> {
   if (await pollUntil(condition, 180_000)) return;
   const logs = [
-    fleet.coordinator?.process.lastWords(8),
+    fleet.coordinator?.process.readLogTail(8),
     ...[...fleet.nodes.values()].map((node) => node.log().slice(-2000)),
   ];
   throw new Error(`timed out on day ${day} waiting for ${what}\n${(await runStatus()).output}${logs.join('\n\n')}`);

@@ -86,7 +86,7 @@ it(
     fleet = createFleet();
     coordinators = [await CoordinatorProcess.start(fleet, fleet.config({}, plan))];
     const node = await startNode(0, coordinators[0], extractRelease('61420082')('router-node'));
-    await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.lastWords()));
+    await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.readLogTail()));
     const readReadiness = async () => (await fetch(`${await node.url}/readyz`)).text();
     await eventually('the readiness reason', async () => (await readReadiness()).includes('coordinator_other_release'));
     expect(await readReadiness()).toMatch(/upgrade/i);

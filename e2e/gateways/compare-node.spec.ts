@@ -249,7 +249,7 @@ it.each([
   const second = start();
   await second.ended.finally(() => mock.close());
   expect(code).toBe(signal === 'SIGINT' ? 130 : null);
-  expect(second.lastWords(60)).toContain('Switch from usual to better');
+  expect(second.readLogTail(60)).toContain('Switch from usual to better');
   expect(mock.calls.length - new Set(mock.calls.map(({ body }) => JSON.stringify(body))).size).toBeLessThanOrEqual(
     repeated,
   );

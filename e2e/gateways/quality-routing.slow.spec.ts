@@ -129,11 +129,11 @@ async function sendJudgedTraffic(): Promise<number | undefined> {
     const { reports, scores, trial } = await nodes[1].status();
     if (!isSettled)
       throw new Error(
-        `scores are missing: ${JSON.stringify({ calls, reports, scores })}\n${judged.process.lastWords()}`,
+        `scores are missing: ${JSON.stringify({ calls, reports, scores })}\n${judged.process.readLogTail()}`,
       );
     if (Number(scores?.received) >= JUDGED_CALLS) return trial?.drawn;
   }
-  throw new Error(`the judge graded too few answers\n${judged.process.lastWords()}`);
+  throw new Error(`the judge graded too few answers\n${judged.process.readLogTail()}`);
 }
 
 const runRound = async (options = '') => fleet.readResult(await fleet.runRound(ROUTERS, options));

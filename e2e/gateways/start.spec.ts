@@ -126,7 +126,7 @@ describe('a standalone node', () => {
 
   it('prints the URL of its page', async () => {
     const line = `See the results at ${await node.url}/dashboard/`;
-    await eventually('the URL', () => node.lastWords().includes(line));
+    await eventually('the URL', () => node.readLogTail().includes(line));
   });
 
   it('reports only that it is already running if it is started twice', async () => {
@@ -179,14 +179,14 @@ describe('a second standalone node on a Unix socket', () => {
   it('is found by status and doctor', async () => {
     const wrap = (run: readonly string[]) => [...run, 'start', '--dir', second];
     services.push((other = new ServiceProcess({ name: 'second', script: CLI, wrap, environment })));
-    await eventually('the node', () => other.lastWords().includes('router-node listening'));
-    expect(other.lastWords()).not.toContain('http://');
+    await eventually('the node', () => other.readLogTail().includes('router-node listening'));
+    expect(other.readLogTail()).not.toContain('http://');
     expect((await check('status')).out).toContain(`socket     ${environment.SECAGG_SOCKET_PATH}`);
     expect((await check('doctor')).out).toContain(`is running on ${environment.SECAGG_SOCKET_PATH}`);
   });
 
   it('prints the ceiling from the environment, which overrides the file', () =>
-    expect(other.lastWords()).toMatch(/Spending ceiling: 5 times.*SECAGG_MAX_COST_RATIO/));
+    expect(other.readLogTail()).toMatch(/Spending ceiling: 5 times.*SECAGG_MAX_COST_RATIO/));
 
   it('is reported as stopped after a kill, although its socket remains', async () => {
     other.signal('SIGKILL');

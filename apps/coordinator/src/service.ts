@@ -8,7 +8,7 @@ import {
   readServiceSettings,
   registration,
   type ServiceContext,
-  ServiceProcess,
+  ProcessContext,
   type Settings,
   splitSettings,
   startService,
@@ -63,11 +63,11 @@ export type Service = Coordinator & Methods;
  * @throws HostFault if a setting, file, key or database is unusable
  */
 export function startCoordinator(
-  settings: Settings<CoordinatorSettings> | ServiceProcess<Config>,
+  settings: Settings<CoordinatorSettings> | ProcessContext<Config>,
   options: HostOptions = {},
 ): Promise<Service> {
   // The executable's settings come entirely from its environment.
-  const source = settings instanceof ServiceProcess ? {} : settings;
+  const source = settings instanceof ProcessContext ? {} : settings;
   const open = (context: ServiceContext<Config>) => openCoordinator(context, source);
   return startService({ name: 'coordinator', schema: configSchema, open }, settings, options);
 }

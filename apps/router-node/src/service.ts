@@ -10,7 +10,7 @@ import {
   type OpenedService,
   registration,
   type ServiceContext,
-  type ServiceProcess,
+  type ProcessContext,
   type Settings,
   startService,
   startTraces,
@@ -72,7 +72,7 @@ export type RouterNodeOptions = HostOptions & WorkerOptions;
  * @throws HostFault if a setting, file or key is invalid
  */
 export function startRouterNode(
-  settings: Settings<RouterNodeSettings> | ServiceProcess<Config>,
+  settings: Settings<RouterNodeSettings> | ProcessContext<Config>,
   options: RouterNodeOptions = {},
 ): Promise<RouterNode> {
   const open = (context: ServiceContext<Config>) => openNode(context, options);

@@ -3,7 +3,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms } from '@secagg/protocol';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { addRecommendedMinimum, createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { type PartyId, signedMessage } from '@secagg/schema';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
@@ -27,7 +27,7 @@ const BUDGETED_ROUNDS = 40;
  * @returns a function that creates a link like the one that `secagg login link` prints
  */
 export async function setUpDashboards(fleet: Fleet, pairs: Pairs, tasks = Object.keys(TASKS)): Promise<() => string> {
-  const files = new TrialFleetDirectory({ name: fleet.name, folder: fleet.root, lifetimeMs: 90 * DAY_MS });
+  const files = new FleetFiles({ name: fleet.name, folder: fleet.root, lifetimeMs: 90 * DAY_MS });
   fleet.cluster = files.cluster;
   fleet.token = files.writeLogin('alice', 'operator');
   files.write('token', fleet.token, 0o600);
@@ -63,7 +63,7 @@ export async function finishScheduledRound(fleet: Fleet, number: number): Promis
 }
 
 /** Signs the recommended policy without periods, because a test needs a round to start without enough routers. */
-function signPolicy(files: TrialFleetDirectory, pairs: Pairs): void {
+function signPolicy(files: FleetFiles, pairs: Pairs): void {
   const layout = createPairLayout({ models: Object.keys(MODELS), tasks: Object.keys(TASKS), ...pairs });
   const quorum = { nodes: 4, threshold: 2, minParticipants: 3, colluders: 1, rho: ROUND_RHO };
   files.signDocuments({
@@ -83,7 +83,7 @@ function signPolicy(files: TrialFleetDirectory, pairs: Pairs): void {
   files.writeDocuments();
 }
 
-function configureCoordinator(files: TrialFleetDirectory, tasks: readonly string[]): string {
+function configureCoordinator(files: FleetFiles, tasks: readonly string[]): string {
   return files.configureCoordinator({
     loginsFile: files.at('logins'),
     epochLifetimeMs: 30 * DAY_MS,
@@ -103,7 +103,7 @@ function configureCoordinator(files: TrialFleetDirectory, tasks: readonly string
   });
 }
 
-function configureNode(files: TrialFleetDirectory, id: string, coordinatorUrl: string, settings: object): string {
+function configureNode(files: FleetFiles, id: string, coordinatorUrl: string, settings: object): string {
   return files.configureRouter(id, coordinatorUrl, {
     clusterName: 'europe',
     tokenFile: files.at(id, 'token.key'),

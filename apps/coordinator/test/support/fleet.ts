@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type generateIdentityKey } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import {
   createPresetTerms,
   type PolicyPreset,
@@ -41,7 +41,7 @@ export function useDatabases(create: () => string): void {
   newDatabase = create;
 }
 
-export class CoordinatorFleet extends TrialFleetDirectory {
+export class CoordinatorFleet extends FleetFiles {
   readonly routers: readonly Identity[];
   readonly operator: Identity;
   readonly coordinator: Identity;

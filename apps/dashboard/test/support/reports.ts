@@ -10,7 +10,7 @@ import {
   type Rows,
   sumRows,
 } from '@secagg/sandbox/regressions/noisy-round';
-import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
+import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, createSignals, type Traffic } from '@secagg/sandbox/regressions/traffic';
 import { DEFAULT_TASKS } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
@@ -102,7 +102,7 @@ export function simulateRegression() {
       ),
     ],
   };
-  const fleet = new SimulatedFleet(traffic, 40, 'page', Date.now() - 34 * DAY_MS);
+  const fleet = new RegressionSimulation(traffic, 40, 'page', Date.now() - 34 * DAY_MS);
   for (let day = 0; day < 34; day++) fleet.runRound({ loss: day < 28 ? 0 : 0.1 });
   return buildRegressionReport(fleet.rounds, fleet.state);
 }

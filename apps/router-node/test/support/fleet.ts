@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { DAY_MS } from '@secagg/schema/internal';
 import { HELD_SLOT } from '@secagg/testbed/held-round';
 import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/testbed/policy-presets';
@@ -29,7 +29,7 @@ export interface TestFleetOptions extends PresetOptions {
 
 export const OTHER_CLUSTER = createClusterHash('other', 'a-salt-for-tests-only');
 
-export class TestFleet extends TrialFleetDirectory {
+export class TestFleet extends FleetFiles {
   readonly coordinator: Identity;
   readonly routers: readonly Identity[];
   /** A statement that the most recently signed documents are current. */

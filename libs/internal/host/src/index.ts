@@ -8,7 +8,7 @@ export {
   type OpenedService,
   readServiceSettings,
   type ServiceContext,
-  ServiceProcess,
+  ProcessContext,
   splitSettings,
   startService,
 } from './start-service';

@@ -10,7 +10,7 @@ import { enableFailpoints } from './failpoint';
 import { exitCodes, toHostFault, HostFault, toStartupFault } from './faults';
 import { readSettings, type SettingRow, settingRows } from './settings/read-settings';
 import { InvalidValueError, rejectLongDashes } from './settings/text-value';
-import { ServiceProcess } from './start-service';
+import { ProcessContext } from './start-service';
 import { createLogFormatter } from './terminal-log';
 
 export interface Program<Config> extends Service {
@@ -21,7 +21,7 @@ export interface Program<Config> extends Service {
    * Implements `--check-config`: throws any startup error that can be detected from the configuration and its files.
    */
   check(config: Config, environment: NodeJS.ProcessEnv): Promise<unknown>;
-  start(process: ServiceProcess<Config>): Promise<{ close(): Promise<void> }>;
+  start(process: ProcessContext<Config>): Promise<{ close(): Promise<void> }>;
   /** How long a shutdown waits for requests in progress. */
   graceMs(config: Config): number;
 }
@@ -81,7 +81,7 @@ async function start<Config extends { id: string; logLevel: string }>(
   enableFailpoints(process.env);
   // A Unix socket briefly has the default mode, which must not allow other users to connect.
   process.umask(process.umask(0o077) | 0o002);
-  const service = await program.start(new ServiceProcess(config, log, process.env, fail));
+  const service = await program.start(new ProcessContext(config, log, process.env, fail));
   onSignal((signal) => {
     log.info({ signal }, 'stopping');
     setTimeout(() => fail(new Error('the shutdown timed out')), program.graceMs(config) + STOP_LIMIT_MS).unref();

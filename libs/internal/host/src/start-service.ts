@@ -16,7 +16,7 @@ import { ConfigError, type Environment, readSettings } from './settings/read-set
 /**
  * What an executable has already prepared. A service that receives this instead of settings has the process to itself.
  */
-export class ServiceProcess<Config> {
+export class ProcessContext<Config> {
   /**
    * @param environment the process's own variables, from which the service deletes the store key
    * @param exit exits the process immediately
@@ -91,10 +91,10 @@ export const readServiceSettings = <Config>(
 /** @throws the error that prevented the start, after releasing everything that was opened */
 export async function startService<Config extends { id: string; logLevel: string }, Methods extends object>(
   { name, schema, open }: ServiceDefinition<Config, Methods>,
-  settings: Settings<object> | ServiceProcess<Config>,
+  settings: Settings<object> | ProcessContext<Config>,
   options: HostOptions,
 ): Promise<ServiceHandle & Methods> {
-  const owned = settings instanceof ServiceProcess ? settings : undefined;
+  const owned = settings instanceof ProcessContext ? settings : undefined;
   const { config, logger, environment } = owned ?? prepare(name, schema, settings, options);
   const lifecycle = new Lifecycle(logger, owned?.exit ?? options.onFailure);
   try {
@@ -124,7 +124,7 @@ function prepare<Config extends { id: string; logLevel: string }>(
   schema: z.ZodType<Config>,
   settings: Settings<object>,
   options: ServiceOptions,
-): Omit<ServiceProcess<Config>, 'exit'> {
+): Omit<ProcessContext<Config>, 'exit'> {
   checkMethods('logger', options.logger, ['debug', 'info', 'warn', 'error']);
   checkMethods('registry', options.registry, ['getSingleMetric', 'registerMetric', 'removeSingleMetric']);
   const environment = { ...options.environment };

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterTerms, verifyFleet } from '@secagg/protocol';
 import { signedMessage } from '@secagg/schema';
-import { TrialFleetDirectory } from './fleet';
+import { FleetFiles } from './fleet';
 
 const parent = mkdtempSync(join(tmpdir(), 'secagg-testbed-'));
 afterAll(() => rmSync(parent, { recursive: true, force: true }));
 
 it('writes verifiable fleet documents and owner-only key files', () => {
-  const fleet = new TrialFleetDirectory({ name: 'tests', folder: join(parent, 'fleet') });
+  const fleet = new FleetFiles({ name: 'tests', folder: join(parent, 'fleet') });
   const router = fleet.enrol('router-0', ['router', 'committee']);
   fleet.writeStoreKey(router.id);
   const played = fleet.certify('router-1', ['router']);

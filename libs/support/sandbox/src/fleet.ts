@@ -58,7 +58,7 @@ export interface FleetOptions {
   readonly lifetimeMs?: number;
 }
 
-export class TrialFleetDirectory {
+export class FleetFiles {
   readonly folder: string;
   readonly cluster: ClusterHash;
   /** The authority with its original key, which the parties are configured to trust. */

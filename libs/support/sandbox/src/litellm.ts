@@ -108,7 +108,7 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
     return (await fetch(`${url}/health/liveliness`).catch(() => undefined))?.ok === true;
   };
   await eventually('LiteLLM to start', isReady, 240_000);
-  if (!running.isRunning) throw new Error(`LiteLLM did not start:\n${running.lastWords()}`);
+  if (!running.isRunning) throw new Error(`LiteLLM did not start:\n${running.readLogTail()}`);
   return { url, lines, process: running };
 }
 

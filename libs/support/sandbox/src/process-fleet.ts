@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { type Identity } from '@secagg/protocol';
 import { type OpenRound, type OperatorRequest, roundConfigMessage, type RoundPhase } from '@secagg/schema';
-import { TrialFleetDirectory } from './fleet';
+import { FleetFiles } from './fleet';
 import { Launcher } from './launcher';
 import { type ProcessSpec, type ServiceProcess } from './processes';
 import { pollUntil } from '@secagg/test-support/wait';
@@ -20,7 +20,7 @@ type RoundRequest = Pick<Extract<OperatorRequest, { action: 'start-round' }>, 'o
 /** The timeout is long because every party of a large fleet first verifies thousands of certificates. */
 const EPOCH_TIMEOUT_MS = 180_000;
 
-export abstract class ProcessFleet extends TrialFleetDirectory {
+export abstract class ProcessFleet extends FleetFiles {
   abstract readonly operator: Identity;
   readonly launcher = new Launcher();
   /** The client of the first coordinator, once it has started. */
@@ -70,7 +70,7 @@ export abstract class ProcessFleet extends TrialFleetDirectory {
   async waitFor<T>(what: string, party: string, limitMs: number, read: () => Promise<T | undefined>): Promise<T> {
     let value: T | undefined;
     if (await pollUntil(async () => (value = await read()) !== undefined, limitMs)) return value as T;
-    throw new Error(`timed out waiting for ${what}\n${this.launcher.get(party).lastWords(12)}`);
+    throw new Error(`timed out waiting for ${what}\n${this.launcher.get(party).readLogTail(12)}`);
   }
 
   async waitForEpoch(): Promise<void> {

@@ -53,7 +53,7 @@ it('appends consecutive runs to a shared log file', async () => {
   for (const who of ['alice', 'bob']) {
     const service = start(who, { logFile });
     expect(await service.url).toBe('http://127.0.0.1:4711');
-    expect(service.lastWords()).toMatch(new RegExp(`^starting as ${who}\n`));
+    expect(service.readLogTail()).toMatch(new RegExp(`^starting as ${who}\n`));
     await service.kill();
   }
   expect(readFileSync(logFile, 'utf8')).toContain('alice');
@@ -66,7 +66,7 @@ it('supports a wrapper command and a working directory', async () => {
     fileBlocks: 1000,
   });
   await service.url;
-  await until(() => service.lastWords().includes('carol'));
+  await until(() => service.readLogTail().includes('carol'));
   await service.kill();
 });
 

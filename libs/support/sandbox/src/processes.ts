@@ -123,7 +123,7 @@ export class ServiceProcess {
   }
 
   /** Returns the last lines of output. */
-  lastWords(count = 20): string {
+  readLogTail(count = 20): string {
     return this.readLines().slice(-count).join('\n');
   }
 
@@ -156,7 +156,7 @@ export class ServiceProcess {
       if (!this.isRunning || performance.now() > end) break;
     }
     if (!this.isRunning) await this.ended;
-    throw new Error(`${this.name} did not start:\n${this.lastWords()}`);
+    throw new Error(`${this.name} did not start:\n${this.readLogTail()}`);
   }
 }
 

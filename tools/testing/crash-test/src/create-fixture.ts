@@ -172,8 +172,8 @@ class Subject {
     await this.ended;
   }
 
-  lastWords(): string {
-    return this.running?.lastWords(RETAINED_LINES) ?? '';
+  readLogTail(): string {
+    return this.running?.readLogTail(RETAINED_LINES) ?? '';
   }
 
   /** Applies the pending power loss, if any. The process must have exited. */
@@ -191,6 +191,6 @@ class Subject {
   private checkExit({ code, signal }: Ending): void {
     // A process that receives SIGTERM during startup exits immediately.
     if (signal === 'SIGKILL' ? this.expectsKill : this.expectsStop && (code === 0 || signal === 'SIGTERM')) return;
-    this.onUnexpected(`${this.name} exited unexpectedly with ${signal ?? `status ${code}`}:\n${this.lastWords()}`);
+    this.onUnexpected(`${this.name} exited unexpectedly with ${signal ?? `status ${code}`}:\n${this.readLogTail()}`);
   }
 }

@@ -55,7 +55,7 @@ export class PeriodProcesses {
         }).url;
       },
       kill: async (): Promise<void> => void (await launcher.get(name).kill()),
-      lastWords: (): string => launcher.get(name).lastWords(12),
+      readLogTail: (): string => launcher.get(name).readLogTail(12),
     };
     this.fleet.subjects.set(name, subject);
   }

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms } from '@secagg/protocol';
 import { createClusterHash } from '@secagg/schema';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { helm, releasedValues, renderChart } from '../src/chart';
@@ -19,10 +19,10 @@ const NODES = ['router-0', 'router-1', 'router-2', 'router-3'];
 const units = (epsilon: number): number => rhoToBudgetUnits(epsilonToRho(epsilon, 1e-6));
 /** The cluster used in src/released-values.yaml. */
 const cluster = createClusterHash('trial', 'trial');
-let fleet: TrialFleetDirectory;
+let fleet: FleetFiles;
 
 beforeAll(() => {
-  fleet = new TrialFleetDirectory({
+  fleet = new FleetFiles({
     name: 'trial',
     folder: mkdtempSync(join(tmpdir(), 'secagg-as-processes-')),
     cluster,

@@ -174,16 +174,16 @@ function renderNodes(member: readonly Resource[]): Record<string, Pod> {
 
     it.each(['berlin', 'osaka'])('keep the sidecar of %s running if it cannot join', async (name) => {
       const sidecar = runner.start(`emptied-${name}`, pods[name], {});
-      await eventually('a failed attempt', () => sidecar.lastWords().includes('retrying in 10 s'));
+      await eventually('a failed attempt', () => sidecar.readLogTail().includes('retrying in 10 s'));
       expect(sidecar.isRunning).toBe(true);
       expect(await sidecar.stop()).toMatchObject({ signal: null });
     });
 
     it('restart the maintainer, and the coordinator with its outdated roster', async () => {
       const maintainer = start('maintainer');
-      await eventually('a failed pass', () => maintainer.lastWords().includes('retrying'));
+      await eventually('a failed pass', () => maintainer.readLogTail().includes('retrying'));
       await start('coordinator').port;
-      await eventually('a successful pass', () => maintainer.lastWords().includes('resumed maintenance'));
+      await eventually('a successful pass', () => maintainer.readLogTail().includes('resumed maintenance'));
     });
   });
 });

@@ -74,7 +74,7 @@ jest.setTimeout(1_500_000);
       await project.create(['fleet', 'maintainer', ...NODES, 'traffic', 'coordinator']);
       // Start the services in the order of `depends_on`.
       const fleet = project.start('fleet');
-      if ((await fleet.ended).code !== 0) throw new Error(`the fleet service failed:\n${fleet.lastWords()}`);
+      if ((await fleet.ended).code !== 0) throw new Error(`the fleet service failed:\n${fleet.readLogTail()}`);
       coordinator = project.start('coordinator');
       await Promise.all(NODES.map((name) => project.start(name).port));
       project.start('traffic');

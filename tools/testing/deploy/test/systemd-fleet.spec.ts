@@ -43,6 +43,6 @@ it('admits an invited node, and stops every unit cleanly', async () => {
   await startUnit('coordinator').port;
   await startUnit('join', { COORDINATOR_URL: url, SECAGG_ID: 'eu-0', SECAGG_PORT: '0' }).port;
   const maintainer = startUnit('maintainer');
-  await eventually('the approval', () => maintainer.lastWords().includes('approved eu-0'));
+  await eventually('the approval', () => maintainer.readLogTail().includes('approved eu-0'));
   for (const service of services) expect(await service.stop()).toEqual({ code: 0, signal: null });
 });

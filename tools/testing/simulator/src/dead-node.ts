@@ -6,7 +6,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { type Identity } from '@secagg/protocol';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { epochMessage, type PartyId } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
@@ -62,10 +62,10 @@ export async function runDeadNode(stage: Stage): Promise<number> {
 }
 
 /** Signs the generated policy again with keys from the seed, so that the run is reproducible. */
-function createFleet(stage: Stage): { fleet: TrialFleetDirectory; reader: Identity } {
+function createFleet(stage: Stage): { fleet: FleetFiles; reader: Identity } {
   const { policy, plan } = stage.readNewFleet(NODES);
   const { v: _v, fleet: name, not_after_ms: _notAfterMs, ...terms } = policy;
-  const fleet = new TrialFleetDirectory({ name, folder: stage.folder, lifetimeMs: 365 * DAY_MS });
+  const fleet = new FleetFiles({ name, folder: stage.folder, lifetimeMs: 365 * DAY_MS });
   const { cluster } = fleet;
   fleet.enrol('coordinator', ['coordinator']);
   const reader = fleet.enrol('operator', ['operator']);

@@ -1,7 +1,7 @@
 /** Shows how a simulated fleet detects a degraded model. The seed is fixed, so every run has the same outcome. */
 import { buildRegressionReport, describeDetection, describeRegression } from '@secagg/regressions';
 import { type Workload } from '@secagg/sandbox/quality/workload';
-import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
+import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, DAILY_COMPARISONS, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { DAY_MS } from '@secagg/schema/internal';
 
@@ -18,7 +18,7 @@ export function showRegression({ models, traffic }: Workload): string[] {
   );
   const startMs = Date.now() - (HEALTHY_DAYS + DEGRADED_DAYS) * DAY_MS;
   const [fleet, alone] = [GATEWAYS, 1].map((size) => {
-    const simulated = new SimulatedFleet(createComparisons(outcomes, WATCHED), size, 'demo', startMs);
+    const simulated = new RegressionSimulation(createComparisons(outcomes, WATCHED), size, 'demo', startMs);
     for (let day = 0; day < HEALTHY_DAYS; day++) simulated.runRound();
     const before = buildRegressionReport(simulated.rounds, simulated.state);
     const conditions = { loss: LOSS_POINTS / 100 };

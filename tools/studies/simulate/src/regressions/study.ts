@@ -2,7 +2,7 @@
 import { buildRegressionReport, estimateDetection } from '@secagg/regressions';
 import { hashSeed, shuffle, uniform } from '@secagg/test-support/random';
 import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
-import { SimulatedFleet } from '@secagg/sandbox/regressions/simulated-fleet';
+import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import {
   createComparisons,
   createSignals,
@@ -35,7 +35,11 @@ interface StudyOptions {
  * is negative if the start is too early.
  * @param healthy the same fleet before the loss
  */
-function measureStartErrors(fleet: SimulatedFleet, healthy: SimulatedFleet, loss: number): Record<Moment, number> {
+function measureStartErrors(
+  fleet: RegressionSimulation,
+  healthy: RegressionSimulation,
+  loss: number,
+): Record<Moment, number> {
   const alarm = fleet.state.episodes[fleet.state.episodes.length - 1];
   const { model, task, measure } = alarm;
   for (let i = 0; i < LATER_ROUNDS; i++) fleet.runRound({ loss });
@@ -56,7 +60,7 @@ function runSeed(outcomes: Outcomes, { routers, watched, loss }: StudyOptions, s
   );
   const traffic =
     watched > 0 ? createComparisons(outcomes, models.slice(0, watched)) : createSignals(outcomes, models[0]);
-  const fleet = SimulatedFleet.createRecommended(traffic, routers, `${seed}/baseline`);
+  const fleet = RegressionSimulation.createRecommended(traffic, routers, `${seed}/baseline`);
   let earlyAlarms = 0;
   while (fleet.rounds.length < BASELINE_ROUNDS) earlyAlarms += fleet.runRound().length;
   const degraded = fleet.fork(`${seed}/degraded`);

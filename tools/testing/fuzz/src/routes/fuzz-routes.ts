@@ -17,7 +17,7 @@ import {
 } from '@secagg/schema';
 import { CoordinatorClient } from '@secagg/client';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
 import { listRoutes, type OpenApiDocument } from '@secagg/testbed/operations';
 import { type Finding, type Result, TargetReport } from '../fuzz';
@@ -92,7 +92,7 @@ async function fuzzService(
 }
 
 function checkProcess(service: ServiceProcess, index: number): string | undefined {
-  if (!service.isRunning) return `the process exited:\n${service.lastWords()}`;
+  if (!service.isRunning) return `the process exited:\n${service.readLogTail()}`;
   const memory = index % 500 === 0 ? (service.memoryMb('VmHWM') ?? 0) : 0;
   return memory > MEMORY_MB ? `peak memory is ${Math.round(memory)} MB (limit: ${MEMORY_MB} MB)` : undefined;
 }
@@ -177,7 +177,7 @@ const UNLIMITED = Number.MAX_SAFE_INTEGER;
  * @param scripts the directory that contains the built apps
  */
 async function start(folder: string, launcher: Launcher, scripts: string, fixture: Fixture) {
-  const fleet = new TrialFleetDirectory({ name: 'fuzz', folder });
+  const fleet = new FleetFiles({ name: 'fuzz', folder });
   const { cluster } = fleet;
   fleet.enrol('coordinator', ['coordinator']);
   const member = fleet.enrol('member', ['committee', 'router']);

@@ -113,7 +113,7 @@ export class Machine {
     };
   }
 
-  lastWords(): string {
+  readLogTail(): string {
     return this.log.last(this.name, 15).join('\n');
   }
 

@@ -2,7 +2,7 @@
 import { type Forgery } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { DAY_MS } from '@secagg/schema/internal';
 import { createAttributionTerms, createPrivacyTerms } from './policy';
@@ -32,7 +32,7 @@ const FORGERS = { 'invalid-proof': 'proof-forger', 'false-share': 'share-forger'
   Record<Forgery, PartyId>
 >;
 
-export class CrashFleet extends TrialFleetDirectory {
+export class CrashFleet extends FleetFiles {
   readonly routers: readonly PartyId[];
   /** The first nodes, sorted by id, so that each array index equals the member's index in an epoch. */
   readonly members: readonly PartyId[];

@@ -19,7 +19,7 @@ export interface Subject {
   /** Kills the process without a graceful shutdown. */
   kill(): Promise<void>;
   /** Returns the last lines of the process's log. */
-  lastWords(): string;
+  readLogTail(): string;
 }
 
 /** A finished round, as recorded in its transcript. */

@@ -133,7 +133,7 @@ const untilFinal = ({ coordinator, fleet, subjects }: Fixture, round: number): P
     const status = await coordinator.roundStatus(fleet.cluster, round, { waitMs: 2000 });
     return status && FINAL.includes(status.phase) ? status : undefined;
   }).catch((error: unknown) => {
-    const last = subjects.get('coordinator')?.lastWords() ?? '';
+    const last = subjects.get('coordinator')?.readLogTail() ?? '';
     throw new Error(`${error instanceof Error ? error.message : String(error)}\n${last}`);
   });
 

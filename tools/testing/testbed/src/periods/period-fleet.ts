@@ -4,7 +4,7 @@
  */
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { auditTranscript, clusterTerms } from '@secagg/protocol';
-import { TrialFleetDirectory } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/sandbox/fleet';
 import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { sum } from '@secagg/sandbox/statistics';
 import {
@@ -59,7 +59,7 @@ function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<Clus
   return policy === 'recommended' ? { ...terms, periods } : terms;
 }
 
-export class PeriodFleet extends TrialFleetDirectory {
+export class PeriodFleet extends FleetFiles {
   readonly subjects = new Map<string, Subject>();
   private readonly operator = this.enrol('operator', ['operator']);
   private readonly acknowledged = new Map<string, number>();

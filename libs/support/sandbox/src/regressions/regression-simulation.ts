@@ -39,7 +39,7 @@ interface Conditions {
 }
 
 /** A fleet of one stands for a gateway that applies the rule to its own data, without noise. */
-export class SimulatedFleet {
+export class RegressionSimulation {
   rounds: readonly RoundSummary[] = [];
   state: RegressionState = trackRegressions([]);
   private gateways: readonly Gateway[] = [];
@@ -64,8 +64,8 @@ export class SimulatedFleet {
   }
 
   /** Returns a fleet with the layout and quorum of `--owners several`. */
-  static createRecommended(traffic: Traffic, size: number, seed: string): SimulatedFleet {
-    const fleet = new SimulatedFleet(traffic, size, seed);
+  static createRecommended(traffic: Traffic, size: number, seed: string): RegressionSimulation {
+    const fleet = new RegressionSimulation(traffic, size, seed);
     fleet.layout = createOwnersLayout(traffic.keys);
     const getTerms = (nodes: number) => recommendTerms({ owners: 'several', nodes });
     fleet.quorum = { colluders: getTerms(size).colluders, getMinimum: (nodes) => getTerms(nodes).minParticipants };
@@ -73,9 +73,9 @@ export class SimulatedFleet {
   }
 
   /** Returns a fleet with the same history and an independent future. */
-  fork(seed: string): SimulatedFleet {
+  fork(seed: string): RegressionSimulation {
     const { rounds, state, gateways, round, minimum, shareVariances, layout, quorum } = this;
-    const fork = new SimulatedFleet(this.traffic, 0, seed, this.startMs);
+    const fork = new RegressionSimulation(this.traffic, 0, seed, this.startMs);
     Object.assign(fork, { rounds, state, gateways, round, minimum, shareVariances, layout, quorum });
     return fork;
   }
