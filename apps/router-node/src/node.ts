@@ -52,7 +52,7 @@ export function createNode(
   const identity = new OwnIdentity(config.id, config.identityKeyFile, file, storeKey?.sealing);
   const warnings = new Warnings(now, log);
   const network = new NetworkWarnings(now, log);
-  warnings.watch(() => network.list());
+  warnings.addDetector(() => network.list());
   const contact = new CoordinatorContact(now, config.retryMaxMs, network);
   const client = new CoordinatorClient({
     // A standalone node does not start the loops that use this client.
@@ -67,7 +67,7 @@ export function createNode(
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
   fleet.onAccepted = (view) => logWeakerPolicy(view, config, log);
-  warnings.watch(() => checkSamplingConsent(config, fleet.view));
+  warnings.addDetector(() => checkSamplingConsent(config, fleet.view));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown(config.standalone ? [] : [config.cluster]);
   return {

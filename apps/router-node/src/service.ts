@@ -90,7 +90,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   const node = createNode(context, files, traces);
   await start({ stop: () => node.client.close() });
   const stores = await openStores(node, files, options, context);
-  await start({ stop: () => stores.close() }, { stop: () => stores.releases.stop() });
+  await start({ stop: () => stores.close() }, { stop: () => stores.claims.stop() });
   const parts = wire(node, stores, files, { ...context, withoutFeatures: options.withoutFeatures });
   const { metrics, direct, vectors, face, monitors, loops, checkReadiness } = parts;
   await start(metrics, direct, { stop: () => vectors.close() }, face, monitors, loops);
@@ -108,7 +108,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
 function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: ServiceContext<Config> & WorkerOptions) {
   const { registry } = context;
   const { config, log, metrics } = node;
-  const { store, observations, releases, seats } = stores;
+  const { store, observations, claims, seats } = stores;
   const standing = new Standing(store.misbehaviour, metrics, log, node.now);
   node.fleet.onRejected = (error, view) => standing.recordFromError(authorityKeysOf(view), error);
   const values = new ValueLog(metrics, log);
@@ -116,7 +116,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
   const exposure = checkExposure(config);
   for (const condition of exposure) logCondition(log, condition);
   let roundWarnings: readonly Condition[] = [];
-  node.warnings.watch(() => [...exposure, ...checkValues(values), ...roundWarnings]);
+  node.warnings.addDetector(() => [...exposure, ...checkValues(values), ...roundWarnings]);
   const prepare: ObservationStore['prepare'] = async (preparation) => {
     const prepared = await observations.prepare(preparation);
     roundWarnings = prepared.warnings;
@@ -132,7 +132,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
       for (const name of failures) log.error(`the ${name} feature failed to read a report; rounds are not affected`);
       for (const name in byName) byName[name].onReports?.(summaries[name]);
     },
-    releases,
+    claims,
     standing,
     values,
     names: createNames(
@@ -158,7 +158,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
       (report) => findExhaustedBudget(router, report),
     ),
   };
-  node.warnings.watch(() => [router.vectors.findExhaustedBudget() ?? []].flat().map(budgetExhausted));
+  node.warnings.addDetector(() => [router.vectors.findExhaustedBudget() ?? []].flat().map(budgetExhausted));
   const byName = context.withoutFeatures ? {} : startFeatures(router);
   const features = Object.values(byName);
   const member: Member | undefined = seats && { ...node, store: seats, standing };

@@ -19,7 +19,7 @@ import {
   startMockGateway,
 } from '@secagg/test-support/mock-gateway';
 import { z } from 'zod';
-import { CallMarks } from '../src/worker/observations/call-marks';
+import { CallTags } from '../src/worker/observations/call-tags';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
 
@@ -62,7 +62,7 @@ async function runHistory({ payload, replies }: Change, { rows, dailyRequests, i
   const config = { ...settings, shareDailyRequests: dailyRequests, shareDailyComparisons: dailyRequests / 2 };
   await store.open(config);
   await store.runRound({ keys: KEYS });
-  const options = { url: mock.url, key: MOCK_KEY, createMark: new CallMarks(store.identity.secretKey).create };
+  const options = { url: mock.url, key: MOCK_KEY, createCallTag: new CallTags(store.identity.secretKey).create };
   const gateways = [new GatewayClient({ ...options, isolatesCalls }), new GatewayClient(options)];
   const sharing = new SharingService({ config: config as SharingSettings, jobs: store.jobs, random }, gateways[0]);
   const host = { config, random, now: () => store.nowMs, hashCaller: String, jobs: { saveState: jest.fn() } };

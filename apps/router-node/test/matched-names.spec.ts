@@ -2,7 +2,7 @@
 import { type NameReport } from '@secagg/client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { type Release } from '../src/store/observations/claims';
+import { type ClaimOutcome } from '../src/store/observations/claims';
 import { createPayload, createSpan, wrapSpans } from './support/named-calls';
 import { SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
@@ -40,7 +40,7 @@ describe.each([
   });
 
   /** Returns the counts of gpt-4o-mini and gpt-4o. */
-  async function runRound(release?: Release): Promise<number[]> {
+  async function runRound(release?: ClaimOutcome): Promise<number[]> {
     store.nowMs += PERIOD_MS;
     const prepare = jest.spyOn(store.service, 'prepare');
     await store.runRound({ ...(hasPeriods && { startMs }), keys: [LARGE], minParticipantsPerGroup: 3 }, release);

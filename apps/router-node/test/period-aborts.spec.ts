@@ -56,12 +56,12 @@ describe.each([
   it('durably counts rows that expire before an abort arrives', async () => {
     await openStore();
     await report([{}, {}, {}]);
-    const release = jest.spyOn(store.service, 'release');
+    const release = jest.spyOn(store.service, 'settleClaim');
     if (isAttack) release.mockResolvedValueOnce(undefined);
     await endPeriod(store.nowMs, 'unused');
     store.nowMs += 169 * 3_600_000;
-    await store.service.dropOld();
-    await store.service.release(release.mock.calls[0][0]);
+    await store.service.deleteExpired();
+    await store.service.settleClaim(release.mock.calls[0][0]);
     expect(await store.service.status()).toMatchObject({ waiting: 0, expiry: { counts: { retention: 3 } } });
   });
 });
@@ -112,12 +112,12 @@ describe('when claimed rows exceed the retention time', () => {
   ] as const)('counts each request once if the claim is %s', async (outcome, counts) => {
     await openStore({ maxRequestsPerRound: 4 });
     await report(Array<object>(6).fill({}));
-    const release = jest.spyOn(store.service, 'release').mockResolvedValueOnce(undefined);
+    const release = jest.spyOn(store.service, 'settleClaim').mockResolvedValueOnce(undefined);
     await endPeriod(store.nowMs);
     store.nowMs += 169 * 3_600_000;
-    await store.service.dropOld();
+    await store.service.deleteExpired();
     await store.restart();
-    await store.service.release({ ...release.mock.calls[0][0], release: outcome });
+    await store.service.settleClaim({ ...release.mock.calls[0][0], outcome });
     expect((await store.service.status()).expiry.counts).toMatchObject(counts);
   });
 });

@@ -134,7 +134,7 @@ it('bundles no code that reads observations into the main thread', async () => {
     'store/observations/claims.ts',
     'worker/observations/choose-data.ts',
     'worker/observations/observation-service.ts',
-    'worker/observations/intake.ts',
+    'worker/observations/group-commit.ts',
     'worker/observations/open-batch.ts',
     'libs/internal/gateway-formats/src/json/json-rows.ts',
     'libs/internal/gateway-formats/src/litellm.ts',

@@ -65,7 +65,7 @@ function start({ cluster = 'a', missed = [] as number[] } = {}) {
     jobs: { continueUpdate },
     log: pino({ level: 'silent' }),
     metrics,
-    warnings: { raise: jest.fn(), watch: (check) => checks.push(check) },
+    warnings: { raise: jest.fn(), addDetector: (check) => checks.push(check) },
     listModels: () => new Set(),
     listMissedRounds: () => missed,
   });

@@ -8,7 +8,7 @@ import { uniform } from '@secagg/test-support/random';
 import { defaultFields, splitSignalKey } from '@secagg/schema';
 import { buildWatchKeys, createSignedLayout, DAY_MS } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/test-support/mock-gateway';
-import { CallMarks } from '../src/worker/observations/call-marks';
+import { CallTags } from '../src/worker/observations/call-tags';
 import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observations/observation-migrations';
 import { RankingIds } from '../src/store/observations/ranking-ids';
 import { SharedComparisons } from '../src/store/observations/shared-comparisons';
@@ -207,7 +207,7 @@ it("does not draw the gateway's retry of a failed attempt", async () => {
 });
 
 describe.each([
-  ['another node behind the same gateway', { createMark: new CallMarks(new Uint8Array(32)).create }],
+  ['another node behind the same gateway', { createCallTag: new CallTags(new Uint8Array(32)).create }],
   ['secagg compare', {}],
 ])('a call by %s', (_, options) => {
   let sent: MockCall;
@@ -234,7 +234,7 @@ describe.each([
   ])('enters no draw or round through %s', async (_source, report) => {
     const { answer, counts } = await report();
     expect([answer.accepted, counts.eligibleToday, await store.runRound()]).toEqual([1, 0, {}]);
-    expect((await store.service.status()).rowCounts.unverifiedMarks).toBe(1);
+    expect((await store.service.status()).rowCounts.unverifiedTags).toBe(1);
   });
 });
 
@@ -245,13 +245,13 @@ describe.each([IMITATED_MARK, { secagg_judge: true }])('if a caller sets the mar
   ])('counts one excluded call for the reports %s, %s and %s', async (...sources) => {
     call = createPayload(1, 'usual', { spend_logs_metadata: mark });
     for (const source of sources) await (source === 'hook' ? reportByHook() : store.report(call));
-    expect([(await store.service.status()).rowCounts.unverifiedMarks, await store.runRound()]).toEqual([1, {}]);
+    expect([(await store.service.status()).rowCounts.unverifiedTags, await store.runRound()]).toEqual([1, {}]);
   });
 
   it('does not count a call that the hook routed', async () => {
     const metadata = { spend_logs_metadata: { ...mark, secagg_ranking_id: 'reported-by-hook' } };
     await store.report(createPayload(1, 'usual', metadata));
-    expect((await store.service.status()).rowCounts.unverifiedMarks).toBe(0);
+    expect((await store.service.status()).rowCounts.unverifiedTags).toBe(0);
   });
 });
 
@@ -290,7 +290,7 @@ describe('if the disk fails', () => {
     failCommit(0);
     expect((await store.report(call)).problem?.message).toBe('disk I/O error');
     await store.report(call);
-    expect((await store.service.status()).rowCounts.unverifiedMarks).toBe(1);
+    expect((await store.service.status()).rowCounts.unverifiedTags).toBe(1);
   });
 });
 
@@ -309,7 +309,7 @@ describe("if version 0.4 stored observations under a pair's key", () => {
     await compare();
     expect(await store.runRound()).toEqual({ [PAIR]: WIN });
     expect((await store.service.status()).waiting).toBe(2);
-    await store.service.dropOld(store.nowMs + 8 * DAY_MS);
+    await store.service.deleteExpired(store.nowMs + 8 * DAY_MS);
     expect(await store.service.status()).toMatchObject({ waiting: 0, expired: 2 });
   });
 });

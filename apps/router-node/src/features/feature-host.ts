@@ -2,7 +2,7 @@
 import { type FeatureHost, type RemoteJobs, type TotalStore } from '@secagg/node-feature/main';
 import { TOTALS } from '@secagg/priors';
 import { type Config } from '../config';
-import { CallMarks } from '../worker/observations/call-marks';
+import { CallTags } from '../worker/observations/call-tags';
 import { type Router } from '../rounds/router';
 import { drawUniform } from '../secrets/secret-random';
 import { requesterHash } from '../store/observations/row-seal';
@@ -16,7 +16,7 @@ export function createFeatureHost<Jobs>(router: Router, feature: string): Featur
       get: (_, job: string) => (argument: unknown) => observations.runFeatureJob([feature, job, argument]),
     }),
     hashCaller: requesterHash(router.context.identity.secretKey),
-    createCallMark: new CallMarks(router.context.identity.secretKey).create,
+    createCallTag: new CallTags(router.context.identity.secretKey).create,
     getFleet: () => (store.journal.hasBegun ? store.journal.state.view.fleet : undefined),
     waitForFleet: async (signal) => (await router.fleet.untilKnown(signal)).fleet,
     environment: router.environment,

@@ -22,12 +22,12 @@ export class RoundCursor {
     return Math.max(answered, this.prepared, this.skippedRound);
   }
 
-  markStarted(round: number): void {
+  recordStarted(round: number): void {
     this.prepared = Math.max(round, this.prepared);
   }
 
   /** @param isAnnounced whether the coordinator signed the round and its number is within the allowed range */
-  markRejected(round: number, isAnnounced: boolean): void {
+  recordRejected(round: number, isAnnounced: boolean): void {
     if (isAnnounced) this.skippedRound = round;
   }
 

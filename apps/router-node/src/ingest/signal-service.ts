@@ -33,7 +33,7 @@ export class SignalService {
     private readonly observations: Pick<ObservationStore, 'putSignal' | 'recordRejectedSignal' | 'describeSignals'>,
     private readonly values: Pick<ValueLog, 'layout'>,
   ) {
-    node.warnings.watch(() => this.warnings);
+    node.warnings.addDetector(() => this.warnings);
   }
 
   /**

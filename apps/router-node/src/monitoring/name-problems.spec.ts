@@ -49,6 +49,6 @@ it('separates the unlisted requests that a round discards', async () => {
 
 it('separates the unlisted requests that retention deletes', async () => {
   await report('gpt-4o', 'acme', 'acme');
-  await store.service.dropOld(store.nowMs + 8 * 86_400_000);
+  await store.service.deleteExpired(store.nowMs + 8 * 86_400_000);
   expect(await store.service.status()).toMatchObject({ expired: 3, unlistedExpired: 2 });
 });

@@ -17,7 +17,7 @@ import {
   unknownErrorTypes,
   unknownFinishReasons,
   unknownOperations,
-  unverifiedMarks,
+  unverifiedTags,
 } from '../warnings/report-conditions';
 import {
   budgetExhausted,
@@ -102,7 +102,7 @@ function checkMembership({ id, quarantine, certificate, receipts_not_honoured: r
 
 function checkReports({ reports }: Status): Condition[] {
   const conditions: Condition[] = [];
-  if (reports?.unverified_marks) conditions.push(unverifiedMarks({ calls: reports.unverified_marks }));
+  if (reports?.unverified_marks) conditions.push(unverifiedTags({ calls: reports.unverified_marks }));
   if (reports?.later_attempts) conditions.push(laterAttempts({ attempts: reports.later_attempts }));
   if (hasNames(reports?.unknown_finish_reasons)) conditions.push(unknownFinishReasons(reports.unknown_finish_reasons));
   if (hasNames(reports?.unknown_error_types)) conditions.push(unknownErrorTypes(reports.unknown_error_types));

@@ -32,7 +32,7 @@ export function describeOutcomes(
   const reasons = {
     stale: rowCounts.stale,
     routed: rowCounts.routed,
-    unverified_mark: rowCounts.unverifiedMarks,
+    unverified_mark: rowCounts.unverifiedTags,
     later_attempt: rowCounts.laterAttempts,
     ...Object.fromEntries(current.map((entry) => [entry.reason, entry.requests])),
     // `other` means that an earlier round or retention has dropped them, or that they were merged as duplicates.

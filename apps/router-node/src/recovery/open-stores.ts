@@ -21,7 +21,7 @@ import { detectLostLedger, maintainLedgerMarker } from './lost-ledger';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { observationSettings, type ObservationStoreOptions } from '../worker/observations/messages';
-import { DataReleases } from '../store/router/data-releases';
+import { ClaimSettler } from '../store/router/claim-outcomes';
 import { type CommitteeStore, eraseCommitteeStore, openCommitteeStore } from '../store/committee/committee-store';
 import { type BackupMark, openRouterStore, type RouterStore } from '../store/router/router-store';
 
@@ -71,9 +71,9 @@ export async function openStores(
     }
     if (mark) await recoverFromBackup(node, mark, store, observations);
     maintainLedgerMarker(node, store);
-    const releases = new DataReleases(store.releases, observations, log);
-    await recoverClaims(store, observations, releases);
-    return { store, observations, releases, seats, close };
+    const claims = new ClaimSettler(store.claimOutcomes, observations, log);
+    await recoverClaims(store, observations, claims);
+    return { store, observations, claims, seats, close };
   } catch (error) {
     // Report the original error, not an error from closing.
     await close().catch(() => undefined);
@@ -106,14 +106,10 @@ function openObservations(
 }
 
 /** Releases data that was claimed just before the process exited, unless the journal recorded the contribution. */
-async function recoverClaims(
-  store: RouterStore,
-  observations: ObservationStore,
-  releases: DataReleases,
-): Promise<void> {
-  await releases.releaseAll();
+async function recoverClaims(store: RouterStore, observations: ObservationStore, claims: ClaimSettler): Promise<void> {
+  await claims.settlePending();
   const participations = store.journal.hasBegun ? store.journal.state.participations : new Map<string, Participation>();
-  await observations.keepClaims([...participations].flatMap(([key, { outcome }]) => (outcome ? [] : [key])));
+  await observations.cancelClaimsExcept([...participations].flatMap(([key, { outcome }]) => (outcome ? [] : [key])));
 }
 
 /** Opens the committee store. A node without a store key cannot protect epoch secrets, so it takes no seats. */

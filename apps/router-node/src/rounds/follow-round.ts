@@ -133,7 +133,7 @@ export class RoundFollower {
     const { events } = settleUndecided(getRouterState(router), key, router.now());
     if (events.length === 0) return;
     // The round may have been published to other parties, so its data must not enter another round.
-    router.store.journal.append(events, () => router.releases.end(key, 'abandoned'));
+    router.store.journal.append(events, () => router.claims.settle(key, 'abandoned'));
     router.log.warn(
       { round: ofRoundKey(key).round },
       "no outcome of the round has been provided since its epoch ended; the round's full cost is charged and its " +

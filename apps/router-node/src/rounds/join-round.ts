@@ -76,7 +76,7 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
   if (round.config.start_ms !== undefined || router.periods.pairs) {
     await router.periods.sync();
     // A retry needs all the data of the aborted round, which the store may not have returned yet.
-    await router.releases.releaseAll();
+    await router.claims.settlePending();
   }
   const { seenAtMs } = slot;
   const secretKey = ownKey(round.view, context.identity);
@@ -114,11 +114,11 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
 }
 
 /** Releases prepared data as soon as the database is unlocked. If that fails, the next start-up releases it. */
-async function releaseWithRetry({ store, releases, log }: Router, key: string, signal: AbortSignal): Promise<void> {
+async function releaseWithRetry({ store, claims, log }: Router, key: string, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     try {
       await store.unlocked(Infinity);
-      releases.end(key, 'unused');
+      claims.settle(key, 'unused');
       return;
     } catch (error) {
       if (error instanceof SecaggError && error.code === 'unavailable') continue;

@@ -145,7 +145,7 @@ export class Participant {
       if (config.start_ms !== undefined && this.preparing.size > 0)
         throw new SecaggError('policy', 'the node is preparing another round', { round, check: 'period.mark' });
       await enterRound(router, open, seenAtMs, signal, (preparing, slot) => {
-        this.cursor.markStarted(round);
+        this.cursor.recordStarted(round);
         this.pollTiming.observe(config, router.config);
         this.preparing.add(round);
         this.lastRejection = this.declined = undefined;
@@ -157,7 +157,7 @@ export class Participant {
       this.recordRejection(round, error);
       this.declined = OWN_LIMITS.includes(this.lastRejection?.check ?? '') ? this.lastRejection : undefined;
       const announced = cluster === router.config.cluster && isAnnounced(getRouterState(router), open.announcement);
-      this.cursor.markRejected(round, announced);
+      this.cursor.recordRejected(round, announced);
       if (!announced) return false;
       const evidence = evidenceOfSecondAnnouncement(getRouterState(router), open);
       if (evidence) router.standing.record(authorityKeysOf(getRouterState(router).view), evidence);

@@ -14,7 +14,7 @@ export async function enforceRetention(router: Router, signal: AbortSignal): Pro
   for (;;) {
     const nowMs = clock.now();
     try {
-      if (nowMs !== undefined) await observations.dropOld(nowMs);
+      if (nowMs !== undefined) await observations.deleteExpired(nowMs);
       if (contact.isClockConfirmed && store.journal.hasBegun) {
         await store.unlocked();
         store.budgetHistory.compact(store.journal.state.ledger, bindingBudget(router), now());

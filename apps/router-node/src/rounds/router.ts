@@ -7,7 +7,7 @@ import { type Node } from '../node';
 import { type IngestParts } from '../ingest/ingest-body';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { type SignalService } from '../ingest/signal-service';
-import { type DataReleases } from '../store/router/data-releases';
+import { type ClaimSettler } from '../store/router/claim-outcomes';
 import { type RouterStore } from '../store/router/router-store';
 import { type ResultSchedule } from './result-schedule';
 import { type Exposure } from './exposure';
@@ -19,7 +19,7 @@ import { type VectorService } from './vector-service';
 export interface Router extends Node, IngestParts {
   readonly store: RouterStore;
   readonly observations: ObservationStore;
-  readonly releases: DataReleases;
+  readonly claims: ClaimSettler;
   readonly standing: Standing;
   readonly names: Names;
   readonly reports: Reports;

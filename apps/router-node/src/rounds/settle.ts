@@ -47,7 +47,7 @@ export async function settleFromOutcome(router: Router, key: string, place: Veri
     const result = buildResult(router, opened, true);
     if (needsRecord(result)) return false;
     router.store.journal.append(events, () => {
-      router.releases.end(key, 'published');
+      router.claims.settle(key, 'published');
       storeResult(router, result);
     });
     announceResult(router, result);
@@ -76,7 +76,7 @@ export async function settleFromTranscript(router: Router, key: string, signal: 
   const evidence = reply.receiptNotHonoured ? extractEvidence(router, key, transcript) : undefined;
   let isNew = false;
   store.journal.append(events, () => {
-    router.releases.end(key, isOurs ? 'published' : 'unused');
+    router.claims.settle(key, isOurs ? 'published' : 'unused');
     storeResult(router, result);
     store.decided.put(key, decisionProofOf(transcript), router.now());
     isNew = evidence !== undefined && store.evidence.put(key, evidence.receipt, evidence.message, router.now());
@@ -98,7 +98,7 @@ export function settleFromAbort(router: Router, key: string, decision: Decision)
   checkOneDecision(router, key, decision.body);
   const documents = namedView(view, round.config)?.documents;
   store.journal.append(events, () => {
-    router.releases.end(key, 'unused');
+    router.claims.settle(key, 'unused');
     if (documents) store.decided.put(key, proofOfRound(documents, round, verified), router.now());
   });
   announceAbort(router, verified.body);
@@ -129,7 +129,7 @@ export function acceptDecision(router: Router, bytes: Uint8Array): AcceptedDecis
   checkOneDecision(router, key, proof.decision.body);
   store.journal.append(events, () => {
     store.decided.put(key, proof, router.now());
-    if (isNewAbort) router.releases.end(key, 'unused');
+    if (isNewAbort) router.claims.settle(key, 'unused');
   });
   if (isNewAbort) announceAbort(router, decision.body);
   else log.info({ round, decision: decision.body.kind }, 'received a round decision');

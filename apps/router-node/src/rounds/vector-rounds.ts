@@ -26,7 +26,7 @@ function findUnsettledRound(router: Router): number {
  * of the time until `sendAtMs`, so that the contribution is still ready for its slot.
  */
 export async function waitForEarlierRounds(router: Router, sendAtMs: number, signal: AbortSignal): Promise<void> {
-  const isPending = () => findUnsettledRound(router) > 0 || router.store.releases.all().length > 0;
+  const isPending = () => findUnsettledRound(router) > 0 || router.store.claimOutcomes.all().length > 0;
   const untilMs = performance.now() + (sendAtMs - router.now()) / 3;
   while (performance.now() + RECHECK_MS < untilMs && isPending()) await pause(RECHECK_MS, signal);
 }

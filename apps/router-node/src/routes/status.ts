@@ -82,7 +82,7 @@ async function buildStatus(sources: StatusSources): Promise<Status> {
     tasks: router.reports.tasks.report,
     reports: {
       ...router.reports.status(router.values.describeMissingCosts()),
-      unverified_marks: held.rowCounts.unverifiedMarks,
+      unverified_marks: held.rowCounts.unverifiedTags,
       later_attempts: held.rowCounts.laterAttempts,
       ...held.unknownNames,
     },

@@ -50,7 +50,7 @@ export const laterAttempts = defineCondition<{ attempts: number }>({
   ],
 });
 
-export const unverifiedMarks = defineCondition<{ calls: number }>({
+export const unverifiedTags = defineCondition<{ calls: number }>({
   reason: 'unverified_marks',
   summary: '[Marked calls](litellm.md#unverified-marks) stayed out of rounds.',
   severity: 'note',

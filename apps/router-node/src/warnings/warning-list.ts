@@ -54,7 +54,7 @@ export class Warnings {
   }
 
   /** Registers a check of the current state, which runs whenever the warnings are listed. */
-  watch(check: () => readonly Condition[]): void {
+  addDetector(check: () => readonly Condition[]): void {
     this.checks.push(check);
   }
 

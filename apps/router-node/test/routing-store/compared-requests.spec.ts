@@ -1,7 +1,7 @@
 import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } from '@secagg/gateway-formats/rows';
 import { ID_LIFETIME_MS } from '@secagg/node-feature/core-types';
 import { type RewardObservation } from '@secagg/schema';
-import { Intake } from '../../src/worker/observations/intake';
+import { GroupCommit } from '../../src/worker/observations/group-commit';
 import { RowAdder } from '../../src/worker/observations/row-adder';
 import { RankingIds } from '../../src/store/observations/ranking-ids';
 import { openRoutingTables, type RoutingTables } from '../support/routing-tables';
@@ -58,7 +58,7 @@ describe.each([
   });
 
   it('survives the rollback of a later commit', async () => {
-    const intake = new Intake(tables, { maxObservations: 100, maxUnlistedObservations: 10 }, () => NOW_MS);
+    const intake = new GroupCommit(tables, { maxObservations: 100, maxUnlistedObservations: 10 }, () => NOW_MS);
     const commit = (row: IncomingRow) => Promise.all([intake.acceptRows([row]), Promise.resolve(intake.flush())]);
     await commit(report({ quality: 1 }));
     jest.spyOn(tables.trial, 'save').mockImplementationOnce(() => {
@@ -96,7 +96,7 @@ describe.each([
 
   it('is forgotten with its request', () => {
     add(report());
-    tables.compared.dropSomeExpired(NOW_MS + ID_LIFETIME_MS + 1);
+    tables.compared.deleteExpiredChunk(NOW_MS + ID_LIFETIME_MS + 1);
     expect(add(score(1))).toEqual([]);
   });
 

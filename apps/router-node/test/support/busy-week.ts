@@ -105,7 +105,7 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
       if (answer.accepted !== rows.length) throw new Error(`accepted ${answer.accepted} of ${rows.length} reports`);
     }
     nowMs += STEP_MS;
-    await service.dropOld();
+    await service.deleteExpired();
   }
 
   const records: RoundRecord[] = [];
@@ -121,7 +121,7 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
     fleet.coordinator.state.rounds.delete(key);
     const open = { announcement: verified.announcement, epoch_certificate: verified.epoch.certificate };
     const { observations } = await service.prepare({ open, secretKey: identity.secretKey, seenAtMs: nowMs });
-    await service.release({ roundKey: key, release: 'published' });
+    await service.settleClaim({ roundKey: key, outcome: 'published' });
     const at = fields.findIndex(({ name }) => name === 'successes');
     records.push({
       successRate: (vector[at] / observations + fields[at].centre_units) / fields[at].scale,

@@ -10,7 +10,7 @@ import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } f
 import { random } from '@secagg/test-support/random';
 import { defaultFields } from '@secagg/schema';
 import { buildWatchKeys, getKeyFields } from '@secagg/schema/internal';
-import { type Release } from '../../src/store/observations/claims';
+import { type ClaimOutcome } from '../../src/store/observations/claims';
 import { type ObservationSettings } from '../../src/worker/observations/messages';
 import { ObservationService, type OpenFeatures } from '../../src/worker/observations/observation-service';
 
@@ -101,7 +101,7 @@ export class SharingStore {
   };
 
   /** Returns the sums of each key that has rows, in natural units. */
-  async runRound(change: Partial<RoundPlan> = {}, release: Release = 'published') {
+  async runRound(change: Partial<RoundPlan> = {}, outcome: ClaimOutcome = 'published') {
     const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
       keys: [PAIR, ORDINARY],
       fields: defaultFields({ quality: true, cost: true }),
@@ -119,7 +119,7 @@ export class SharingStore {
     this.fleet.coordinator.state.rounds.delete(roundKey);
     const open = { announcement, epoch_certificate: epoch.certificate };
     await this.service.prepare({ open, secretKey: this.identity.secretKey, seenAtMs: 0 });
-    await this.service.release({ roundKey, release });
+    await this.service.settleClaim({ roundKey, outcome });
 
     const { keys } = config.layout;
     const sums: Record<string, Record<string, number>> = {};

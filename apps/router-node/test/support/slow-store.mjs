@@ -16,7 +16,7 @@ const status = () => ({
   unlisted: 0,
   isFullOfUnlisted: false,
   unlistedSkipped: 0,
-  rowCounts: { unlistedSkipped: 0, unverifiedMarks: 0, laterAttempts: 0, routed: 0, stale: 0, scores: 0 },
+  rowCounts: { unlistedSkipped: 0, unverifiedTags: 0, laterAttempts: 0, routed: 0, stale: 0, scores: 0 },
   contributed: 0,
   notes: [],
   warnings: [],
@@ -41,7 +41,7 @@ parentPort.on('message', ({ id, name, argument }) => {
   if (name === 'runFeatureJob' && argument[0] === 'regressions') return answer(readJson('report.json'));
   if (name === 'setPeriodTerms') return answer({ createdAtMs: 0, isOlder: false });
   if (name === 'forecast') return answer({ isPartial: false, counted: 0, omitted: {} });
-  if (name === 'release') released[`${argument.roundKey} ${argument.release}`] = 1;
+  if (name === 'settleClaim') released[`${argument.roundKey} ${argument.outcome}`] = 1;
   answer(name === 'status' ? status() : undefined);
   if (name === 'close') parentPort.close();
 });

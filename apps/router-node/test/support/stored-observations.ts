@@ -1,5 +1,5 @@
 /** Helpers for tests that use the observation tables directly. */
-import { type Release } from '../../src/store/observations/claims';
+import { type ClaimOutcome } from '../../src/store/observations/claims';
 import { type ObservationTables } from '../../src/store/observations/observation-tables';
 
 /** Reads the waiting observations of these keys, in the order of arrival. */
@@ -11,9 +11,9 @@ export const readWaiting = (store: ObservationTables, keys: readonly string[]) =
 export function claim(store: ObservationTables, roundKey: string, keys: readonly string[], until?: number): void {
   const range = store.claims.findUnclaimedRange();
   store.claims.put({ roundKey, observations: 0 }, { ...range, until: until ?? range.until, keys });
-  while (!store.claims.markSome());
+  while (!store.claims.assignNextChunk());
 }
 
-export function release(store: ObservationTables, roundKey: string, outcome: Release): void {
-  while (!store.claims.releaseSome(roundKey, outcome));
+export function settleClaim(store: ObservationTables, roundKey: string, outcome: ClaimOutcome): void {
+  while (!store.claims.settleNextChunk(roundKey, outcome));
 }

@@ -19,14 +19,14 @@ export function startComparison(host: ComparisonHost, getRegressions: Regression
   if (!isEnabled(config)) return { routes: [getRecommendations(undefined)], findRecommended: () => undefined };
 
   const key = readGatewayKey(config, 'compareKeyFile');
-  const gateway = openGateway(config, config.compareCandidates, { key, createMark: host.createCallMark });
+  const gateway = openGateway(config, config.compareCandidates, { key, createCallTag: host.createCallTag });
   let service: ComparisonService | undefined;
   const loaded = host.jobs
     .loadState()
     .then((saved) => (service = new ComparisonService({ ...host, config }, gateway, saved)));
   // The loop reports a failure to load.
   const settled = loaded.catch(() => undefined);
-  host.warnings.watch(() => (service ? listWarnings(service) : []));
+  host.warnings.addDetector(() => (service ? listWarnings(service) : []));
   return {
     routes: [getRecommendations(loaded)],
     loops: [async (signal) => (await loaded).run(signal, getRegressions)],

@@ -47,7 +47,7 @@ export interface FeatureHost<Settings, Jobs> {
   readonly log: Logger;
   readonly metrics: RouterNodeMetrics;
   /** The status lists these conditions in both `warnings` and `due`. A raised condition is also logged. */
-  readonly warnings: { raise(condition: Condition): void; watch(check: () => readonly Condition[]): void };
+  readonly warnings: { raise(condition: Condition): void; addDetector(check: () => readonly Condition[]): void };
   readonly aliases: Aliases;
   readonly names: Names;
   readonly trial: Trial;
@@ -61,7 +61,7 @@ export interface FeatureHost<Settings, Jobs> {
   /** Returns the keyed hash under which the store knows a caller. */
   readonly hashCaller: (caller: string) => string;
   /** Returns a fresh mark for a call that the feature makes through the gateway. The core skips the call's reports. */
-  readonly createCallMark: () => string;
+  readonly createCallTag: () => string;
   /** Returns the fleet's id, or undefined until the fleet documents are known. */
   readonly getFleet: () => string | undefined;
   readonly waitForFleet: (signal: AbortSignal) => Promise<string>;

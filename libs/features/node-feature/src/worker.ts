@@ -29,7 +29,7 @@ export interface WorkerFeature<Note = unknown, Summary = unknown> {
   /** Updates the feature's tables, in the transaction of the change. */
   apply?(event: StoreEvent): void;
   /** Deletes a bounded amount of expired data. @returns whether none remains */
-  dropSomeExpired?(nowMs: number): boolean;
+  deleteExpiredChunk?(nowMs: number): boolean;
   /** Lists reported model–task pairs for a warning, because the core forgets a request once a round has used it. */
   listKeysSince?(sinceMs: number): string[];
 }

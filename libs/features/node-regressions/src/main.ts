@@ -28,7 +28,7 @@ export interface RegressionFeature extends Feature {
 
 export function startRegressions(host: Host): RegressionFeature {
   const cache = new ReportCache(host);
-  host.warnings.watch(() => (cache.hasFailed ? [regressionsOutdated()] : []));
+  host.warnings.addDetector(() => (cache.hasFailed ? [regressionsOutdated()] : []));
   const route = defineOperation({
     id: 'get-regressions',
     path: '/v1/regressions',

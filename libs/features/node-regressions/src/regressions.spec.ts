@@ -47,7 +47,7 @@ function start(cluster: string = CLUSTER): void {
     jobs: { continueUpdate: (name) => Promise.resolve(jobs.continueUpdate(name)) },
     log: { warn: jest.fn() } as unknown as Host['log'],
     metrics: createMetrics({ app: 'router-node', processMetrics: false }),
-    warnings: { raise: jest.fn(), watch: (check) => (listWarnings = check) },
+    warnings: { raise: jest.fn(), addDetector: (check) => (listWarnings = check) },
     listMissedRounds: () => missed,
     listModels: () => new Set(),
   });

@@ -23,7 +23,7 @@ export function startRouting(host: RoutingHost, findRecommended?: FindRecommende
   const parts = { ...host, priors, routing, modelsInUse };
   const gauges = new RoutingGauges(parts);
   const getAdvice = () => describeAdvice(config.fleetAdvice, priors.current?.agreement);
-  host.warnings.watch(() => {
+  host.warnings.addDetector(() => {
     const rounds = priors.current?.published.pack.rounds ?? [];
     const advice = listAdviceWarnings(getAdvice(), rounds, usage.getScoreStatus().routed_requests > 0);
     return [...modelsInUse.check(), ...routing.coverage.listWarnings(), ...advice];

@@ -58,11 +58,11 @@ export function openRouting(host: WorkerHost, settings: Settings) {
     // Every joined score is committed by now, because a transaction never spans an `await`.
     summarise: (rows) => ({ feedback: collectFeedback(rows), compared: compared.drain() }),
     apply: (event) => tables.apply(event),
-    dropSomeExpired(nowMs) {
+    deleteExpiredChunk(nowMs) {
       dropExpiredUsage(host, nowMs);
       // Statistics outlive the age limit, because priors fall back on them if no newer reports arrive.
       if (own.dropOlder(nowMs - 4 * settings.priorAgeLimitHours * HOUR_MS)) keyLimit.reset();
-      return compared.dropSomeExpired(nowMs - settings.requestWindowHours * HOUR_MS);
+      return compared.deleteExpiredChunk(nowMs - settings.requestWindowHours * HOUR_MS);
     },
     listKeysSince: (sinceMs) => own.listKeysSince(sinceMs),
   } satisfies WorkerFeature<CallDetails, RoutingSummary>;

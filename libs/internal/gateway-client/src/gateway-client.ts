@@ -61,7 +61,7 @@ export interface GatewayOptions {
   /** These prices take precedence over the gateway's. */
   readonly prices?: Prices | undefined;
   /** Returns a fresh value by which the node recognises a call in the gateway's reports. */
-  readonly createMark?: () => string;
+  readonly createCallTag?: () => string;
   /** If true, calls do not wait for each other's connections, and a response never changes a later call. */
   readonly isolatesCalls?: boolean;
   /** If true, LiteLLM removes the parameters that a model does not support, instead of rejecting the request. */
@@ -137,7 +137,7 @@ export class GatewayClient {
   private async post(model: string, request: ChatRequest): Promise<GatewayResponse | string> {
     const path = `${this.apiPath}/${request.native?.endpoint ?? 'chat/completions'}`;
     const body = { model, ...toBody(request) };
-    const mark = this.options.createMark?.() ?? createUnsignedMark();
+    const mark = this.options.createCallTag?.() ?? createUnsignedTag();
     if (this.sendsLitellmFields) {
       const metadata = { spend_logs_metadata: { secagg_comparison: mark } };
       // On the other endpoints, `metadata` belongs to the provider.
@@ -183,7 +183,7 @@ export class GatewayClient {
 }
 
 /** Any node that reads the gateway's reports keeps a call with such a mark out of rounds. */
-const createUnsignedMark = (): string => `secagg-${randomBytes(8).toString('hex')}-${'0'.repeat(24)}`;
+const createUnsignedTag = (): string => `secagg-${randomBytes(8).toString('hex')}-${'0'.repeat(24)}`;
 
 /** Other gateways may reject fields that they do not know. */
 const rejectsLitellmFields = (response: GatewayResponse): boolean =>

@@ -5,18 +5,18 @@ type InternalCall = 'health_check' | 'judge_call';
 
 /** The tag and key alias of the proxy's own health checks. */
 const HEALTH_CHECK = 'litellm-internal-health-check';
-const JUDGE_MARK = 'secagg_judge';
+const JUDGE_TAG = 'secagg_judge';
 /** The call types of pass-through routes. Only callers use these routes. */
 const PASS_THROUGH = /pass_?through/;
 
 /** The mark of a comparison's call: a nonce, and a signature that only the calling node can verify. */
-export const CALL_MARK = /secagg-([0-9a-f]{16})-([0-9a-f]{24})/;
+export const CALL_TAG = /secagg-([0-9a-f]{16})-([0-9a-f]{24})/;
 /** The attributes of a span that can contain the mark. */
-export const MARK_ATTRIBUTES = ['metadata.spend_logs_metadata', 'litellm.call_id'];
+export const CALL_TAG_ATTRIBUTES = ['metadata.spend_logs_metadata', 'litellm.call_id'];
 
 /** Accepts an object of a payload, or an attribute of a span, which LiteLLM formats as a Python dictionary. */
-export const hasJudgeMark = (metadata: unknown): boolean =>
-  typeof metadata === 'string' ? metadata.includes(`'${JUDGE_MARK}': True`) : asObject(metadata)?.[JUDGE_MARK] === true;
+export const hasJudgeTag = (metadata: unknown): boolean =>
+  typeof metadata === 'string' ? metadata.includes(`'${JUDGE_TAG}': True`) : asObject(metadata)?.[JUDGE_TAG] === true;
 
 /** Classifies a call by the logged fields of its key. */
 export function classifyLogin(callType: unknown, readField: (name: string) => unknown): InternalCall | undefined {
@@ -24,7 +24,7 @@ export function classifyLogin(callType: unknown, readField: (name: string) => un
   const type = asText(callType) ?? '';
   if (type.endsWith('responses') || PASS_THROUGH.test(type)) return undefined;
   if (readField('user_api_key_alias') === HEALTH_CHECK) return 'health_check';
-  return hasJudgeMark(readField('user_api_key_auth_metadata')) ? 'judge_call' : undefined;
+  return hasJudgeTag(readField('user_api_key_auth_metadata')) ? 'judge_call' : undefined;
 }
 
 export function findInternalCall(payload: JsonObject): InternalCall | undefined {

@@ -30,17 +30,17 @@ import { epochSeconds } from './timestamps';
 import { readPayloadCost } from './token-usage';
 import { listUnknownReasons } from './unknown-names';
 
-interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnMark'> {
+interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'> {
   readonly names: Names;
 }
 
 /** @throws SecaggError `invalid` if the payload does not form an observation. `details.path` names the field. */
-export function mapPayload(value: unknown, { names, countRateLimits, hasOwnMark }: PayloadSettings): Row {
+export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }: PayloadSettings): Row {
   const payload = asObject(value);
   if (!payload) throw invalid('', 'must be an object');
   // LiteLLM's log repeats the mark in the metadata, and the hook's row repeats it as the call id.
   const mark = asObject(asObject(payload.metadata)?.spend_logs_metadata)?.secagg_comparison ?? payload.litellm_call_id;
-  if (hasOwnMark?.(mark)) return { kind: 'skip', reason: 'comparison_call' };
+  if (hasOwnTag?.(mark)) return { kind: 'skip', reason: 'comparison_call' };
   const internal = findInternalCall(payload);
   if (internal) return { kind: 'skip', reason: internal };
   if (isTrue(payload.cache_hit)) return { kind: 'skip', reason: 'cache_hit' };

@@ -1,6 +1,6 @@
 /** Copies the ranking id of a LiteLLM payload or a span into its observation. */
 import { asList, asObject, asText } from './fields';
-import { CALL_MARK, hasJudgeMark, MARK_ATTRIBUTES } from './internal-calls';
+import { CALL_TAG, hasJudgeTag, CALL_TAG_ATTRIBUTES } from './internal-calls';
 import { withMetadataPrefixes } from './otlp/conventions';
 import { readAttributes } from './otlp/format';
 import { type Row } from './rows';
@@ -8,7 +8,7 @@ import { type Row } from './rows';
 const SPEND_LOGS_FIELD = 'secagg_ranking_id';
 const SPEND_LOGS_ATTRIBUTE = 'metadata.spend_logs_metadata';
 const ID_ATTRIBUTES = withMetadataPrefixes('secagg.ranking_id');
-const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, ...MARK_ATTRIBUTES, SPEND_LOGS_ATTRIBUTE]);
+const ATTRIBUTES: ReadonlySet<unknown> = new Set([...ID_ATTRIBUTES, ...CALL_TAG_ATTRIBUTES, SPEND_LOGS_ATTRIBUTE]);
 /** LiteLLM formats the attribute as a Python dictionary. A value that is not a plain string matches without a group. */
 const SPEND_LOGS_ENTRY = new RegExp(`["']${SPEND_LOGS_FIELD}["']: ?(?:["']([\\w-]{1,256})["'])?`);
 const PRIVATE = 'private';
@@ -36,20 +36,20 @@ export function addSpanRankingId(row: Row, span: unknown): Row {
   );
   const entry = SPEND_LOGS_ENTRY.exec(asText(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? '');
   const given = ID_ATTRIBUTES.map((name) => attributes.get(name)).find((id) => id !== undefined);
-  const marks = MARK_ATTRIBUTES.map((name) => attributes.get(name));
+  const marks = CALL_TAG_ATTRIBUTES.map((name) => attributes.get(name));
   const implied = findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? findComparisonId(marks);
   return withRankingId(row, given ?? (entry ? (entry.at(1) ?? PRIVATE) : undefined), implied);
 }
 
 /** Hooks of earlier releases give grading calls only this forgeable mark. Such a call counts, but not in a round. */
-const findJudgeId = (spendLogs: unknown): string | undefined => (hasJudgeMark(spendLogs) ? PRIVATE : undefined);
+const findJudgeId = (spendLogs: unknown): string | undefined => (hasJudgeTag(spendLogs) ? PRIVATE : undefined);
 
 /**
  * Another node, or `secagg compare`, repeats private requests with a mark that this node cannot verify. The hook's
  * placeholder keeps such a call out of rounds and draws, without charging it to the spending ceiling.
  */
 const findComparisonId = (marks: readonly unknown[]): string | undefined =>
-  marks.some((mark) => typeof mark === 'string' && CALL_MARK.test(mark)) ? REPORTED_BY_HOOK : undefined;
+  marks.some((mark) => typeof mark === 'string' && CALL_TAG.test(mark)) ? REPORTED_BY_HOOK : undefined;
 
 /** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
 export const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);
@@ -60,5 +60,5 @@ function withRankingId(row: Row, given: unknown, implied: string | undefined, fa
   if (row.kind !== 'observation' || id === undefined) return row;
   const ids = { ranking_id: toId(id), ...(fallbackOf && { fallback_of: toId(fallbackOf) }) };
   const observation = { ...row.observation, ...ids };
-  return id === given ? { ...row, observation } : { ...row, observation, hasUnverifiedMark: true };
+  return id === given ? { ...row, observation } : { ...row, observation, hasUnverifiedTag: true };
 }

@@ -41,7 +41,7 @@ export interface ObservationRow {
   readonly unknownErrorType?: string | undefined;
   readonly taskOrigin?: TaskOrigin;
   /** True if only the mark of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
-  readonly hasUnverifiedMark?: boolean;
+  readonly hasUnverifiedTag?: boolean;
   readonly call?: ReportedUsage;
 }
 

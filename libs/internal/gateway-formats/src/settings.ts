@@ -45,5 +45,5 @@ export const formatSettings = {
 export interface FormatSettings extends z.output<z.ZodObject<typeof formatSettings>> {
   readonly standalone?: boolean;
   /** Returns true if a field contains the mark of a call that the node made itself. */
-  readonly hasOwnMark?: (field: unknown) => boolean;
+  readonly hasOwnTag?: (field: unknown) => boolean;
 }

@@ -69,8 +69,8 @@ export const mutations: readonly Mutation[] = [
     name: 'published observations are queued again',
     formerName: 'published observations wait for the next round',
     file: 'apps/router-node/src/rounds/settle.ts',
-    find: "router.releases.end(key, 'published');",
-    replace: "router.releases.end(key, 'unused');",
+    find: "router.claims.settle(key, 'published');",
+    replace: "router.claims.settle(key, 'unused');",
   },
   {
     name: 'a restart releases the observations of open rounds',
@@ -146,8 +146,8 @@ export const mutations: readonly Mutation[] = [
     name: 'observations of an aborted round are marked as published',
     formerName: 'observations of an aborted round are taken for published',
     file: 'apps/router-node/src/rounds/settle.ts',
-    find: "router.releases.end(key, 'unused');\n    if (documents)",
-    replace: "router.releases.end(key, 'published');\n    if (documents)",
+    find: "router.claims.settle(key, 'unused');\n    if (documents)",
+    replace: "router.claims.settle(key, 'published');\n    if (documents)",
   },
   {
     name: 'a charge is not adjusted to the opened set',

@@ -5,7 +5,7 @@
  *
  * A claim covers every waiting row of the round's keys, whether or not the row was sampled, so that no backlog remains
  * after the round. Because marking that many rows is slow, the claim first records only their range of ids. {@link
- * Claims.markSome} marks the rows after the contribution is built.
+ * Claims.assignNextChunk} marks the rows after the contribution is built.
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { ensure } from '@secagg/protocol';
@@ -16,7 +16,7 @@ import { type ClaimedKeys } from './waiting-rows';
 import { type WorkerFeatures } from './worker-features';
 
 /** Data that is `unused` waits for the next round. Other data is deleted, because an `abandoned` round may be public. */
-export type Release = 'published' | 'abandoned' | 'unused';
+export type ClaimOutcome = 'published' | 'abandoned' | 'unused';
 
 export interface Claim {
   readonly roundKey: string;
@@ -40,7 +40,7 @@ export class Claims {
     private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
     private readonly features: WorkerFeatures,
     /** Called in the transaction that deletes a claim. */
-    private readonly onReleased: (roundKey: string, release: Release) => void,
+    private readonly onSettled: (roundKey: string, outcome: ClaimOutcome) => void,
   ) {}
 
   /** Returns the ids that a new round may use. The range excludes claimed rows that are not marked yet. */
@@ -82,7 +82,7 @@ export class Claims {
    * rows to the waiting state or gives them new ids.
    * @returns whether all claims are marked
    */
-  markSome(): boolean {
+  assignNextChunk(): boolean {
     const [claim] = this.database.rows<IdRange & { roundKey: string; keys: string }>(
       `SELECT round_key AS roundKey, after_id AS after, until_id AS until, unmarked_keys AS keys FROM claim
        WHERE unmarked_keys IS NOT NULL LIMIT 1`,
@@ -100,13 +100,13 @@ export class Claims {
   }
 
   /** Releases part of a round's data, in a transaction. @returns whether the claim is fully released */
-  releaseSome(roundKey: string, release: Release): boolean {
-    if (!this.markSome()) return false;
+  settleNextChunk(roundKey: string, outcome: ClaimOutcome): boolean {
+    if (!this.assignNextChunk()) return false;
     return this.database.durably('observations-released', () => {
       const done =
-        release === 'unused' ? this.observations.requeueSome(roundKey) : this.observations.removeSome(roundKey);
+        outcome === 'unused' ? this.observations.requeueSome(roundKey) : this.observations.removeSome(roundKey);
       if (done) {
-        if (release === 'unused') {
+        if (outcome === 'unused') {
           const omitted = this.database.get('SELECT omitted FROM claim WHERE round_key = ?', roundKey)?.[0] ?? 0;
           this.reservoir.countOmitted(omitted as number);
           for (const table of this.precomputed) table.requeue(roundKey);
@@ -116,7 +116,7 @@ export class Claims {
           const claimed = 'SELECT total(comparisons) FROM claim WHERE round_key = ?';
           this.database.run(`UPDATE state SET comparisons = comparisons + (${claimed})`, roundKey);
         }
-        this.onReleased(roundKey, release);
+        this.onSettled(roundKey, outcome);
         this.database.run('DELETE FROM claim WHERE round_key = ?', roundKey);
       }
       return done;

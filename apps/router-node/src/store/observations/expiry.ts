@@ -9,7 +9,7 @@ type Retention = Pick<Config, 'observationRetentionHours' | 'requestWindowHours'
  * Deletes a bounded amount of expired data in one transaction.
  * @returns the number of observations that count as expired now, and whether any expired data remains
  */
-export function dropSomeExpired(
+export function deleteExpiredChunk(
   tables: ObservationTables,
   retention: Retention,
   nowMs: number,
@@ -33,8 +33,8 @@ export function dropSomeExpired(
       observations.dropSomeOlder(observedBeforeMs, (roundKey, rows) => {
         if (tables.periods.deferExpiry(roundKey, rows)) deferred += rows;
       }),
-      tables.trial.dropSomeExpired(nowMs),
-      ...features.list().map((feature) => feature.dropSomeExpired?.(nowMs) ?? true),
+      tables.trial.deleteExpiredChunk(nowMs),
+      ...features.list().map((feature) => feature.deleteExpiredChunk?.(nowMs) ?? true),
     ].every(Boolean);
     const after = observations.counts();
     const expired = before.waiting - after.waiting;

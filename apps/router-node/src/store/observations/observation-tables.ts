@@ -7,7 +7,7 @@ import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { HOUR_MS } from '../retention-limits';
 import { AcceptedBatches } from './accepted-batches';
-import { Claims, type Release } from './claims';
+import { Claims, type ClaimOutcome } from './claims';
 import { ContributedPairs } from './contributed-pairs';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
@@ -88,13 +88,13 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       periods.stamp(),
     );
     const contributed = new ContributedPairs(database, sealed);
-    const onReleased = (roundKey: string, release: Release): void => {
-      if (release === 'unused') {
+    const onSettled = (roundKey: string, outcome: ClaimOutcome): void => {
+      if (outcome === 'unused') {
         contributed.remove(roundKey);
         return periods.settleUnused(roundKey);
       }
       trial.settle(roundKey);
-      const drawTerms = periods.settle(roundKey, release === 'published');
+      const drawTerms = periods.settle(roundKey, outcome === 'published');
       if (drawTerms) pairDraws.learnRound(drawTerms);
     };
     const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
@@ -113,7 +113,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       routed,
       pairDraws,
       contributed,
-      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onReleased),
+      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onSettled),
       periods,
       catalogue,
       requests,

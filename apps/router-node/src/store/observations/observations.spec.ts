@@ -2,7 +2,7 @@
 import { type Database as Driver } from 'libsql';
 import Libsql from 'libsql';
 import { join } from 'node:path';
-import { claim, release } from '../../../test/support/stored-observations';
+import { claim, settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { Database, type SqlValue } from '@secagg/journal/sqlite';
 import { defaultFields, type RoundConfig } from '@secagg/schema';
@@ -106,7 +106,7 @@ describe('preparing a round', () => {
     const store = open();
     add(store, 200);
     expect(prepare(store, 100)).toBe(100);
-    release(store, 'c/1', 'published');
+    settleClaim(store, 'c/1', 'published');
     expect(store.observations.counts()).toEqual({ waiting: 10_000, taken: 0 });
   });
 
@@ -115,9 +115,9 @@ describe('preparing a round', () => {
     add(store, 10, 'ann');
     const { statements } = watched(() => {
       prepare(store, 8);
-      release(store, 'c/1', 'unused');
+      settleClaim(store, 'c/1', 'unused');
       claim(store, 'c/2', ['m:t']);
-      release(store, 'c/2', 'published');
+      settleClaim(store, 'c/2', 'published');
       store.observations.dropSomeOlder(2);
       store.observations.countListed();
     });

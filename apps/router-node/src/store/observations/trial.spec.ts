@@ -3,7 +3,7 @@ import { idsOfLitellm, idsOfPlain, idsOfSpan, type IncomingRow, scoredRequest } 
 import { defaultFields, type RewardObservation, type RoundConfig } from '@secagg/schema';
 import { sumsIn } from '../../../test/support/own-sums';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
-import { release } from '../../../test/support/stored-observations';
+import { settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { chooseData, type SelectionLimits } from '../../worker/observations/choose-data';
 import { RowAdder } from '../../worker/observations/row-adder';
@@ -178,7 +178,7 @@ describe('a ranking id', () => {
 describe('after a round', () => {
   it('retains the coins and the count if the round was aborted', () => {
     add(...[0.01, 0.03].map((coin) => report({ ranking_id: rank(coin) })));
-    release(tables, prepare(25_000).key, 'unused');
+    settleClaim(tables, prepare(25_000).key, 'unused');
     expect([tables.trial.countEligible(), prepare(25_000).observations]).toEqual([2, 1]);
   });
 
@@ -186,7 +186,7 @@ describe('after a round', () => {
     rank();
     prepare(25_000);
     add(...[0.01, 0.03].map((coin) => report({ ranking_id: rank(coin) })));
-    release(tables, prepare(25_000).key, 'published');
+    settleClaim(tables, prepare(25_000).key, 'published');
     expect([tables.trial.countEligible(), prepare(50_000).observations]).toEqual([1, 0]);
   });
 });

@@ -91,7 +91,7 @@ export class TrialTable {
   }
 
   /** Forgets some of the tickets that have expired. @returns whether none remain */
-  dropSomeExpired(nowMs: number): boolean {
+  deleteExpiredChunk(nowMs: number): boolean {
     const expired = 'SELECT ranked_at_ms, nonce FROM trial_ticket WHERE ranked_at_ms < ? LIMIT ?';
     const sql = `DELETE FROM trial_ticket WHERE (ranked_at_ms, nonce) IN (${expired})`;
     return this.database.run(sql, nowMs - ID_LIFETIME_MS, ROWS_PER_STEP) < ROWS_PER_STEP;

@@ -4,7 +4,7 @@
  */
 import { useTestFolder } from '../../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
-import { DataReleaseTable } from './data-releases';
+import { ClaimOutcomeTable } from './claim-outcomes';
 import { observationMigrations, OBSERVATIONS_FILE } from '../observations/observation-migrations';
 import { openObservationTables } from '../observations/observation-tables';
 import { routerMigrations } from './router-migrations';
@@ -49,7 +49,7 @@ it('deletes only the observations that carry a charge', () => {
       .sort();
   expect(store.observations.counts()).toEqual({ waiting: 3, taken: 1 });
   expect(waitingIds()).toEqual([2, 3, 4]);
-  expect(store.claims.releaseSome('c/1', 'unused')).toBe(true);
+  expect(store.claims.settleNextChunk('c/1', 'unused')).toBe(true);
   expect(waitingIds()).toEqual([1, 2, 3, 4]);
   store.close();
 });
@@ -65,10 +65,10 @@ it('converts a pending charged release into a deletion', () => {
   );
   earlier.close();
   const database = Database.open(path, routerMigrations);
-  expect(new DataReleaseTable(database).all()).toEqual([
-    { roundKey: 'c/1', release: 'published' },
-    { roundKey: 'c/2', release: 'unused' },
-    { roundKey: 'c/3', release: 'published' },
+  expect(new ClaimOutcomeTable(database).all()).toEqual([
+    { roundKey: 'c/1', outcome: 'published' },
+    { roundKey: 'c/2', outcome: 'unused' },
+    { roundKey: 'c/3', outcome: 'published' },
   ]);
   database.close();
 });

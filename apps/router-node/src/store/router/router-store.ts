@@ -5,7 +5,7 @@ import { type RouterEvent, routerRole, type RouterState } from '@secagg/protocol
 import { type AssumedCharge } from '@secagg/protocol/internal';
 import { type Config } from '../../config';
 import { BudgetHistory } from './budget-history';
-import { DataReleaseTable } from './data-releases';
+import { ClaimOutcomeTable } from './claim-outcomes';
 import { DecidedRoundTable } from './decided-rounds';
 import { EvidenceTable, MisbehaviourTable } from './evidence';
 import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
@@ -34,7 +34,7 @@ export function openRouterStore(
 
 const createStore = (database: Database, journal: RouterJournal) => ({
   journal,
-  releases: new DataReleaseTable(database),
+  claimOutcomes: new ClaimOutcomeTable(database),
   aggregates: new AggregateTable(database),
   history: new RoundHistory(database),
   vectorResults: new VectorResultTable(database),

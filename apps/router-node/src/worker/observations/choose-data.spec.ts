@@ -2,7 +2,7 @@ import { accumulate, defaultFields, type RewardObservation, type RoundConfig, ty
 import fc from 'fast-check';
 import { truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { readWaiting, release } from '../../../test/support/stored-observations';
+import { readWaiting, settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { chooseData as chooseDataUnder, type SelectionLimits } from './choose-data';
@@ -67,8 +67,8 @@ const put = (observations: readonly RewardObservation[]) =>
     ),
   );
 const waiting = () => readWaiting(store, ['a:x', 'b:y', 'z:z']);
-const publish = (roundKey: string) => release(store, roundKey, 'published');
-const requeue = (roundKey: string) => release(store, roundKey, 'unused');
+const publish = (roundKey: string) => settleClaim(store, roundKey, 'published');
+const requeue = (roundKey: string) => settleClaim(store, roundKey, 'unused');
 const sumOf = (observations: readonly RewardObservation[]) => [
   ...accumulate({ ...layout, max_requests_per_router: 10_000 }, observations).vector,
 ];
@@ -168,7 +168,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
         const openRounds = new Map<string, number[]>();
         steps.forEach((one, index) => {
           if (one.kind === 'put') put(one.keys.map((key) => row(key[0], key[2], 1)));
-          else if (one.kind === 'mark') store.claims.markSome();
+          else if (one.kind === 'mark') store.claims.assignNextChunk();
           else if (one.kind === 'restart') {
             store.close();
             open();

@@ -114,13 +114,13 @@ describe('the observation store', () => {
     await prepare();
     await service.accept(batch(3));
     await prepare(rounds[1]);
-    await service.release({ roundKey: rounds[0].key, release: 'published' });
+    await service.settleClaim({ roundKey: rounds[0].key, outcome: 'published' });
     expect(await held()).toEqual({ waiting: 0, taken: 3 });
-    await service.release({ roundKey: rounds[1].key, release: 'unused' });
+    await service.settleClaim({ roundKey: rounds[1].key, outcome: 'unused' });
     expect(await held()).toEqual({ waiting: 3, taken: 0 });
     // Releasing is idempotent.
-    await service.release({ roundKey: rounds[1].key, release: 'unused' });
-    await service.release({ roundKey: roundKey('ab', 99), release: 'published' });
+    await service.settleClaim({ roundKey: rounds[1].key, outcome: 'unused' });
+    await service.settleClaim({ roundKey: roundKey('ab', 99), outcome: 'published' });
     expect(await held()).toEqual({ waiting: 3, taken: 0 });
   });
 
@@ -131,7 +131,7 @@ describe('the observation store', () => {
     await prepare(rounds[1]);
     await service.close();
     await open();
-    await service.keepClaims([rounds[1].key]);
+    await service.cancelClaimsExcept([rounds[1].key]);
     expect(await held()).toEqual({ waiting: 8, taken: 3 });
   });
 
@@ -213,7 +213,7 @@ describe('the observation store', () => {
     await service.close();
     await open({ observationRetentionHours: 0 });
     expect(await held()).toEqual({ waiting: 2, taken: 0 });
-    await service.dropOld();
+    await service.deleteExpired();
     expect(await held()).toEqual({ waiting: 0, taken: 0 });
     expect((await service.status()).expired).toBe(2);
   });
@@ -268,12 +268,12 @@ describe('without a store key', () => {
 
   it('leaves no published observation in the database or its log', async () => {
     await prepare();
-    await service.release({ roundKey: rounds[0].key, release: 'published' });
+    await service.settleClaim({ roundKey: rounds[0].key, outcome: 'published' });
     expect(isOnDisk('700001')).toBe(false);
   });
 
   it('leaves no expired observation in the database or its log', async () => {
-    await service.dropOld(Date.now() + 2 * 3_600_000);
+    await service.deleteExpired(Date.now() + 2 * 3_600_000);
     expect(isOnDisk('700001')).toBe(false);
   });
 });
@@ -293,7 +293,7 @@ describe('when a round could take more requests than the store holds', () => {
     await service.accept(batch(1000));
     await prepare();
     await service.accept(batch(10));
-    await service.release({ roundKey: rounds[0].key, release: 'unused' });
+    await service.settleClaim({ roundKey: rounds[0].key, outcome: 'unused' });
     expect((await prepare(rounds[1])).observations).toBe(10);
   });
 });

@@ -13,14 +13,14 @@ import { type SignalLayout, type SignalReport, type SignedPairs } from '@secagg/
 import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals, type SignalState, type WaitingReport } from '../signals/describe-signals';
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
-import { type Release } from '../../store/observations/claims';
-import { dropAllData, dropSomeExpired } from '../../store/observations/expiry';
+import { type ClaimOutcome } from '../../store/observations/claims';
+import { dropAllData, deleteExpiredChunk } from '../../store/observations/expiry';
 import { type LocalVector, type StoredVectorStatus } from '../../store/observations/local-vector';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PeriodTerms, type StoreAge, isSignedTask } from '../../store/observations/periods';
 import { countRoundRows, getSampleLimits, type SampleLimits } from '../../store/observations/sample-limits';
-import { CallMarks } from './call-marks';
-import { Intake } from './intake';
+import { CallTags } from './call-tags';
+import { GroupCommit } from './group-commit';
 import { LastResult } from './last-result';
 import {
   type BatchOutcome,
@@ -51,7 +51,7 @@ const ignore = (): void => undefined;
 export class ObservationService {
   private readonly jobs = new Jobs();
   private readonly aliases: Aliases;
-  private readonly intake: Intake;
+  private readonly intake: GroupCommit;
   private readonly batches: OpenBatches;
   private readonly waitingNames: WaitingNames;
   private readonly requests: RequestForecast;
@@ -76,7 +76,7 @@ export class ObservationService {
     if (openFeatures)
       tables.features.add(openFeatures({ ...tables.shared, listRounds: () => this.verified }, options.config));
     this.limits = getSampleLimits(options.config);
-    this.intake = new Intake(
+    this.intake = new GroupCommit(
       tables,
       { ...this.limits, maxUnlistedObservations: options.config.maxUnlistedObservations },
       () => tables.periods.stamp(),
@@ -94,7 +94,7 @@ export class ObservationService {
       (key) => isSignedTask(tables.periods.terms ?? tables.buckets.signed, key) ?? this.waitingNames.isListed(key),
     );
     this.batches = new OpenBatches(
-      { ...options.config, hasOwnMark: new CallMarks(options.identity.secretKey).isMarked },
+      { ...options.config, hasOwnTag: new CallTags(options.identity.secretKey).isTagged },
       names,
       {
         acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)),
@@ -119,11 +119,11 @@ export class ObservationService {
     // A round must neither select rows by their old names nor wait for the renaming, so the store opens afterwards.
     const renaming = tables.renaming(options.aliases);
     // Renaming gives rows new ids, which would move them out of a claim that is not marked yet.
-    await service.repeat('other', () => tables.claims.markSome() && renaming.step()).catch(ignore);
+    await service.repeat('other', () => tables.claims.assignNextChunk() && renaming.step()).catch(ignore);
     return service;
   }
 
-  /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `Intake.accept`. */
+  /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `GroupCommit.accept`. */
   async accept(batch: RawBatch): Promise<BatchOutcome & IntakeState> {
     return { ...(await this.flush(this.intake.accept(batch))), ...this.describeIntake() };
   }
@@ -223,7 +223,7 @@ export class ObservationService {
   async prepare(preparation: Preparation): Promise<Prepared> {
     const built = await this.once('round', () => prepareRound(this.tables, this.options, preparation, this.now));
     const { catalogue, claims, features, routed } = this.tables;
-    void this.repeat('release', () => claims.markSome()).catch(ignore);
+    void this.repeat('release', () => claims.assignNextChunk()).catch(ignore);
     void this.once('release', () => {
       if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
       if (!catalogue.followsPolicy()) this.tables.transaction(() => routed.evictUnlistedTrialRows());
@@ -234,21 +234,27 @@ export class ObservationService {
   }
 
   /** Deletes the data of a round, or returns it to the waiting state. The call is idempotent. */
-  release({ roundKey: key, release }: { readonly roundKey: string; readonly release: Release }): Promise<void> {
+  settleClaim({
+    roundKey: key,
+    outcome,
+  }: {
+    readonly roundKey: string;
+    readonly outcome: ClaimOutcome;
+  }): Promise<void> {
     return this.repeat('release', () => {
       const claim = this.tables.claims.all().find(({ roundKey }) => roundKey === key);
-      const isDone = this.tables.claims.releaseSome(key, release);
-      if (isDone && release === 'published') this.published += claim?.observations ?? 0;
+      const isDone = this.tables.claims.settleNextChunk(key, outcome);
+      if (isDone && outcome === 'published') this.published += claim?.observations ?? 0;
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
-      if (isDone && release !== 'unused') this.tables.checkpoint();
+      if (isDone && outcome !== 'unused') this.tables.checkpoint();
       return isDone;
     });
   }
 
   /** Releases the claims of all other rounds, which the node never answered, so that their data can be used again. */
-  async keepClaims(roundKeys: readonly string[]): Promise<void> {
+  async cancelClaimsExcept(roundKeys: readonly string[]): Promise<void> {
     for (const claim of this.tables.claims.all())
-      if (!roundKeys.includes(claim.roundKey)) await this.release({ roundKey: claim.roundKey, release: 'unused' });
+      if (!roundKeys.includes(claim.roundKey)) await this.settleClaim({ roundKey: claim.roundKey, outcome: 'unused' });
   }
 
   /** Counts a request that was eligible for the trial. It skips the job queue, so that it precedes the report. */
@@ -284,11 +290,11 @@ export class ObservationService {
   }
 
   /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
-  async dropOld(nowMs = this.now()): Promise<void> {
+  async deleteExpired(nowMs = this.now()): Promise<void> {
     for (let isDone = false; !isDone;)
       isDone = await this.once('other', () => {
         const unlistedBefore = this.waitingNames.countUnlisted();
-        const step = dropSomeExpired(this.tables, this.options.config, nowMs);
+        const step = deleteExpiredChunk(this.tables, this.options.config, nowMs);
         this.expired += step.observations;
         if (step.observations > 0) this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlisted();
         if (step.observations > 0) this.intake.rows.recount();

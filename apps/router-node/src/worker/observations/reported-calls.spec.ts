@@ -16,7 +16,7 @@ import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { sumsIn } from '../../../test/support/own-sums';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
 import { useTestFolder } from '../../../test/support/test-directory';
-import { Intake } from './intake';
+import { GroupCommit } from './group-commit';
 import { type IngestStart, type ObservationStoreOptions } from './messages';
 import { OpenBatches } from './open-batch';
 
@@ -47,7 +47,11 @@ let tables: RoutingTables;
 let batches: OpenBatches;
 beforeEach(() => {
   tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
-  const intake = new Intake(tables, { maxObservations: 1000, maxUnlistedObservations: 0 }, () => 1_800_000_000_000);
+  const intake = new GroupCommit(
+    tables,
+    { maxObservations: 1000, maxUnlistedObservations: 0 },
+    () => 1_800_000_000_000,
+  );
   const config = { countRateLimits: true, taskAttribute: 'secagg.task', defaultTask: 'general', foundTasks: [] };
   const names = createNames(createAliases(NO_ALIASES), config, () => false);
   batches = new OpenBatches(config as Partial<ObservationStoreOptions['config']> as never, names, {

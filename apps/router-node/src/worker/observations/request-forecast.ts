@@ -105,7 +105,7 @@ export class RequestForecast {
       unlisted: this.rows.counts.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
       stale: this.tables.periods.describeExpiry().counts.stale,
       later_attempt: this.rows.counts.laterAttempts,
-      unverified_mark: this.rows.counts.unverifiedMarks,
+      unverified_mark: this.rows.counts.unverifiedTags,
     };
   }
 }

@@ -4,9 +4,9 @@ import { idsOfPlain, type IncomingRow, scoredRequest } from '@secagg/gateway-for
 import { addStatistics, noOwnStatistics } from '@secagg/priors';
 import { type RewardObservation } from '@secagg/schema';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
-import { claim, readWaiting, release } from '../../../test/support/stored-observations';
+import { claim, readWaiting, settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
-import { dropSomeExpired } from '../../store/observations/expiry';
+import { deleteExpiredChunk } from '../../store/observations/expiry';
 import { RowAdder } from './row-adder';
 
 const NOW_MS = 1_800_000_000_000;
@@ -118,7 +118,7 @@ describe('when more requests arrive than the store holds', () => {
     claim(store, 'c/1', ['m:t']);
     adder.recount();
     report(3000, 3500);
-    release(store, 'c/1', 'unused');
+    settleClaim(store, 'c/1', 'unused');
     adder.recount();
     report(3500, 4000);
     expect(sample(190)).toEqual(lowestDraws(range(0, 4000), 190));
@@ -128,7 +128,7 @@ describe('when more requests arrive than the store holds', () => {
   it('forgets the oldest request ids beyond maxRememberedRequests', () => {
     report(0, 3000);
     const retention = { observationRetentionHours: 1, requestWindowHours: 1, priorAgeLimitHours: 168 };
-    while (!dropSomeExpired(store, { ...retention, maxRememberedRequests: 1000 }, NOW_MS).isDone);
+    while (!deleteExpiredChunk(store, { ...retention, maxRememberedRequests: 1000 }, NOW_MS).isDone);
     expect(report(1999, 2001)).toEqual(['accepted', 'duplicate']);
   });
 });

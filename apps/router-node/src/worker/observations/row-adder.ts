@@ -45,7 +45,7 @@ const NO_ROWS = {
   /** The observations that the quota for unlisted keys had no space for. */
   unlistedSkipped: 0,
   /** The calls that stay out of rounds because of an unverified mark. */
-  unverifiedMarks: 0,
+  unverifiedTags: 0,
   /** The retries and fallbacks that stay out of rounds. */
   laterAttempts: 0,
   /** The routed requests that are not in the trial. */
@@ -201,8 +201,8 @@ export class RowAdder {
   }
 
   /** Counts a request that its ranking id keeps out of rounds. An unverified mark acts as a ranking id. */
-  private countRouted({ hasUnverifiedMark }: ReportedRow): void {
-    if (hasUnverifiedMark) this.counts.unverifiedMarks += 1;
+  private countRouted({ hasUnverifiedTag }: ReportedRow): void {
+    if (hasUnverifiedTag) this.counts.unverifiedTags += 1;
     else this.counts.routed += 1;
   }
 

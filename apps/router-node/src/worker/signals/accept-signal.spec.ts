@@ -4,7 +4,7 @@ import { Database } from '@secagg/journal/sqlite';
 import { statisticsOf } from '@secagg/priors';
 import { defaultFields, QUALITY_FIELD_OPTIONS, type RoundConfig, SignalAccumulator } from '@secagg/schema';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
-import { release } from '../../../test/support/stored-observations';
+import { settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { chooseData } from '../observations/choose-data';
 import { LastResult } from '../observations/last-result';
@@ -109,9 +109,9 @@ it('adds up the signals of separate periods, across an aborted round', () => {
   put(takeSignal(2));
   expect(contribute('c/1')).toBe(3);
   put(takeSignal(4));
-  release(store, 'c/1', 'unused');
+  settleClaim(store, 'c/1', 'unused');
   expect(contribute('c/2')).toBe(7);
-  release(store, 'c/2', 'published');
+  settleClaim(store, 'c/2', 'published');
   expect(contribute('c/3')).toBe(0);
   expect(getStatus()?.warnings).toEqual([]);
 });
@@ -147,7 +147,7 @@ it('reports the scaling of a large signal, also after its round', () => {
   put(takeSignal(5000));
   expect(getStatus()).toMatchObject({ requests: 5000, counted: 1000 });
   expect(contribute('c/1')).toBe(1000);
-  release(store, 'c/1', 'published');
+  settleClaim(store, 'c/1', 'published');
   restart();
   expect(explain('signal_scaled_down')).toContain('5000 requests are scaled down to 1000');
 });
@@ -183,7 +183,7 @@ describe.each(['request', 'router'])('when version 0.4 stored a watched pair wit
     database.close();
     restart({ dataDir: legacyDirectory(), privacyUnit });
     expect(contribute('c/1', {}, keys)).toBe(0);
-    release(store, 'c/1', 'published');
+    settleClaim(store, 'c/1', 'published');
     expect(describeSignals(store, { ...layout, keys }, nowMs)).toMatchObject({
       requests: 3,
       warnings: [{ reason: 'signal_not_in_catalogue' }],
@@ -195,7 +195,7 @@ describe('when a round does not list a pair', () => {
   beforeEach(() => {
     put(takeSignal(5, { task: 'chat' }));
     contribute('c/1');
-    release(store, 'c/1', 'published');
+    settleClaim(store, 'c/1', 'published');
   });
 
   it('names the pair', () => {
@@ -338,7 +338,7 @@ it('ignores a retry after a round has published the original', () => {
   const signal = takeSignal(3);
   put(signal, { severalSenders: true });
   contribute('c/1');
-  release(store, 'c/1', 'published');
+  settleClaim(store, 'c/1', 'published');
   store.localSignal.dropExpired((nowMs += 400 * DAY_MS));
   put(signal, { severalSenders: true });
   expect(contribute('c/2')).toBe(0);
@@ -386,7 +386,7 @@ describe('with the unit router', () => {
     put(createPlainSignal(1));
     contribute('c/1');
     put(createPlainSignal(2, { total_samples: 30 }));
-    release(store, 'c/1', 'unused');
+    settleClaim(store, 'c/1', 'unused');
     expect(contribute('c/2')).toBe(30);
     expect(explain('signal_replaced')).toContain('replaced 10');
   });
@@ -398,7 +398,7 @@ describe('with the unit router', () => {
     const signal = createPlainSignal(1);
     put(signal);
     contribute('c/1');
-    release(store, 'c/1', outcome);
+    settleClaim(store, 'c/1', outcome);
     put(signal);
     expect(explain('signal_overlaps') !== undefined).toBe(isReported);
   });

@@ -18,7 +18,7 @@ export function startSharing(
 
   const options = {
     key: readSharingKey(config),
-    createMark: host.createCallMark,
+    createCallTag: host.createCallTag,
     isolatesCalls: true,
     dropsParameters: true,
   };
@@ -30,7 +30,7 @@ export function startSharing(
     priceProblem: service.priceProblem,
     nowMs: host.now(),
   });
-  host.warnings.watch(() => (service.counts ? listSharingWarnings(getFacts(service.counts)) : []));
+  host.warnings.addDetector(() => (service.counts ? listSharingWarnings(getFacts(service.counts)) : []));
   return {
     routes: [],
     loops: [(signal) => service.run(signal)],

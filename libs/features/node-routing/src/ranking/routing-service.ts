@@ -74,8 +74,9 @@ export class RoutingService {
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
     this.usage = new UsageService(node.jobs, node.now, node.log, this.pipeline.ceiling);
-    node.warnings.watch(() => checkBills(this.bills.missing.listUnbilled(node.now()), node.config.maxCostRatio));
-    if (this.pipeline.ceiling && !node.config.preview) node.warnings.watch(() => checkExcess(this.usage.report('day')));
+    node.warnings.addDetector(() => checkBills(this.bills.missing.listUnbilled(node.now()), node.config.maxCostRatio));
+    if (this.pipeline.ceiling && !node.config.preview)
+      node.warnings.addDetector(() => checkExcess(this.usage.report('day')));
   }
 
   async route(request: Parameters<RoutingPipeline['route']>[0]): Promise<RouteAnswer & { ranking_id?: string }> {

@@ -68,7 +68,7 @@ export class ComparedRequests {
   }
 
   /** Forgets some requests that can neither be reported again nor receive a score. @returns whether none remain */
-  dropSomeExpired(reportedBeforeMs: number): boolean {
+  deleteExpiredChunk(reportedBeforeMs: number): boolean {
     const sql =
       'DELETE FROM compared_request WHERE id IN (SELECT id FROM compared_request WHERE ranked_at_ms < ? LIMIT ?)';
     return this.database.run(sql, reportedBeforeMs - ID_LIFETIME_MS, ROWS_PER_STEP) < ROWS_PER_STEP;

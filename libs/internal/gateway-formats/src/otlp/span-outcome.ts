@@ -2,7 +2,7 @@
 import { classifyError, findRaisedFinishReason, type ReportedError } from '../error-kinds';
 import { isCutByRequest, isUnfinished, isUseless, listFinishReasons } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
-import { classifyLogin, MARK_ATTRIBUTES } from '../internal-calls';
+import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
 import { findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
 import { type ObservationRow, type SkipReason } from '../rows';
 import { type FormatSettings } from '../settings';
@@ -17,7 +17,7 @@ export type SpanOutcome =
   | ({ readonly success: boolean } & Pick<ObservationRow, 'unknownReasons' | 'unknownErrorType'>)
   | { readonly skip: SkipReason };
 
-type OutcomeSettings = Pick<FormatSettings, 'countRateLimits' | 'hasOwnMark'>;
+type OutcomeSettings = Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'>;
 
 /** Providers bill a few tokens even for an empty answer. */
 const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
@@ -28,7 +28,8 @@ export function judgeSpan(
   usage: Usage,
   settings: OutcomeSettings,
 ): SpanOutcome {
-  if (MARK_ATTRIBUTES.some((name) => settings.hasOwnMark?.(attributes.get(name)))) return { skip: 'comparison_call' };
+  if (CALL_TAG_ATTRIBUTES.some((name) => settings.hasOwnTag?.(attributes.get(name))))
+    return { skip: 'comparison_call' };
   const internal = classifyLogin(attributes.get('llm.request.type'), (name) => attributes.get(`metadata.${name}`));
   if (internal) return { skip: internal };
   if (isCacheHit(attributes)) return { skip: 'cache_hit' };

@@ -10,8 +10,8 @@ export const isRejectionFinal = (count: number, leftMs: number): boolean =>
 
 /** Advances permanently past any rejected announcement. */
 export class RoundCursor extends shipped.RoundCursor {
-  override markRejected(round: number, isAnnounced: boolean): void {
-    super.markRejected(round, isAnnounced || isSwitchedOff('hint.retried'));
+  override recordRejected(round: number, isAnnounced: boolean): void {
+    super.recordRejected(round, isAnnounced || isSwitchedOff('hint.retried'));
   }
 
   override reset(): void {

@@ -1,32 +1,32 @@
 /** Notifies the observation store of finished rounds, and retries until it has released their data. */
 import { type Database } from '@secagg/journal/sqlite';
 import { type Logger } from 'pino';
-import { type Release } from '../observations/claims';
+import { type ClaimOutcome } from '../observations/claims';
 
 const RETRY_MS = 1000;
 
-export class DataReleases {
+export class ClaimSettler {
   private isBusy = false;
   private isStopped = false;
   private retry: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly table: DataReleaseTable,
-    private readonly observations: { release(ended: DataRelease): Promise<void> },
+    private readonly table: ClaimOutcomeTable,
+    private readonly observations: { settleClaim(ended: EndedClaim): Promise<void> },
     private readonly log: Logger,
   ) {}
 
   /**
    * Records a release, inside the transaction that settles the round or on its own. The store is notified afterwards.
    */
-  end(roundKey: string, release: Release): void {
-    this.table.put(roundKey, release);
+  settle(roundKey: string, outcome: ClaimOutcome): void {
+    this.table.put(roundKey, outcome);
     queueMicrotask(() => void this.drain());
   }
 
-  async releaseAll(): Promise<void> {
+  async settlePending(): Promise<void> {
     for (let [next] = this.table.all(); next; [next] = this.table.all()) {
-      await this.observations.release(next);
+      await this.observations.settleClaim(next);
       this.table.remove(next.roundKey);
     }
   }
@@ -40,7 +40,7 @@ export class DataReleases {
     if (this.isBusy || this.isStopped) return;
     this.isBusy = true;
     try {
-      await this.releaseAll();
+      await this.settlePending();
       this.isBusy = false;
     } catch (error) {
       // The release is stored, so the next start repeats it.
@@ -54,22 +54,22 @@ export class DataReleases {
   }
 }
 
-export interface DataRelease {
+export interface EndedClaim {
   readonly roundKey: string;
-  readonly release: Release;
+  readonly outcome: ClaimOutcome;
 }
 
 /** Lists the rounds whose data the observation store has yet to release. A row is written when its round is settled. */
-export class DataReleaseTable {
+export class ClaimOutcomeTable {
   constructor(private readonly database: Database) {}
 
   /** Runs in the caller's transaction. */
-  put(roundKey: string, release: Release): void {
-    this.database.run('INSERT OR REPLACE INTO data_release (round_key, release) VALUES (?, ?)', roundKey, release);
+  put(roundKey: string, outcome: ClaimOutcome): void {
+    this.database.run('INSERT OR REPLACE INTO data_release (round_key, release) VALUES (?, ?)', roundKey, outcome);
   }
 
-  all(): DataRelease[] {
-    return this.database.rows('SELECT round_key AS roundKey, release FROM data_release');
+  all(): EndedClaim[] {
+    return this.database.rows('SELECT round_key AS roundKey, release AS outcome FROM data_release');
   }
 
   remove(roundKey: string): void {

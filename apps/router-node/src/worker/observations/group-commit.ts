@@ -24,7 +24,7 @@ interface Pending {
   reject(error: unknown): void;
 }
 
-export class Intake {
+export class GroupCommit {
   readonly rows: RowAdder;
   private pending: Pending[] = [];
 

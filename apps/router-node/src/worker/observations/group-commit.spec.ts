@@ -4,7 +4,7 @@ import { type RewardObservation } from '@secagg/schema';
 import { claim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
-import { Intake } from './intake';
+import { GroupCommit } from './group-commit';
 import { type RawBatch } from './messages';
 import { type IntakeLimits } from './row-adder';
 
@@ -27,14 +27,14 @@ const batch = (observations: readonly unknown[], idempotencyKey?: string, atomic
   ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
 });
 const intake = (limits: Partial<IntakeLimits> = {}) =>
-  new Intake(store, { maxObservations: 100, maxUnlistedObservations: 3, ...limits }, () => nowMs);
+  new GroupCommit(store, { maxObservations: 100, maxUnlistedObservations: 3, ...limits }, () => nowMs);
 /** Accepts one batch and commits it immediately. */
-const accept = (subject: Intake, ...args: Parameters<typeof batch>) => {
+const accept = (subject: GroupCommit, ...args: Parameters<typeof batch>) => {
   const accepted = subject.accept(batch(...args));
   while (!subject.flush());
   return accepted.then(({ answer }) => answer);
 };
-const acceptRows = (subject: Intake, ...given: IncomingRow[]) => {
+const acceptRows = (subject: GroupCommit, ...given: IncomingRow[]) => {
   const accepted = subject.acceptRows(given);
   while (!subject.flush());
   return accepted;
@@ -65,7 +65,7 @@ describe('intake', () => {
       throw new Error('disk full');
     };
     const full = Object.create(store, { durably: { value: durably } }) as ObservationTables;
-    const subject = new Intake(full, { maxObservations: 100, maxUnlistedObservations: 3 }, () => nowMs);
+    const subject = new GroupCommit(full, { maxObservations: 100, maxUnlistedObservations: 3 }, () => nowMs);
     const accepted = subject.accept(batch(rows(1)));
     expect(subject.flush()).toBe(true);
     await expect(accepted).rejects.toThrow('disk full');
@@ -90,7 +90,7 @@ describe('intake', () => {
     subject.flush();
     expect((await Promise.all(both)).map(({ answer }) => answer)).toEqual([kept(3), kept(3)]);
     take([1, 2, 3], 'c/1');
-    store.claims.releaseSome('c/1', 'published');
+    store.claims.settleNextChunk('c/1', 'published');
     expect(await accept(subject, rows(3), 'k')).toEqual(kept(3));
     expect(store.observations.counts()).toEqual({ waiting: 0, taken: 0 });
     for (const other of [rows(3, 'other'), rows(2)])
@@ -192,7 +192,7 @@ describe('requests with an id', () => {
       'accepted',
     ]);
     take([1], 'c/1');
-    store.claims.releaseSome('c/1', 'published');
+    store.claims.settleNextChunk('c/1', 'published');
     expect(await acceptRows(intake(), named())).toEqual(['duplicate']);
     // The same id from another source is a different request.
     expect(await acceptRows(subject, named(idsOfPlain('a')))).toEqual(['accepted']);
@@ -310,7 +310,7 @@ describe('requests with an id', () => {
     expect(qualities()).toEqual([1]);
     take([1], 'c/1');
     expect(await acceptRows(subject, score(names))).toEqual(['taken']);
-    store.claims.releaseSome('c/1', 'published');
+    store.claims.settleNextChunk('c/1', 'published');
     expect(await acceptRows(subject, score(names))).toEqual(['taken']);
   });
 });

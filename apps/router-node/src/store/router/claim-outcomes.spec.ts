@@ -2,15 +2,15 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
-import { type DataRelease, DataReleases, DataReleaseTable } from './data-releases';
+import { type EndedClaim, ClaimSettler, ClaimOutcomeTable } from './claim-outcomes';
 import { routerMigrations } from './router-migrations';
 
 const directory = useTestFolder();
 let database: Database;
-let table: DataReleaseTable;
+let table: ClaimOutcomeTable;
 beforeEach(() => {
   database = Database.open(join(directory(), 'router.db'), routerMigrations);
-  table = new DataReleaseTable(database);
+  table = new ClaimOutcomeTable(database);
 });
 afterEach(() => {
   jest.useRealTimers();
@@ -21,30 +21,30 @@ afterEach(() => {
 function releasesOver(failures: number) {
   const done: string[] = [];
   let left = failures;
-  const release = async ({ roundKey, release: how }: DataRelease): Promise<void> => {
+  const settleClaim = async ({ roundKey, outcome: how }: EndedClaim): Promise<void> => {
     if (left-- > 0) throw new Error('no');
     done.push(`${roundKey} ${how}`);
   };
-  return { done, releases: new DataReleases(table, { release }, pino({ level: 'silent' })) };
+  return { done, claims: new ClaimSettler(table, { settleClaim }, pino({ level: 'silent' })) };
 }
 
 describe('a data release', () => {
   it('runs after its transaction commits and is then removed', async () => {
-    const { done, releases } = releasesOver(0);
+    const { done, claims } = releasesOver(0);
     database.transaction(() => {
-      releases.end('c/1', 'published');
+      claims.settle('c/1', 'published');
       expect(done).toEqual([]);
     });
-    expect(table.all()).toEqual([{ roundKey: 'c/1', release: 'published' }]);
+    expect(table.all()).toEqual([{ roundKey: 'c/1', outcome: 'published' }]);
     await new Promise(setImmediate);
     expect([done, table.all()]).toEqual([['c/1 published'], []]);
   });
 
   it('is retried until the store succeeds', async () => {
     jest.useFakeTimers();
-    const { done, releases } = releasesOver(2);
-    releases.end('c/1', 'unused');
-    releases.end('c/2', 'published');
+    const { done, claims } = releasesOver(2);
+    claims.settle('c/1', 'unused');
+    claims.settle('c/2', 'published');
     await jest.advanceTimersByTimeAsync(1);
     expect(done).toEqual([]);
     await jest.advanceTimersByTimeAsync(10_000);
@@ -52,10 +52,10 @@ describe('a data release', () => {
   });
 
   it('is resumed after a restart', async () => {
-    releasesOver(1).releases.end('c/1', 'published');
+    releasesOver(1).claims.settle('c/1', 'published');
     await new Promise(setImmediate);
-    const { done, releases } = releasesOver(0);
-    await releases.releaseAll();
+    const { done, claims } = releasesOver(0);
+    await claims.settlePending();
     expect(done).toEqual(['c/1 published']);
   });
 });

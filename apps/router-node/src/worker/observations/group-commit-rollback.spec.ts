@@ -2,7 +2,7 @@ import { type ObservationRow } from '@secagg/gateway-formats/rows';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { openObservationTables } from '../../store/observations/observation-tables';
-import { Intake } from './intake';
+import { GroupCommit } from './group-commit';
 
 const NOW_MS = 1_800_000_000_000;
 const LIMITS = { maxObservations: 10, maxUnlistedObservations: 3 };
@@ -19,7 +19,7 @@ it('counts nothing for a transaction that is rolled back', async () => {
   const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
   tables.periods.setTerms({ minMs: 60_000, layout });
   tables.reservoir.setSignedPairs(layout.pairs, LIMITS);
-  const intake = new Intake(tables, LIMITS, () => NOW_MS);
+  const intake = new GroupCommit(tables, LIMITS, () => NOW_MS);
   const rows = [
     createRow('m', { endedAtMs: 0 }),
     createRow('m', { unknownReasons: ['odd'], unknownErrorType: 'OddError' }),

@@ -6,9 +6,9 @@
  * the gateway's log can still copy a mark.
  */
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
-import { CALL_MARK } from '@secagg/gateway-formats/internal-calls';
+import { CALL_TAG } from '@secagg/gateway-formats/internal-calls';
 
-export class CallMarks {
+export class CallTags {
   private readonly key: Uint8Array;
 
   constructor(identityKey: Uint8Array) {
@@ -21,8 +21,8 @@ export class CallMarks {
   };
 
   /** Returns true if the value is a text that contains one of this node's marks. */
-  readonly isMarked = (value: unknown): boolean => {
-    const match = typeof value === 'string' ? CALL_MARK.exec(value) : null;
+  readonly isTagged = (value: unknown): boolean => {
+    const match = typeof value === 'string' ? CALL_TAG.exec(value) : null;
     return match !== null && timingSafeEqual(Buffer.from(match[2]), Buffer.from(this.sign(match[1])));
   };
 
