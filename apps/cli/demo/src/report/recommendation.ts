@@ -1,5 +1,5 @@
 /** Shows what the node's comparison logic recommends to a simulated gateway. */
-import { formatDollars, PAYBACK_DAYS, DEFAULT_RULES, reportContest } from '@secagg/comparison';
+import { formatDollars, PAYBACK_DAYS, reportContest } from '@secagg/comparison';
 import { recordModels, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { type Workload } from '@secagg/sandbox/quality/workload';
@@ -17,7 +17,6 @@ export function showRecommendation(workload: Workload): string[] {
   const [baseline] = models.filter(({ name }) => name === DEFAULT_MODEL);
   const options = {
     dailyRequests: DAILY_REQUESTS,
-    goal: DEFAULT_RULES.goal,
     judge: createJudge(JUDGES.useful),
     judgeCallUsd: JUDGE_CALL_USD,
   };

@@ -7,7 +7,6 @@ import {
   DEFAULT_RULES,
   isJudgeRejected,
   type Price,
-  type Rules,
   type Test,
   TESTED_SHARE,
 } from '@secagg/comparison';
@@ -38,7 +37,6 @@ export interface RecordedModel {
 
 export interface GatewayOptions {
   readonly dailyRequests: number;
-  readonly goal: Rules['goal'];
   readonly judge: Judge;
   readonly judgeCallUsd: number;
 }
@@ -78,7 +76,6 @@ export class SimulatedGateway {
     const rules = {
       ...DEFAULT_RULES,
       ...DEFAULT_LIMITS,
-      goal: options.goal,
       judge: JUDGE,
       candidates: this.candidates,
     };

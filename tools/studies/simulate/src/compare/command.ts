@@ -1,7 +1,6 @@
 /** The `compare` scenario. */
-import { DEFAULT_RULES, GOALS, type Rules } from '@secagg/comparison';
 import { getErrorMessage } from '@secagg/host';
-import { oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
+import { outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { writeJson } from '@secagg/sandbox/report';
 import { uniform } from '@secagg/test-support/random';
@@ -15,12 +14,10 @@ import { measureDegradation, measureFalseNotices, measureNewcomer, measureSaving
 export const parseCompareOptions = (args: readonly string[]) =>
   toolCommand('simulate --scenario compare', 'Measures 28 days of following the recommendations of comparisons.')
     .option('--data <dir>', 'directory with models.json and open.jsonl.gz (default: generated answers)')
-    .option('--test <file>', 'prompts to use instead of open.jsonl.gz, in the same format')
     .option('--verdicts <file>', 'recorded verdicts to use instead of a simulated judge')
     .option('--judge <name>', 'the recorded judge with which to measure the savings', (name) => name, 'gpt-4')
     .option('--requests <n>', 'requests a day', wholeNumber(1, 1_000_000), 4000)
     .option('--seeds <n>', 'runs for each default model', wholeNumber(1, 10_000), 50)
-    .option('--goal <goal>', 'cost or quality', oneOf(...GOALS), DEFAULT_RULES.goal as Rules['goal'])
     .option('--json <file>', 'write the results to this file', outputFile)
     .option('--scenario <name>', 'compare')
     .parse([...args], { from: 'user' })
@@ -28,12 +25,10 @@ export const parseCompareOptions = (args: readonly string[]) =>
 
 export function runCompare({
   data,
-  test,
   verdicts,
   judge: judgeName,
   requests,
   seeds,
-  goal,
   json,
 }: ReturnType<typeof parseCompareOptions>): number {
   let models: RecordedModel[];
@@ -44,18 +39,13 @@ export function runCompare({
       recordings = readRecordings(verdicts);
       judge = createRecordedJudge(recordings, judgeName);
     }
-    if (data === undefined && test !== undefined) throw new Error('--test requires --data');
-    const workload =
-      data === undefined ? generateWorkload(uniform(1)) : readWorkload({ data, test, fold: 0, without: [] });
-    models = recordModels(
-      workload.models,
-      test === undefined ? [...workload.traffic, ...workload.test] : workload.test,
-    );
+    const workload = data === undefined ? generateWorkload(uniform(1)) : readWorkload({ data, fold: 0, without: [] });
+    models = recordModels(workload.models, [...workload.traffic, ...workload.test]);
   } catch (error) {
     console.error(`error: ${getErrorMessage(error)}`);
     return 2;
   }
-  const options = { dailyRequests: requests, seeds, goal, judge, judgeCallUsd: JUDGE_CALL_USD };
+  const options = { dailyRequests: requests, seeds, judge, judgeCallUsd: JUDGE_CALL_USD };
   const { defaults, ...groups } = measureSavings(models, options);
   const totals = {
     ...groups,
@@ -64,7 +54,7 @@ export function runCompare({
   const changes = { degraded: measureDegradation(models, options), newcomer: measureNewcomer(models, options) };
   const attack = { false_member: measureFalseNotices(models, options) };
   const pairs = recordings && measureRecordedPairs(recordings, options);
-  writeJson(json, { requests, seeds, goal, defaults, ...totals, ...changes, ...attack, recorded_pairs: pairs });
+  writeJson(json, { requests, seeds, defaults, ...totals, ...changes, ...attack, recorded_pairs: pairs });
   for (const table of [{ ...defaults, ...totals }, changes, attack]) console.table(roundNumbers(table));
   if (pairs) console.table(roundNumbers(pairs));
   return 0;

@@ -35,8 +35,8 @@ type Options = Omit<StudyOptions, 'judge'>;
 type Run = Record<'recommended' | 'judge_rejected' | 'tests_usd', number>;
 
 /** Uses each prompt at most once, in random order. */
-function runFile(verdicts: readonly string[], { goal, judgeCallUsd }: Options, random: Uniform): Run {
-  const rules = { ...DEFAULT_RULES, goal, judge: 'judge', candidates: [CHALLENGER.name] };
+function runFile(verdicts: readonly string[], { judgeCallUsd }: Options, random: Uniform): Run {
+  const rules = { ...DEFAULT_RULES, judge: 'judge', candidates: [CHALLENGER.name] };
   const prices = new Map([BASELINE, CHALLENGER].map(({ name, price }) => [name, price]));
   const baselineUsd = BASELINE.mean.usd;
   const challengerUsd = CHALLENGER.mean.usd;

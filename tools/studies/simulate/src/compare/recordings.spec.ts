@@ -16,7 +16,7 @@ describe('recorded verdicts', () => {
     const verdicts = Object.entries({ cc: 240, bb: 110, bc: 125, tt: 25 }).flatMap(([pair, count]) =>
       Array<string>(count).fill(pair),
     );
-    const options = { dailyRequests: 4000, seeds: 10, goal: 'cost', judgeCallUsd: JUDGE_CALL_USD } as const;
+    const options = { dailyRequests: 4000, seeds: 10, judgeCallUsd: JUDGE_CALL_USD } as const;
     expect(measureRecordedPairs([{ judge: 'j', verdicts }], options)).toMatchObject({
       [`${mode}: ahead by 10 or more`]: { recommended: 1, judge_rejected: 0 },
       [`${mode}: behind by more than 3`]: { recommended: 0 },

@@ -14,7 +14,6 @@ describe('the compare study', () => {
   const options = {
     dailyRequests: 4000,
     seeds: 3,
-    goal: 'cost',
     judge: createJudge(JUDGES.useful),
     judgeCallUsd: JUDGE_CALL_USD,
   } as const;
