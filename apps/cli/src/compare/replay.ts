@@ -1,5 +1,5 @@
 /**
- * Runs one contest on a list of prompts. Its choices depend only on the prompts and the answers, so an interrupted run
+ * Runs one evaluation on a list of prompts. Its choices depend only on the prompts and the answers, so an interrupted run
  * resumes by repeating its steps with the stored answers.
  */
 import {
@@ -10,8 +10,8 @@ import {
   type CallModel,
   type ChatRequest,
   checkJudge,
-  type Contest,
-  createContest,
+  type Evaluation,
+  createEvaluation,
   createMix,
   describeCallFailure,
   formatCauses,
@@ -22,7 +22,7 @@ import {
   listProspects,
   type Prices,
   type Recommendation,
-  reportContest,
+  reportEvaluation,
   type Rules,
   runComparison,
   computeCost,
@@ -66,7 +66,7 @@ export class Replay {
   /** The last failure of each model that is no longer called. */
   private readonly abandoned = new Map<string, CallFailure>();
   private lastFailure: CallFailure | undefined;
-  private readonly contest: Contest;
+  private readonly evaluation: Evaluation;
   private readonly usedPrompts = new Map<string, number>();
   private readonly failures = new Map<string, number>();
 
@@ -77,10 +77,10 @@ export class Replay {
       outputTokens: sumBy(prompts, ({ logged }) => logged?.answer.outputTokens || TYPICAL_OUTPUT_TOKENS),
     };
     const traffic = { ...tokens, requests: prompts.length, usd: computeCost(prices.get(baseline)!, tokens) };
-    this.contest = { ...createContest(baseline), traffic, mix };
+    this.evaluation = { ...createEvaluation(baseline), traffic, mix };
   }
 
-  /** Runs the next few comparisons. Returns their challenger, or undefined if the contest has finished. */
+  /** Runs the next few comparisons. Returns their challenger, or undefined if the evaluation has finished. */
   async step(): Promise<string | undefined> {
     const challenger = this.chooseChallenger();
     if (challenger === undefined) return undefined;
@@ -93,7 +93,7 @@ export class Replay {
       if ('problem' in result.value) this.addFailure(result.value, challenger, prompts[i]);
       else this.addResult({ ...result.value, prompt: prompts[i], challenger });
     }
-    updateRecommendation(this.contest, this.options.rules);
+    updateRecommendation(this.evaluation, this.options.rules);
     return challenger;
   }
 
@@ -120,7 +120,7 @@ export class Replay {
       obstacle,
       failures: this.listBlockingFailures(),
     };
-    const report = reportContest(this.contest, { ...context, overrideName: '--max-contradictions' });
+    const report = reportEvaluation(this.evaluation, { ...context, overrideName: '--max-contradictions' });
     const errors = report.tested.filter(({ failures }) => failures > 0).map((tested) => this.describeErrors(tested));
     return {
       ...report,
@@ -135,8 +135,8 @@ export class Replay {
   private chooseChallenger(): string | undefined {
     const { rules, prices, baseline, prompts } = this.options;
     const isBlocked = this.withoutResult.budget || this.abandoned.has(baseline) || this.abandoned.has(rules.judge);
-    if (isBlocked || isJudgeRejected(checkJudge(this.contest, rules))) return undefined;
-    return listProspects(this.contest, rules, prices, baseline)
+    if (isBlocked || isJudgeRejected(checkJudge(this.evaluation, rules))) return undefined;
+    return listProspects(this.evaluation, rules, prices, baseline)
       .map(({ model }) => model)
       .find((model) => !this.abandoned.has(model) && (this.usedPrompts.get(model) ?? 0) < prompts.length);
   }
@@ -167,16 +167,16 @@ export class Replay {
   }
 
   private addResult(example: Example): void {
-    addComparison(this.contest, example.challenger, example);
+    addComparison(this.evaluation, example.challenger, example);
     this.examples.push(example);
     this.failures.clear();
   }
 
   private addFailure(failure: CallFailure, challenger: string, { logged }: Prompt): void {
-    addUnfinishedTest(this.contest, challenger, failure, logged && { served: logged.model, usd: logged.answer.usd });
+    addUnfinishedTest(this.evaluation, challenger, failure, logged && { served: logged.model, usd: logged.answer.usd });
     const { problem, model } = failure;
     this.withoutResult[problem] = (this.withoutResult[problem] ?? 0) + 1;
-    if (isVerdictProblem(problem)) addVerdictProblem(this.contest, problem);
+    if (isVerdictProblem(problem)) addVerdictProblem(this.evaluation, problem);
     if (isVerdictProblem(problem) || problem === 'budget') return;
     this.lastFailure = failure;
     const failures = (this.failures.get(model) ?? 0) + 1;

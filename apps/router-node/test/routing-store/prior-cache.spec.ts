@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { PriorCache } from '@secagg/node-routing/beliefs/prior-cache';
-import { PriorMaker } from '@secagg/node-routing/beliefs/prior-maker';
+import { PriorCalculator } from '@secagg/node-routing/beliefs/prior-calculator';
 import { OwnRequests } from '@secagg/node-routing/store/own-requests';
 import { type Prior, priorOptionsSchema, TOTALS } from '@secagg/priors';
 import { defaultFields } from '@secagg/schema';
@@ -68,7 +68,7 @@ async function computePriors(rounds: readonly KnownRound[], ownRequests: Record<
   const node = { config: { cluster: CLUSTER, parentUrl: 'https://parent.example.org' } } as Node;
   const learnRounds = async (change: RoundsChange) => verified.learn(change);
   await new RoundFeed(node, history, { learnRounds }, jest.fn()).load(new AbortController().signal);
-  const maker = new PriorMaker(own, () => verified);
+  const maker = new PriorCalculator(own, () => verified);
   const cache = new PriorCache(
     priorOptionsSchema.parse({ half_life_hours: 72, age_limit_hours: 168, min_mass: 10 }),
     {

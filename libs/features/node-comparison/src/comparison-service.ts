@@ -82,12 +82,12 @@ export class ComparisonService {
     const usd = this.getCost(bill);
     if (usd === undefined) return false;
     const traffic = { ...bill, requests: 1, usd, isSkipped: skip !== undefined };
-    const contest = advisor.addTraffic(model, traffic, calledAtMs, Math.random());
+    const evaluation = advisor.addTraffic(model, traffic, calledAtMs, Math.random());
     this.unsavedSinceMs ??= performance.now();
     if (sample) {
       const caller = host.hashCaller(sample.caller);
-      advisor.addSample(contest, caller);
-      this.tester.pool.add({ contest, served: model, usd, caller, addedAtMs: host.now() }, sample.json);
+      advisor.addSample(evaluation, caller);
+      this.tester.pool.add({ evaluation, served: model, usd, caller, addedAtMs: host.now() }, sample.json);
     }
     return true;
   }
@@ -112,7 +112,7 @@ export class ComparisonService {
   private acceptNotice({ model, measure }: Alarm): boolean {
     const { advisor, host } = this;
     if (measure === 'latency') return false;
-    const names = [...advisor.rules.candidates, ...advisor.listContests().map(({ baseline }) => baseline)];
+    const names = [...advisor.rules.candidates, ...advisor.listEvaluations().map(({ baseline }) => baseline)];
     const name = names.find((own) => host.aliases.model(own) === model && advisor.addNotice(own));
     if (name !== undefined) host.log.info({ model: name }, 'the fleet reports a regression; testing this model first');
     return name !== undefined;

@@ -34,7 +34,8 @@ export function startComparison(host: ComparisonHost, getRegressions: Regression
     getStatus: () => (service ? { comparisons: buildReport(service) } : {}),
     refreshGauges: () =>
       service && metrics.comparisonState({ ...buildReport(service), outcomes: service.tester.outcomes }),
-    findRecommended: (model) => service?.advisor.listContests().find(({ baseline }) => baseline === model)?.recommended,
+    findRecommended: (model) =>
+      service?.advisor.listEvaluations().find(({ baseline }) => baseline === model)?.recommended,
   };
 }
 

@@ -6,11 +6,11 @@ import {
   findBest,
   isJudgeRejected,
   isMostlyTruncated,
-  type LiveContest,
+  type LiveEvaluation,
   PAYBACK_DAYS,
   type Recommendation,
   type Recommendations,
-  reportContest,
+  reportEvaluation,
   sumBy,
 } from '@secagg/comparison';
 import { type Condition } from '@secagg/conditions';
@@ -47,14 +47,14 @@ export const DISABLED_REPORT: Recommendations = {
   caveats: [],
 };
 
-function describeContest({ advisor, tester }: ComparisonService, contest: LiveContest): Recommendation {
-  const obstacle = tester.obstacles.get(contest);
-  return reportContest(contest, {
+function describeContest({ advisor, tester }: ComparisonService, evaluation: LiveEvaluation): Recommendation {
+  const obstacle = tester.obstacles.get(evaluation);
+  return reportEvaluation(evaluation, {
     rules: advisor.rules,
     prices: advisor.prices,
-    serving: findBest(contest.servedBy, ([, requests]) => requests)?.[0] ?? contest.baseline,
-    paybackRequests: PAYBACK_DAYS * advisor.getDailyRequests(contest),
-    pace: { dailyRequests: advisor.getDailyRequests(contest), days: advisor.budget.days },
+    serving: findBest(evaluation.servedBy, ([, requests]) => requests)?.[0] ?? evaluation.baseline,
+    paybackRequests: PAYBACK_DAYS * advisor.getDailyRequests(evaluation),
+    pace: { dailyRequests: advisor.getDailyRequests(evaluation), days: advisor.budget.days },
     failures: tester.pauses.listLastingFailures(),
     obstacle:
       typeof obstacle === 'object'
@@ -67,7 +67,7 @@ function describeContest({ advisor, tester }: ComparisonService, contest: LiveCo
 export function buildReport(service: ComparisonService): Recommendations {
   const { advisor, tester, eligible, skipped } = service;
   const { budget } = advisor;
-  const recommendations = advisor.listContests().map((contest) => describeContest(service, contest));
+  const recommendations = advisor.listEvaluations().map((evaluation) => describeContest(service, evaluation));
   const missing = describeSkips(skipped).at(0) ?? "The node has not received a billed request from the gateway's log.";
   return {
     enabled: true,
@@ -97,7 +97,7 @@ export function listWarnings(service: ComparisonService): Condition[] {
     priceCheck && unpriced.length > 0 && comparisonUnpriced({ models: unpriced, cause: priceCheck.problem }),
     failures.length > 0 && comparisonCallsFailing({ causes: failures.map(describeCallFailure) }),
     rejected && comparisonJudge({ judge, state: rejected.judge.state, isCutOff, model: rejected.model }),
-    (advisor.listContests().some((contest) => tester.obstacles.get(contest) === 'cap') ||
+    (advisor.listEvaluations().some((evaluation) => tester.obstacles.get(evaluation) === 'cap') ||
       (Boolean(assumedUsd) && advisor.budget.capUsd === 0)) &&
       tester.running.size === 0 &&
       comparisonCap({ maxUsd, assumedUsd }),

@@ -2,7 +2,7 @@
  * Holds sampled requests until a test uses them. Their text is in one fixed buffer, because discarded strings would
  * accumulate on the heap between garbage collections.
  */
-import { findBest, type LiveContest } from '@secagg/comparison';
+import { findBest, type LiveEvaluation } from '@secagg/comparison';
 import { HOUR_MS } from '@secagg/schema/internal';
 
 const BLOCKS = 1024;
@@ -11,7 +11,7 @@ export const POOL_BYTES = BLOCKS * BLOCK_BYTES;
 const MAX_AGE_MS = HOUR_MS;
 
 interface SampleFacts {
-  readonly contest: LiveContest;
+  readonly evaluation: LiveEvaluation;
   /** The model that answered the request, and what it billed. */
   readonly served: string;
   readonly usd: number;

@@ -8,7 +8,7 @@ import {
   isCausedByTest,
   isVerdictProblem,
   listExpectedCalls,
-  type LiveContest,
+  type LiveEvaluation,
   type Pairing,
   parseSample,
   runComparison,
@@ -47,7 +47,7 @@ interface ReservedTest {
 export class Tester {
   readonly pool = new SamplePool();
   readonly pauses: ModelPauses;
-  readonly obstacles = new WeakMap<LiveContest, Obstacle>();
+  readonly obstacles = new WeakMap<LiveEvaluation, Obstacle>();
   readonly running = new Set<Promise<void>>();
   /** The tests since the node started, by outcome and by the reason why there was none. */
   readonly outcomes: Record<string, number> = {};
@@ -61,9 +61,9 @@ export class Tester {
   /** Starts as many tests as possible. The contest with the largest bill has priority. */
   startTests(): void {
     this.pool.dropExpired(this.parts.now());
-    for (const contest of this.parts.advisor.listContests()) {
+    for (const evaluation of this.parts.advisor.listEvaluations()) {
       while (this.running.size < CONCURRENCY) {
-        const reserved = this.reserveNext(contest);
+        const reserved = this.reserveNext(evaluation);
         if (!reserved) break;
         const running: Promise<void> = this.run(reserved).then(() => void this.running.delete(running));
         this.running.add(running);
@@ -71,12 +71,12 @@ export class Tester {
     }
   }
 
-  private reserveNext(contest: LiveContest): ReservedTest | undefined {
-    this.obstacles.delete(contest);
-    for (const { test, served } of this.listTests(contest)) {
+  private reserveNext(evaluation: LiveEvaluation): ReservedTest | undefined {
+    this.obstacles.delete(evaluation);
+    for (const { test, served } of this.listTests(evaluation)) {
       const result = this.reserve(test, served);
       if (typeof result === 'object' && 'test' in result) return result;
-      if (result !== 'no_samples' || !this.obstacles.has(contest)) this.obstacles.set(contest, result);
+      if (result !== 'no_samples' || !this.obstacles.has(evaluation)) this.obstacles.set(evaluation, result);
       // Otherwise, less urgent but cheaper tests would use the budget as it accrues.
       if (result === 'budget' || result === 'cap') return undefined;
     }
@@ -84,12 +84,12 @@ export class Tester {
   }
 
   /** The watch prefers the latest sample, so that the few requests that have not moved do not supply all its tests. */
-  private listTests(contest: LiveContest): { test: Test; served: string }[] {
-    const latest = this.pool.findLatest((pooled) => pooled.contest === contest)?.served;
-    return [...contest.servedBy.keys()]
+  private listTests(evaluation: LiveEvaluation): { test: Test; served: string }[] {
+    const latest = this.pool.findLatest((pooled) => pooled.evaluation === evaluation)?.served;
+    return [...evaluation.servedBy.keys()]
       .flatMap((served) =>
         this.parts.advisor
-          .planTests(contest, served)
+          .planTests(evaluation, served)
           .map((test) => ({ test, served, isPreferred: test.purpose === 'watch' && served === latest })),
       )
       .sort((a, b) => Number(b.isPreferred) - Number(a.isPreferred));
@@ -97,14 +97,14 @@ export class Tester {
 
   private reserve(test: Test, served: string): ReservedTest | Obstacle {
     const { advisor, gateway, random } = this.parts;
-    const { contest, challenger } = test;
-    const { baseline } = contest;
+    const { evaluation, challenger } = test;
+    const { baseline } = evaluation;
     const { judge } = advisor.rules;
     for (const model of [judge, ...[baseline, challenger].filter((name) => name !== served)]) {
       const failure = this.pauses.find(model);
       if (failure || !gateway.prices.has(model)) return failure ?? { problem: 'unpriced', model, usd: 0 };
     }
-    const samples = this.pool.listLatestFirst((pooled) => pooled.contest === contest && pooled.served === served);
+    const samples = this.pool.listLatestFirst((pooled) => pooled.evaluation === evaluation && pooled.served === served);
     const withinShare: PooledSample[] = [];
     const overShare: PooledSample[] = [];
     for (const pooled of samples) (advisor.acceptsCaller(test, pooled.caller) ? withinShare : overShare).push(pooled);
@@ -140,7 +140,7 @@ export class Tester {
     for (const pooled of selection.omitted) {
       this.pool.remove(pooled);
       this.countWithoutResult('budget');
-      addUnaffordableTest(test.contest, test.challenger, pooled);
+      addUnaffordableTest(test.evaluation, test.challenger, pooled);
       advisor.addToShare(test, pooled.caller);
     }
     return { test, sample, pooled: selection.selected, pairing, reservedUsd };
@@ -185,8 +185,8 @@ export class Tester {
     if ('problem' in result) {
       this.countWithoutResult(result.problem);
       advisor.addToShare(test, caller);
-      if (result.problem === 'budget' && isDurable) addUnaffordableTest(test.contest, test.challenger, pooled);
-      else addUnfinishedTest(test.contest, test.challenger, result, pooled);
+      if (result.problem === 'budget' && isDurable) addUnaffordableTest(test.evaluation, test.challenger, pooled);
+      else addUnfinishedTest(test.evaluation, test.challenger, result, pooled);
       // A rejected or truncated call pauses its model only if the test could not recover from it.
       if (result.rejection || isCausedByTest(result)) this.pauses.addFailure(result);
       if (isVerdictProblem(result.problem)) advisor.addVerdictProblem(test, result.problem);

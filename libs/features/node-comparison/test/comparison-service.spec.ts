@@ -55,7 +55,7 @@ describe('after a switch', () => {
 
   beforeEach(() => {
     log(300, serve('usual'));
-    const test = { contest: service.advisor.listContests()[0], challenger: 'better', purpose: 'search' } as const;
+    const test = { evaluation: service.advisor.listEvaluations()[0], challenger: 'better', purpose: 'search' } as const;
     for (let i = 0; i < 50; i++)
       service.advisor.addResult(test, 'hash', { outcome: 'win', baselineUsd: 0.002, challengerUsd: 5e-4, judgeUsd: 0 });
     log(400, serve('better'));

@@ -1,4 +1,4 @@
-import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, readSample, reportContest } from '@secagg/comparison';
+import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, readSample, reportEvaluation } from '@secagg/comparison';
 import { GatewayClient } from '@secagg/gateway-client';
 import { random } from '@secagg/test-support/random';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
@@ -15,11 +15,16 @@ describe('the tester', () => {
   const save = jest.fn<Promise<boolean>, []>();
 
   function addSamples(caller: string, count: number, maxTokens?: number): void {
-    const contest = advisor.addTraffic('usual', { requests: 1000, usd: 2, inputTokens: 4e5, outputTokens: 1e5 }, 0, 0);
+    const evaluation = advisor.addTraffic(
+      'usual',
+      { requests: 1000, usd: 2, inputTokens: 4e5, outputTokens: 1e5 },
+      0,
+      0,
+    );
     const json = JSON.stringify(readSample({ ...createPayload(5), model_parameters: { max_tokens: maxTokens } }));
     for (let i = 0; i < count; i++) {
-      advisor.addSample(contest, caller);
-      tester.pool.add({ contest, served: 'usual', usd: 0.002, caller, addedAtMs: nowMs }, json);
+      advisor.addSample(evaluation, caller);
+      tester.pool.add({ evaluation, served: 'usual', usd: 0.002, caller, addedAtMs: nowMs }, json);
     }
   }
   async function runAll(): Promise<void> {
@@ -69,7 +74,7 @@ describe('the tester', () => {
     advisor.budget.settle(0, advisor.budget.getAllowance('search') - 0.02);
     await runAll();
     expect([mock.calls.length, tester.withoutResult]).toEqual([1, { budget: 1 }]);
-    expect(advisor.listContests()[0].findings.get('better')?.sums.omittedUsd).toBe(0.002);
+    expect(advisor.listEvaluations()[0].findings.get('better')?.sums.omittedUsd).toBe(0.002);
   });
 
   describe('when the budget covers only the cheaper samples', () => {
@@ -78,10 +83,10 @@ describe('the tester', () => {
       advisor.prices = gateway.prices;
       tester = new Tester({ advisor, gateway, save, random, now: () => nowMs });
     }
-    function report(): ReturnType<typeof reportContest> {
+    function report(): ReturnType<typeof reportEvaluation> {
       const { rules, prices } = advisor;
       const context = { rules, prices, serving: 'usual', paybackRequests: Infinity, overrideName: '' };
-      return reportContest(advisor.listContests()[0], context);
+      return reportEvaluation(advisor.listEvaluations()[0], context);
     }
     beforeEach(() => setCap(0.1));
 
@@ -134,7 +139,7 @@ describe('the tester', () => {
     addSamples('quiet', 15);
     addSamples('flood', 3000);
     await runAll();
-    const evidence = advisor.listContests()[0].evidence.get('better')!;
+    const evidence = advisor.listEvaluations()[0].evidence.get('better')!;
     expect(evidence.get('quiet')).toBe(15);
     expect(evidence.get('flood')).toBeLessThanOrEqual(23);
   });
@@ -144,13 +149,13 @@ describe('the tester', () => {
     addSamples('first', 30);
     addSamples('second', 30);
     await runAll();
-    expect(advisor.listContests()[0].recommended).toBe('better');
+    expect(advisor.listEvaluations()[0].recommended).toBe('better');
   });
 
   it("counts tests without a result towards a caller's share", async () => {
     mock.override = ({ body }) => (body.model === 'judge' ? 'No verdict.' : undefined);
     addSamples('flood', 100);
-    for (let i = 0; i < 12; i++) advisor.addSample(advisor.listContests()[0], 'quiet');
+    for (let i = 0; i < 12; i++) advisor.addSample(advisor.listEvaluations()[0], 'quiet');
     await runAll();
     expect(tester.withoutResult).toEqual({ malformed_verdict: 4 });
   });

@@ -11,7 +11,7 @@ import { type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type ReportSource } from '@secagg/gateway-formats/sources';
 import { type Database } from '@secagg/journal/sqlite';
 import { type Draw } from './pair-draw/draw';
-import { type DrawOutcome, type Ledger } from './pair-draw/ledger';
+import { type DrawOutcome, type DrawLedger } from './pair-draw/ledger';
 import { type RewardObservation } from '@secagg/schema';
 import { type KnownRound, type ScoredRequest, type Ticket } from './core-types';
 import { type RowSeal } from './sealed-rows';
@@ -58,7 +58,7 @@ export interface PairDraws {
   settle(id: number, outcome: DrawOutcome): void;
   /** Fails the draws that an earlier process left pending, at `maxUsd` each. */
   resume(maxUsd: number): void;
-  describe(): Ledger & { readonly contributed: number };
+  describe(): DrawLedger & { readonly contributed: number };
 }
 
 export interface RawReport {

@@ -5,7 +5,12 @@ import { roundKey } from '@secagg/protocol';
 import { type OutageFailures } from '@secagg/routing';
 import { type ComparedScore } from '@secagg/routing/internal';
 import { type OwnComparison, type PoolableRound, selectCompatible } from '@secagg/schema/internal';
-import { type HistoryRequest, PriorMaker, type PriorsRequest, type ProvisionalRequest } from './beliefs/prior-maker';
+import {
+  type HistoryRequest,
+  PriorCalculator,
+  type PriorsRequest,
+  type ProvisionalRequest,
+} from './beliefs/prior-calculator';
 import { compareWithOthers } from './own-values/compare-with-others';
 import { type LowerModel } from './own-values/conditions';
 import { COMPARED_ROUNDS, listLowerModels } from './own-values/lower-models';
@@ -29,7 +34,7 @@ export interface RoutingSummary {
 export function openRouting(host: WorkerHost, settings: Settings) {
   const tables = new RequestTables(host, Math.max(1, Math.floor(settings.priorHalfLifeHours / SPANS)) * HOUR_MS);
   const { own, compared, keyLimit } = tables;
-  const priors = new PriorMaker(own, host.listRounds);
+  const priors = new PriorCalculator(own, host.listRounds);
   const listRecent = (count: number) =>
     selectCompatible(host.listRounds().rounds.slice(0, count)) as (PoolableRound & KnownRound)[];
   const readPart = ({ isOurs, cluster, round }: KnownRound): Float64Array | undefined =>

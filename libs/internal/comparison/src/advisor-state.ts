@@ -1,7 +1,7 @@
 /** The stored state of a node's comparisons, which contains no prompts or answers. */
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { createLedger, type Ledger } from './budget';
-import { type Contest, createContest } from './contest';
+import { type Evaluation, createEvaluation } from './contest';
 import { type Counts, scaleCounts } from './counts';
 import { scaleFindings } from './findings';
 import { type Notice } from './notice';
@@ -13,7 +13,7 @@ const RECENT_HALF_LIFE_DAYS = 1;
 const AGEING_INTERVAL_MS = HOUR_MS;
 
 /** A contest on live traffic. */
-export interface LiveContest extends Contest {
+export interface LiveEvaluation extends Evaluation {
   /**
    * The models that have been recommended, to which traffic may have moved. The value is the model's share of its own
    * and the baseline's requests before the recommendation.
@@ -37,7 +37,7 @@ export interface AdvisorState {
   /** When the latest notice expires, and the next one can be accepted. */
   noticedUntilMs?: number;
   readonly ledger: Ledger;
-  readonly contests: Map<string, LiveContest>;
+  readonly contests: Map<string, LiveEvaluation>;
   readonly recentRequests: Counts;
 }
 
@@ -49,8 +49,8 @@ export const createState = (judge: string, nowMs: number): AdvisorState => ({
   recentRequests: new Map(),
 });
 
-export const createLiveContest = (baseline: string): LiveContest => ({
-  ...createContest(baseline),
+export const createLiveContest = (baseline: string): LiveEvaluation => ({
+  ...createEvaluation(baseline),
   successors: new Map(),
   servedBy: new Map(),
   callers: new Map(),
@@ -66,20 +66,20 @@ export function ageState(state: AdvisorState, nowMs: number): void {
   const recentFactor = 0.5 ** (days / RECENT_HALF_LIFE_DAYS);
   state.agedAtMs = nowMs;
   scaleCounts(state.recentRequests, recentFactor);
-  for (const contest of state.contests.values()) {
-    scaleFields(contest.traffic, factor);
-    scaleFields(contest.mix, factor);
-    for (const findings of contest.findings.values()) scaleFindings(findings, factor);
-    contest.malformed *= factor;
-    contest.truncated *= factor;
-    for (const tally of contest.tallies.values()) scaleFields(tally, factor);
-    for (const counts of contest.evidence.values()) scaleCounts(counts, factor);
-    scaleCounts(contest.servedBy, recentFactor);
-    scaleCounts(contest.callers, recentFactor);
+  for (const evaluation of state.contests.values()) {
+    scaleFields(evaluation.traffic, factor);
+    scaleFields(evaluation.mix, factor);
+    for (const findings of evaluation.findings.values()) scaleFindings(findings, factor);
+    evaluation.malformed *= factor;
+    evaluation.truncated *= factor;
+    for (const tally of evaluation.tallies.values()) scaleFields(tally, factor);
+    for (const counts of evaluation.evidence.values()) scaleCounts(counts, factor);
+    scaleCounts(evaluation.servedBy, recentFactor);
+    scaleCounts(evaluation.callers, recentFactor);
     // The watch spends evenly, so it must not save up while it cannot run.
-    if (contest.watchUsd > 0) contest.watchUsd *= recentFactor;
-    for (const model of contest.successors.keys())
-      if (model !== contest.recommended && !contest.servedBy.has(model)) contest.successors.delete(model);
+    if (evaluation.watchUsd > 0) evaluation.watchUsd *= recentFactor;
+    for (const model of evaluation.successors.keys())
+      if (model !== evaluation.recommended && !evaluation.servedBy.has(model)) evaluation.successors.delete(model);
   }
 }
 
@@ -99,13 +99,14 @@ export function restoreState(saved: string, judge: string): AdvisorState {
   state.ledger.spentUsd += state.ledger.reservedUsd;
   state.ledger.reservedUsd = 0;
   // Earlier releases stored fewer fields.
-  for (const [name, contest] of state.contests) state.contests.set(name, { ...createLiveContest(name), ...contest });
-  for (const contest of state.judge === judge ? [] : state.contests.values()) {
-    contest.tallies.clear();
-    contest.findings.clear();
-    contest.evidence.clear();
-    contest.malformed = 0;
-    contest.truncated = 0;
+  for (const [name, evaluation] of state.contests)
+    state.contests.set(name, { ...createLiveContest(name), ...evaluation });
+  for (const evaluation of state.judge === judge ? [] : state.contests.values()) {
+    evaluation.tallies.clear();
+    evaluation.findings.clear();
+    evaluation.evidence.clear();
+    evaluation.malformed = 0;
+    evaluation.truncated = 0;
   }
   return { ...state, judge };
 }

@@ -6,7 +6,7 @@ import {
   createLiveContest,
   createState,
   HALF_LIFE_DAYS,
-  type LiveContest,
+  type LiveEvaluation,
   restoreState,
   serializeState,
 } from './advisor-state';
@@ -43,7 +43,7 @@ const MAX_CONTESTS = 64;
 const STALLED_WATCH_DAYS = 0.5;
 
 export interface Test {
-  readonly contest: LiveContest;
+  readonly evaluation: LiveEvaluation;
   readonly challenger: string;
   readonly purpose: Purpose;
 }
@@ -67,7 +67,7 @@ export class Advisor {
   ) {
     this.state = saved === undefined ? createState(rules.judge, now()) : restoreState(saved, rules.judge);
     this.budget = new Budget(this.state.ledger, rules, now);
-    for (const contest of this.state.contests.values()) this.recommend(contest);
+    for (const evaluation of this.state.contests.values()) this.recommend(evaluation);
   }
 
   serialize(): string {
@@ -78,33 +78,33 @@ export class Advisor {
    * Counts logged requests, and returns the contest to which they belong.
    * @param uniform a random number in [0, 1)
    */
-  addTraffic(model: string, logged: LoggedTraffic, calledAtMs: number, uniform: number): LiveContest {
+  addTraffic(model: string, logged: LoggedTraffic, calledAtMs: number, uniform: number): LiveEvaluation {
     ageState(this.state, this.now());
     addCount(this.state.recentRequests, model, logged.requests);
-    const contest = this.findFormerContest(model, uniform) ?? this.openContest(model);
-    const { traffic, mix } = contest;
-    const ratio = getBilledRatio(contest.tallies.get(model)) ?? 1;
+    const evaluation = this.findFormerContest(model, uniform) ?? this.openContest(model);
+    const { traffic, mix } = evaluation;
+    const ratio = getBilledRatio(evaluation.tallies.get(model)) ?? 1;
     const baselineUsd = ratio > 0 ? logged.usd / ratio : (logged.requests * traffic.usd) / traffic.requests;
     traffic.requests += logged.requests;
     traffic.usd += baselineUsd;
     traffic.inputTokens += logged.inputTokens;
     traffic.outputTokens += logged.outputTokens;
     addToMix(mix, { ...logged, usd: baselineUsd }, logged.isSkipped);
-    addCount(contest.servedBy, model, logged.requests);
-    if (contest.recommended !== undefined || model !== contest.baseline)
-      contest.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;
+    addCount(evaluation.servedBy, model, logged.requests);
+    if (evaluation.recommended !== undefined || model !== evaluation.baseline)
+      evaluation.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;
     this.budget.addBill(logged.usd, baselineUsd, calledAtMs);
-    return contest;
+    return evaluation;
   }
 
   /** Counts the bill of a caller that is not allowed. It affects only the reported share of a model's bill. */
   addExcludedBill(model: string, usd: number): void {
-    const contest = this.state.contests.get(model);
-    if (contest) contest.mix.excludedUsd += usd;
+    const evaluation = this.state.contests.get(model);
+    if (evaluation) evaluation.mix.excludedUsd += usd;
   }
 
   /** Returns the contests of the models with a significant share of the bill, with the largest first. */
-  listContests(): LiveContest[] {
+  listEvaluations(): LiveEvaluation[] {
     ageState(this.state, this.now());
     const contests = [...this.state.contests.values()];
     const minUsd = MIN_BILL_SHARE * sumBy(contests, ({ traffic }) => traffic.usd);
@@ -113,7 +113,7 @@ export class Advisor {
       .sort((a, b) => b.traffic.usd - a.traffic.usd);
   }
 
-  getDailyRequests({ traffic }: LiveContest): number {
+  getDailyRequests({ traffic }: LiveEvaluation): number {
     const decayedDays = ((1 - 0.5 ** (this.budget.days / HALF_LIFE_DAYS)) * HALF_LIFE_DAYS) / Math.LN2;
     return traffic.requests / Math.max(1, decayedDays);
   }
@@ -122,64 +122,66 @@ export class Advisor {
   addNotice(model: string): boolean {
     const { state, rules, prices } = this;
     if (this.hasRecentNotice) return false;
-    const notices = new Map(this.listContests().map((contest) => [contest, planNotice(contest, model, rules, prices)]));
+    const notices = new Map(
+      this.listEvaluations().map((evaluation) => [evaluation, planNotice(evaluation, model, rules, prices)]),
+    );
     if (![...notices.values()].some(Boolean)) return false;
-    for (const contest of state.contests.values()) contest.notice = notices.get(contest);
+    for (const evaluation of state.contests.values()) evaluation.notice = notices.get(evaluation);
     state.noticedUntilMs = this.now() + NOTICE_DAYS * DAY_MS;
     return true;
   }
 
   /** Lists the worthwhile tests for a request that `served` has answered, with the most urgent first. */
-  planTests(contest: LiveContest, served: string): Test[] {
+  planTests(evaluation: LiveEvaluation, served: string): Test[] {
     const { rules, prices } = this;
-    if (!prices.has(rules.judge) || isJudgeRejected(checkJudge(contest, rules))) return [];
-    const requests = PAYBACK_DAYS * this.getDailyRequests(contest);
-    const tests = listProspects(contest, rules, prices, served)
+    if (!prices.has(rules.judge) || isJudgeRejected(checkJudge(evaluation, rules))) return [];
+    const requests = PAYBACK_DAYS * this.getDailyRequests(evaluation);
+    const tests = listProspects(evaluation, rules, prices, served)
       .filter(({ paybackRequests }) => paybackRequests <= requests)
-      .map(({ model }): Test => ({ contest, challenger: model, purpose: 'search' }));
-    const { notice } = contest;
+      .map(({ model }): Test => ({ evaluation, challenger: model, purpose: 'search' }));
+    const { notice } = evaluation;
     // The owner may have removed the candidate after the notice was stored.
     if (notice?.remaining && this.hasRecentNotice && rules.candidates.includes(notice.challenger))
-      tests.unshift({ contest, challenger: notice.challenger, purpose: 'search' });
-    const watched = contest.recommended ?? served;
-    if (watched !== contest.baseline && contest.watchUsd > 0)
-      tests.unshift({ contest, challenger: watched, purpose: 'watch' });
+      tests.unshift({ evaluation, challenger: notice.challenger, purpose: 'search' });
+    const watched = evaluation.recommended ?? served;
+    if (watched !== evaluation.baseline && evaluation.watchUsd > 0)
+      tests.unshift({ evaluation, challenger: watched, purpose: 'watch' });
     return tests;
   }
 
   /** Notes that one of a caller's requests is available for tests. */
-  addSample(contest: LiveContest, caller: string): void {
-    addCount(contest.callers, caller);
+  addSample(evaluation: LiveEvaluation, caller: string): void {
+    addCount(evaluation.callers, caller);
   }
 
-  acceptsCaller({ contest, challenger }: Test, caller: string): boolean {
-    return isWithinShare(caller, contest.callers, contest.evidence.get(challenger));
+  acceptsCaller({ evaluation, challenger }: Test, caller: string): boolean {
+    return isWithinShare(caller, evaluation.callers, evaluation.evidence.get(challenger));
   }
 
   /** Reserves the highest cost of a test's calls. Returns false if the budget does not cover that cost. */
-  reserve({ contest, purpose }: Test, usd: number): boolean {
+  reserve({ evaluation, purpose }: Test, usd: number): boolean {
     const isReserved = this.budget.reserve(usd, purpose);
-    if (isReserved && purpose === 'watch') contest.watchUsd -= usd;
+    if (isReserved && purpose === 'watch') evaluation.watchUsd -= usd;
     return isReserved;
   }
 
-  settle({ contest, purpose }: Test, reservedUsd: number, billedUsd: number): void {
+  settle({ evaluation, purpose }: Test, reservedUsd: number, billedUsd: number): void {
     this.budget.settle(reservedUsd, billedUsd);
-    if (purpose === 'watch') contest.watchUsd += reservedUsd - billedUsd;
+    if (purpose === 'watch') evaluation.watchUsd += reservedUsd - billedUsd;
   }
 
   addResult(test: Test, caller: string, comparison: Comparison): void {
-    addComparison(test.contest, test.challenger, comparison);
+    addComparison(test.evaluation, test.challenger, comparison);
     this.addToShare(test, caller);
-    this.recommend(test.contest);
+    this.recommend(test.evaluation);
   }
 
   /** Also call this for a test without a result, so that one caller's prompts cannot use up the budget. */
-  addToShare({ contest, challenger, purpose }: Test, caller: string, weight = 1): void {
-    const { notice } = contest;
+  addToShare({ evaluation, challenger, purpose }: Test, caller: string, weight = 1): void {
+    const { notice } = evaluation;
     if (purpose === 'search' && notice?.challenger === challenger && notice.remaining > 0) notice.remaining -= 1;
-    if (!contest.evidence.has(challenger)) contest.evidence.set(challenger, new Map());
-    addCount(contest.evidence.get(challenger)!, caller, weight);
+    if (!evaluation.evidence.has(challenger)) evaluation.evidence.set(challenger, new Map());
+    addCount(evaluation.evidence.get(challenger)!, caller, weight);
   }
 
   /**
@@ -188,38 +190,38 @@ export class Advisor {
    * @param uniform a random number in [0, 1)
    */
   addModelError(model: string, caller: string, uniform: number): void {
-    const contest = this.findFormerContest(model, uniform);
-    const tally = contest?.tallies.get(model);
-    if (!contest || !tally?.baselineUsd || (contest.recommended ?? model) !== model) return;
-    const test: Test = { contest, challenger: model, purpose: 'watch' };
+    const evaluation = this.findFormerContest(model, uniform);
+    const tally = evaluation?.tallies.get(model);
+    if (!evaluation || !tally?.baselineUsd || (evaluation.recommended ?? model) !== model) return;
+    const test: Test = { evaluation, challenger: model, purpose: 'watch' };
     const watchShare = WATCH_PART * this.rules.budgetShare;
-    const dailyUsd = (this.getDailyRequests(contest) * contest.traffic.usd) / contest.traffic.requests;
+    const dailyUsd = (this.getDailyRequests(evaluation) * evaluation.traffic.usd) / evaluation.traffic.requests;
     // Without the watch's wins, even rare errors would eventually put the model behind.
-    if (contest.watchUsd > STALLED_WATCH_DAYS * watchShare * dailyUsd || !this.acceptsCaller(test, caller)) return;
+    if (evaluation.watchUsd > STALLED_WATCH_DAYS * watchShare * dailyUsd || !this.acceptsCaller(test, caller)) return;
     const weight = Math.min(TESTED_SHARE, watchShare / (1 + tally.judgeUsd / tally.baselineUsd));
     tally.failure += weight;
     this.addToShare(test, caller, weight);
-    this.recommend(contest);
+    this.recommend(evaluation);
   }
 
-  addVerdictProblem({ contest }: Test, problem: VerdictProblem): void {
-    addVerdictProblem(contest, problem);
-    this.recommend(contest);
+  addVerdictProblem({ evaluation }: Test, problem: VerdictProblem): void {
+    addVerdictProblem(evaluation, problem);
+    this.recommend(evaluation);
   }
 
   private get hasRecentNotice(): boolean {
     return this.now() < (this.state.noticedUntilMs ?? -Infinity);
   }
 
-  private recommend(contest: LiveContest): void {
-    updateRecommendation(contest, this.rules);
-    const { recommended, successors } = contest;
+  private recommend(evaluation: LiveEvaluation): void {
+    updateRecommendation(evaluation, this.rules);
+    const { recommended, successors } = evaluation;
     if (recommended !== undefined && !successors.has(recommended))
-      successors.set(recommended, this.getRequestShare(recommended, contest));
+      successors.set(recommended, this.getRequestShare(recommended, evaluation));
   }
 
   /** Returns a model's share of the recent requests that it served or that belong to a contest. */
-  private getRequestShare(model: string, { servedBy }: LiveContest): number {
+  private getRequestShare(model: string, { servedBy }: LiveEvaluation): number {
     const own = this.state.recentRequests.get(model) ?? 0;
     return own && own / (own + sumBy(servedBy, ([name, count]) => (name === model ? 0 : count)));
   }
@@ -228,14 +230,14 @@ export class Advisor {
    * The log does not reveal which requests have moved from a baseline. If the model also has traffic of its own, its
    * requests are divided at random, according to how much its share has grown since it was recommended.
    */
-  private findFormerContest(model: string, uniform: number): LiveContest | undefined {
-    const origins: { contest: LiveContest; share: number }[] = [];
-    for (const contest of this.state.contests.values()) {
-      const before = contest.successors.get(model);
+  private findFormerContest(model: string, uniform: number): LiveEvaluation | undefined {
+    const origins: { evaluation: LiveEvaluation; share: number }[] = [];
+    for (const evaluation of this.state.contests.values()) {
+      const before = evaluation.successors.get(model);
       // A model that the gateway no longer offers cannot remain a baseline.
-      if (before === undefined || (this.prices.size > 0 && !this.prices.has(contest.baseline))) continue;
-      const share = 1 - before / this.getRequestShare(model, contest);
-      if (share >= MIN_MOVED_SHARE) origins.push({ contest, share });
+      if (before === undefined || (this.prices.size > 0 && !this.prices.has(evaluation.baseline))) continue;
+      const share = 1 - before / this.getRequestShare(model, evaluation);
+      if (share >= MIN_MOVED_SHARE) origins.push({ evaluation, share });
     }
     let remaining =
       uniform *
@@ -243,15 +245,15 @@ export class Advisor {
         1,
         sumBy(origins, ({ share }) => share),
       );
-    return origins.find(({ share }) => (remaining -= share) < 0)?.contest;
+    return origins.find(({ share }) => (remaining -= share) < 0)?.evaluation;
   }
 
-  private openContest(model: string): LiveContest {
+  private openContest(model: string): LiveEvaluation {
     const { contests } = this.state;
     if (contests.has(model)) return contests.get(model)!;
     if (contests.size >= MAX_CONTESTS) contests.delete(findBest(contests, ([, { traffic }]) => -traffic.usd)![0]);
-    const contest = createLiveContest(model);
-    contests.set(model, contest);
-    return contest;
+    const evaluation = createLiveContest(model);
+    contests.set(model, evaluation);
+    return evaluation;
   }
 }

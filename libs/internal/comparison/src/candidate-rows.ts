@@ -1,6 +1,6 @@
 /** Reports one row for each candidate: its results, or the reason why it has none. */
 import { type CallFailure, describeCallFailure } from './call';
-import { type Contest, getBilledRatio, type Rules } from './contest';
+import { type Evaluation, getBilledRatio, type Rules } from './contest';
 import { type Counts } from './counts';
 import { createFindings } from './findings';
 import { ESTIMATES } from './predicted-bills';
@@ -19,15 +19,15 @@ export interface SearchContext {
   readonly failures?: readonly CallFailure[];
 }
 
-export const listTested = ({ tallies, findings }: Contest): TestedModel[] =>
+export const listTested = ({ tallies, findings }: Evaluation): TestedModel[] =>
   Array.from(tallies, ([model, tally]) => reportTally(model, tally, findings.get(model))).sort(
     (a, b) => b.lead - a.lead,
   );
 
-export const listUntested = (contest: Contest, context: SearchContext): Recommendation['untested'] =>
+export const listUntested = (evaluation: Evaluation, context: SearchContext): Recommendation['untested'] =>
   context.rules.candidates
-    .filter((model) => model !== contest.baseline && !contest.tallies.has(model))
-    .map((model) => ({ model, reason: explainUntested(model, contest, context) }));
+    .filter((model) => model !== evaluation.baseline && !evaluation.tallies.has(model))
+    .map((model) => ({ model, reason: explainUntested(model, evaluation, context) }));
 
 const listCauses = (counts: Counts = new Map()): TestedModel['errors'] =>
   Array.from(counts, ([cause, count]) => ({ cause, count: Math.round(count) }))
@@ -57,17 +57,17 @@ function reportTally(model: string, tally: Tally, findings = createFindings()): 
   };
 }
 
-function explainUntested(model: string, contest: Contest, context: SearchContext): string {
+function explainUntested(model: string, evaluation: Evaluation, context: SearchContext): string {
   const { rules, prices, serving, paybackRequests, failures = [] } = context;
   if (!prices.has(model)) return 'the price is unknown';
-  const unfinished = listCauses(contest.findings.get(model)?.unfinished).at(0);
+  const unfinished = listCauses(evaluation.findings.get(model)?.unfinished).at(0);
   if (unfinished) return unfinished.cause;
-  if (predictCostRatio(contest, model, prices) >= 1)
-    return `the list price is higher${contest.mix.cacheReadTokens > 0 ? ' at your share of cached tokens' : ''}`;
-  const failure = failures.find((entry) => [model, contest.baseline, rules.judge].includes(entry.model));
+  if (predictCostRatio(evaluation, model, prices) >= 1)
+    return `the list price is higher${evaluation.mix.cacheReadTokens > 0 ? ' at your share of cached tokens' : ''}`;
+  const failure = failures.find((entry) => [model, evaluation.baseline, rules.judge].includes(entry.model));
   if (failure) return describeCallFailure(failure);
-  const prospect = listProspects(contest, rules, prices, serving).find((entry) => entry.model === model);
-  if (!prospect) return `it is unlikely to be a better choice than ${contest.recommended ?? contest.baseline}`;
+  const prospect = listProspects(evaluation, rules, prices, serving).find((entry) => entry.model === model);
+  if (!prospect) return `it is unlikely to be a better choice than ${evaluation.recommended ?? evaluation.baseline}`;
   if (prospect.paybackRequests > paybackRequests) return 'the saving would not repay the tests within a week';
   return 'no test has had a result yet';
 }

@@ -1,5 +1,5 @@
 /** States what following a recommendation would change, apart from the quality of the answers. */
-import { type Contest } from './contest';
+import { type Evaluation } from './contest';
 import { sumBy } from './counts';
 import { formatCauses, formatCost, formatDollars, formatDuration, formatShare } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';
@@ -17,14 +17,19 @@ export interface Pace {
 
 type Saving = Pick<Recommendation, 'saving' | 'compared_share' | 'monthly_saving_usd'>;
 
-export function estimateSaving(contest: Contest, winner: TestedModel | undefined, pace: Pace | undefined): Saving {
-  const { eligibleUsd, skippedUsd, excludedUsd } = contest.mix;
+export function estimateSaving(
+  evaluation: Evaluation,
+  winner: TestedModel | undefined,
+  pace: Pace | undefined,
+): Saving {
+  const { eligibleUsd, skippedUsd, excludedUsd } = evaluation.mix;
   const ratio = winner?.cost_ratio ?? null;
   const saving = ratio === null ? null : 1 - ratio;
   const allowedUsd = eligibleUsd + skippedUsd;
   if (allowedUsd === 0) return { saving, compared_share: null, monthly_saving_usd: null };
-  const comparedUsd = eligibleUsd * (winner ? getAnsweredShare(contest, winner.model) : 1);
-  const monthlyUsd = pace && (DAYS_PER_MONTH * pace.dailyRequests * contest.traffic.usd) / contest.traffic.requests;
+  const comparedUsd = eligibleUsd * (winner ? getAnsweredShare(evaluation, winner.model) : 1);
+  const monthlyUsd =
+    pace && (DAYS_PER_MONTH * pace.dailyRequests * evaluation.traffic.usd) / evaluation.traffic.requests;
   return {
     saving,
     compared_share: comparedUsd / (allowedUsd + excludedUsd),
@@ -33,7 +38,7 @@ export function estimateSaving(contest: Contest, winner: TestedModel | undefined
 }
 
 /** A model saves nothing on the requests that it cannot answer, and its saving on omitted requests is unknown. */
-function getAnsweredShare({ tallies, findings }: Contest, model: string): number {
+function getAnsweredShare({ tallies, findings }: Evaluation, model: string): number {
   const { baselineUsd } = tallies.get(model)!;
   const { failedUsd = 0, omittedUsd = 0 } = findings.get(model)?.sums ?? {};
   return baselineUsd / (baselineUsd + failedUsd + omittedUsd);

@@ -44,7 +44,7 @@ export interface Traffic {
   outputTokens: number;
 }
 
-export interface Contest {
+export interface Evaluation {
   readonly baseline: string;
   /** The baseline's requests. Those that have moved to a recommended model count at the baseline's cost. */
   readonly traffic: Traffic;
@@ -70,7 +70,7 @@ export interface JudgeCheck {
   readonly contradictions: number;
 }
 
-export const createContest = (baseline: string): Contest => ({
+export const createEvaluation = (baseline: string): Evaluation => ({
   baseline,
   traffic: { requests: 0, usd: 0, inputTokens: 0, outputTokens: 0 },
   mix: createMix(),
@@ -80,7 +80,7 @@ export const createContest = (baseline: string): Contest => ({
   truncated: 0,
 });
 
-function openFindings({ findings }: Contest, challenger: string): Findings {
+function openFindings({ findings }: Evaluation, challenger: string): Findings {
   if (!findings.has(challenger)) findings.set(challenger, createFindings());
   return findings.get(challenger)!;
 }
@@ -92,30 +92,30 @@ interface RequestBill {
 }
 
 /** Omitted tests are not a random sample, so the saving does not apply to their part of the bill. */
-function addOmission(contest: Contest, challenger: string, cause: string, bill: RequestBill | undefined): void {
-  const { unfinished, sums } = openFindings(contest, challenger);
+function addOmission(evaluation: Evaluation, challenger: string, cause: string, bill: RequestBill | undefined): void {
+  const { unfinished, sums } = openFindings(evaluation, challenger);
   addCount(unfinished, cause);
-  if (bill) sums.omittedUsd += bill.usd / (getBilledRatio(contest.tallies.get(bill.served)) || 1);
+  if (bill) sums.omittedUsd += bill.usd / (getBilledRatio(evaluation.tallies.get(bill.served)) || 1);
 }
 
 /** Records a test without a result if an added field is the cause. */
 export function addUnfinishedTest(
-  contest: Contest,
+  evaluation: Evaluation,
   challenger: string,
   failure: CallFailure,
   bill?: RequestBill,
 ): void {
-  if (isCausedByTest(failure)) addOmission(contest, challenger, describeCallFailure(failure), bill);
+  if (isCausedByTest(failure)) addOmission(evaluation, challenger, describeCallFailure(failure), bill);
 }
 
 /** Records a test that the budget did not cover, although cheaper tests continue. */
-export function addUnaffordableTest(contest: Contest, challenger: string, bill: RequestBill): void {
-  addOmission(contest, challenger, 'the calls could have cost more than the remaining budget', bill);
+export function addUnaffordableTest(evaluation: Evaluation, challenger: string, bill: RequestBill): void {
+  addOmission(evaluation, challenger, 'the calls could have cost more than the remaining budget', bill);
 }
 
-export function addComparison(contest: Contest, challenger: string, comparison: Comparison): void {
-  const { tallies } = contest;
-  addFinding(openFindings(contest, challenger), comparison);
+export function addComparison(evaluation: Evaluation, challenger: string, comparison: Comparison): void {
+  const { tallies } = evaluation;
+  addFinding(openFindings(evaluation, challenger), comparison);
   const tally = tallies.get(challenger) ?? createTally();
   tallies.set(challenger, tally);
   tally[comparison.outcome] += 1;
@@ -131,21 +131,21 @@ export type VerdictProblem = 'malformed_verdict' | 'truncated_verdict';
 export const isVerdictProblem = (problem: string): problem is VerdictProblem =>
   problem === 'malformed_verdict' || problem === 'truncated_verdict';
 
-export function addVerdictProblem(contest: Contest, problem: VerdictProblem): void {
-  contest.malformed += 1;
-  if (problem === 'truncated_verdict') contest.truncated += 1;
+export function addVerdictProblem(evaluation: Evaluation, problem: VerdictProblem): void {
+  evaluation.malformed += 1;
+  if (problem === 'truncated_verdict') evaluation.truncated += 1;
 }
 
-export const countJudged = ({ tallies }: Contest): number =>
+export const countJudged = ({ tallies }: Evaluation): number =>
   sumBy(tallies.values(), (tally) => countComparisons(tally) - tally.failure);
 
-export function checkJudge(contest: Contest, { maxContradictions }: Rules): JudgeCheck {
-  const { tallies, malformed } = contest;
+export function checkJudge(evaluation: Evaluation, { maxContradictions }: Rules): JudgeCheck {
+  const { tallies, malformed } = evaluation;
   const contradictions = sumBy(tallies.values(), (tally) => tally.contradiction);
-  const forfeits = sumBy(contest.findings.values(), ({ sums }) => sums.forfeits);
+  const forfeits = sumBy(evaluation.findings.values(), ({ sums }) => sums.forfeits);
   const decisive = contradictions + Math.max(0, sumBy(tallies.values(), (tally) => tally.win + tally.loss) - forfeits);
   const conclude = (state: JudgeCheck['state']) => ({ state, decisive, contradictions });
-  if (malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(contest)) return conclude('malformed');
+  if (malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(evaluation)) return conclude('malformed');
   if (maxContradictions >= 1) return conclude('passed');
   if (decisive < PRIOR_COMPARISONS) return conclude('unchecked');
   const excess = contradictions - maxContradictions * decisive;
@@ -161,17 +161,17 @@ export const isJudgeRejected = ({ state }: Pick<JudgeCheck, 'state'>): boolean =
 export const getBilledRatio = (tally: Tally | undefined): number | undefined =>
   tally && tally.baselineUsd > 0 ? tally.challengerUsd / tally.baselineUsd : undefined;
 
-export function updateRecommendation(contest: Contest, rules: Rules): void {
-  const judge = checkJudge(contest, rules);
+export function updateRecommendation(evaluation: Evaluation, rules: Rules): void {
+  const judge = checkJudge(evaluation, rules);
   const qualified: { model: string; score: number }[] = [];
-  for (const [model, tally] of isJudgeRejected(judge) ? [] : contest.tallies) {
+  for (const [model, tally] of isJudgeRejected(judge) ? [] : evaluation.tallies) {
     const { lead, error, weight } = estimateLead(tally);
     const cost = getBilledRatio(tally) ?? Infinity;
     // Only real comparisons earn the tolerance. Otherwise, a large tolerance would qualify a model without evidence.
     const margin = lead + (rules.tolerance * countComparisons(tally)) / weight;
     const isProven = judge.state === 'passed' && margin >= PROOF_ERRORS * error;
-    if (cost <= 1 && (model === contest.recommended ? margin >= 0 : isProven) && rules.candidates.includes(model))
+    if (cost <= 1 && (model === evaluation.recommended ? margin >= 0 : isProven) && rules.candidates.includes(model))
       qualified.push({ model, score: rules.goal === 'cost' ? -cost : lead });
   }
-  contest.recommended = findBest(qualified, ({ score }) => score)?.model;
+  evaluation.recommended = findBest(qualified, ({ score }) => score)?.model;
 }

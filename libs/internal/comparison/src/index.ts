@@ -1,6 +1,6 @@
 export { buildSharedRepeat } from './added-fields';
 export { Advisor, PAYBACK_DAYS, type Test, TESTED_SHARE } from './advisor';
-export { type LiveContest, serializeLostState } from './advisor-state';
+export { type LiveEvaluation, serializeLostState } from './advisor-state';
 export { ADVANCE_DAYS, DEFAULT_LIMITS } from './budget';
 export { type CallFailure, type CallModel, describeCallFailure, isCausedByTest, type Rejection } from './call';
 export {
@@ -19,8 +19,8 @@ export {
   addUnfinishedTest,
   addVerdictProblem,
   checkJudge,
-  type Contest,
-  createContest,
+  type Evaluation,
+  createEvaluation,
   DEFAULT_RULES,
   GOALS,
   isJudgeRejected,
@@ -57,7 +57,7 @@ export {
 export { planNotice } from './notice';
 export { drawPlot, escapeHtml } from './plot';
 export { computeCost, computeMaxCost, getRequestPrice, type Price, type Prices, toTokens } from './prices';
-export { reportContest } from './report';
+export { reportEvaluation } from './report';
 export { type Recommendation, type Recommendations, recommendationsSchema } from './report-schema';
 export { judgeAnswers, type JudgedComparison, listExpectedCalls, type Pairing, runComparison } from './run-comparison';
 export { parseSample, serializeSample } from './sample-json';

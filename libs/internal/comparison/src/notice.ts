@@ -1,5 +1,5 @@
 /** Turns a fleet's alarm into tests. One member can fake an alarm, so the alarm itself is never evidence. */
-import { type Contest, type Rules } from './contest';
+import { type Evaluation, type Rules } from './contest';
 import { findBest } from './counts';
 import { type Prices } from './prices';
 import { predictCostRatio } from './search';
@@ -18,9 +18,9 @@ export interface Notice {
  * Plans as many tests as double the evidence on a model. For the baseline, it tests the leading cheaper challenger.
  * @returns undefined if the contest could not recommend the model
  */
-export function planNotice(contest: Contest, model: string, rules: Rules, prices: Prices): Notice | undefined {
-  const { baseline, recommended, tallies } = contest;
-  const getCost = (name: string) => predictCostRatio(contest, name, prices);
+export function planNotice(evaluation: Evaluation, model: string, rules: Rules, prices: Prices): Notice | undefined {
+  const { baseline, recommended, tallies } = evaluation;
+  const getCost = (name: string) => predictCostRatio(evaluation, name, prices);
   const estimate = (name: string) => estimateLead(tallies.get(name) ?? createTally());
   const maxCost = rules.goal === 'cost' && recommended !== undefined ? Math.min(1, getCost(recommended)) : 1;
   const cheaper = rules.candidates.filter((name) => name !== baseline && getCost(name) < maxCost);

@@ -2,7 +2,7 @@
 import { CALL_PROBLEMS } from './call';
 import { listTested, listUntested, type SearchContext } from './candidate-rows';
 import { describeSaving, estimateSaving, explainDismissal, listDrawbacks, type Pace } from './consequences';
-import { checkJudge, type Contest, countJudged, isJudgeRejected } from './contest';
+import { checkJudge, type Evaluation, countJudged, isJudgeRejected } from './contest';
 import { describeJudge, formatCost, formatLead, formatShare, isMostlyTruncated } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';
 import { listProspects, predictCostRatio } from './search';
@@ -22,33 +22,33 @@ export interface ReportContext extends SearchContext {
 type Evidence = Pick<Recommendation, 'tested' | 'judge'>;
 type Conclusion = Pick<Recommendation, 'state' | 'recommendation' | 'summary'>;
 
-export function reportContest(contest: Contest, context: ReportContext): Recommendation {
-  const { state, decisive, contradictions } = checkJudge(contest, context.rules);
+export function reportEvaluation(evaluation: Evaluation, context: ReportContext): Recommendation {
+  const { state, decisive, contradictions } = checkJudge(evaluation, context.rules);
   const judge = {
     model: context.rules.judge,
     state,
     decisive: Math.floor(decisive),
     contradictions: Math.floor(contradictions),
-    malformed: Math.round(contest.malformed),
-    truncated: Math.round(contest.truncated),
+    malformed: Math.round(evaluation.malformed),
+    truncated: Math.round(evaluation.truncated),
   };
-  const tested = listTested(contest);
-  const winner = tested.find(({ model }) => model === contest.recommended);
-  const saving = estimateSaving(contest, winner, context.pace);
-  const conclusion = conclude(contest, { tested, judge }, context);
+  const tested = listTested(evaluation);
+  const winner = tested.find(({ model }) => model === evaluation.recommended);
+  const saving = estimateSaving(evaluation, winner, context.pace);
+  const conclusion = conclude(evaluation, { tested, judge }, context);
   const details =
     winner?.model === conclusion.recommendation
-      ? [describeSaving(contest.baseline, saving, context.pace), ...listDrawbacks(winner)]
+      ? [describeSaving(evaluation.baseline, saving, context.pace), ...listDrawbacks(winner)]
       : tested.flatMap(explainDismissal);
   return {
-    model: contest.baseline,
+    model: evaluation.baseline,
     serving: context.serving,
     ...conclusion,
     summary: [conclusion.summary, ...details].join(' '),
     ...saving,
-    notes: listNotes(contest, context),
+    notes: listNotes(evaluation, context),
     tested,
-    untested: listUntested(contest, context),
+    untested: listUntested(evaluation, context),
     judge,
   };
 }
@@ -59,8 +59,8 @@ const describeRecord = (tested: TestedModel): string =>
 
 const withhold = (summary: string): Conclusion => ({ state: 'insufficient_evidence', recommendation: null, summary });
 
-function conclude(contest: Contest, evidence: Evidence, context: ReportContext): Conclusion {
-  const { baseline, recommended } = contest;
+function conclude(evaluation: Evaluation, evidence: Evidence, context: ReportContext): Conclusion {
+  const { baseline, recommended } = evaluation;
   const { serving, rules } = context;
   if (isJudgeRejected(evidence.judge))
     return withhold(`There is no recommendation for ${baseline}. ${explainRejection(evidence.judge, context)}`);
@@ -84,7 +84,7 @@ function conclude(contest: Contest, evidence: Evidence, context: ReportContext):
     };
   }
 
-  const missing = findMissingEvidence(contest, evidence, context);
+  const missing = findMissingEvidence(evaluation, evidence, context);
   if (missing) return withhold(`There is too little evidence for ${baseline} so far. ${missing}`);
   const reason =
     evidence.tested.length > 0 ? 'No tested model proved better' : 'No candidate with a known price costs less';
@@ -105,16 +105,16 @@ function explainRejection(judge: Evidence['judge'], { rules, overrideName }: Rep
 
 /** Returns undefined if further tests would not pay. */
 function findMissingEvidence(
-  contest: Contest,
+  evaluation: Evaluation,
   { tested, judge }: Evidence,
   context: ReportContext,
 ): string | undefined {
   const { rules, prices, serving, paybackRequests, obstacle } = context;
   if (!prices.has(rules.judge)) return obstacle ?? `The judge ${rules.judge} has no known price.`;
-  const challengers = rules.candidates.filter((model) => model !== contest.baseline);
+  const challengers = rules.candidates.filter((model) => model !== evaluation.baseline);
   if (challengers.length > 0 && !challengers.some((model) => prices.has(model)))
     return 'No candidate has a known price.';
-  const prospect = listProspects(contest, rules, prices, serving).at(0);
+  const prospect = listProspects(evaluation, rules, prices, serving).at(0);
   const doubt = judge.contradictions > rules.maxContradictions * judge.decisive || judge.malformed > judge.decisive;
   const judgeNote = doubt ? `${describeJudge(judge)} Consider a stronger judge.` : undefined;
   if (prospect && prospect.paybackRequests <= paybackRequests) {
@@ -123,7 +123,7 @@ function findMissingEvidence(
       const advice = `Allow more comparisons, choose a stronger judge, or raise ${context.overrideName}.`;
       return [describeJudge(judge), excess, advice, obstacle].filter(Boolean).join(' ');
     }
-    const isMostlyTied = countJudged(contest) > PRIOR_COMPARISONS + judge.decisive / MIN_DECISIVE_SHARE;
+    const isMostlyTied = countJudged(evaluation) > PRIOR_COMPARISONS + judge.decisive / MIN_DECISIVE_SHARE;
     const unchecked =
       `Checking the judge needs ${PRIOR_COMPARISONS - judge.decisive} more that are not ties.` +
       (isMostlyTied ? ` Almost all answers tie; to skip this check, set ${context.overrideName} to 1.` : '');
@@ -132,14 +132,14 @@ function findMissingEvidence(
   }
   if (prospect && tested.every(({ comparisons }) => comparisons < PRIOR_COMPARISONS))
     return `Testing ${prospect.model} pays from about ${Math.ceil(prospect.paybackRequests)} requests a week, and the log shows a rate of ${Math.floor(paybackRequests)}.`;
-  return judgeNote ?? (serving === contest.baseline ? undefined : `${serving} is neither proven better nor behind.`);
+  return judgeNote ?? (serving === evaluation.baseline ? undefined : `${serving} is neither proven better nor behind.`);
 }
 
-function listNotes(contest: Contest, { rules, prices }: ReportContext): string[] {
-  const { baseline, tallies } = contest;
+function listNotes(evaluation: Evaluation, { rules, prices }: ReportContext): string[] {
+  const { baseline, tallies } = evaluation;
   const untested = rules.candidates.filter((model) => model !== baseline && !tallies.has(model));
   const unpriced = untested.filter((model) => !prices.has(model));
-  const costlier = untested.filter((model) => prices.has(model) && predictCostRatio(contest, model, prices) >= 1);
+  const costlier = untested.filter((model) => prices.has(model) && predictCostRatio(evaluation, model, prices) >= 1);
   return [
     unpriced.length > 0 && `Not tested, because the price is unknown: ${unpriced.join(', ')}.`,
     costlier.length > 0 && `Not tested, because the list price is higher: ${costlier.join(', ')}.`,

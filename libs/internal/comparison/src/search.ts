@@ -4,7 +4,7 @@
  * A deficit is halved instead of being offset by a second standard error, which would also make the proof of an equal
  * model look cheap. Without either, the search misses some large leads.
  */
-import { type Contest, countJudged, type Rules } from './contest';
+import { type Evaluation, countJudged, type Rules } from './contest';
 import { sumBy } from './counts';
 import { computeCost, type Prices } from './prices';
 import { createTally, estimateLead, PRIOR_COMPARISONS, PROOF_ERRORS } from './tally';
@@ -27,16 +27,16 @@ export interface Prospect {
   readonly paybackRequests: number;
 }
 
-const getMeanUsd = ({ traffic }: Contest): number => traffic.usd / traffic.requests;
+const getMeanUsd = ({ traffic }: Evaluation): number => traffic.usd / traffic.requests;
 
 /** Returns a model's expected cost as a multiple of the baseline's, or Infinity if the model has no price. */
-export function predictCostRatio(contest: Contest, model: string, prices: Prices): number {
+export function predictCostRatio(evaluation: Evaluation, model: string, prices: Prices): number {
   const price = prices.get(model);
-  const baselinePrice = prices.get(contest.baseline);
+  const baselinePrice = prices.get(evaluation.baseline);
   if (!price) return Infinity;
-  const { mix } = contest;
+  const { mix } = evaluation;
   const cachedShare = mix.cacheReadTokens / (mix.inputTokens || 1);
-  const { inputTokens, outputTokens, usd } = contest.traffic;
+  const { inputTokens, outputTokens, usd } = evaluation.traffic;
   const traffic = { inputTokens, outputTokens, usd, cacheReadTokens: cachedShare * inputTokens };
   const listedUsd = baselinePrice ? computeCost(baselinePrice, traffic) : 0;
   const hoped = {
@@ -45,34 +45,34 @@ export function predictCostRatio(contest: Contest, model: string, prices: Prices
     outputTokens: HOPED_OUTPUT_SHARE * outputTokens,
   };
   const listedRatio = computeCost(price, hoped) / (listedUsd || traffic.usd);
-  const { challengerUsd, baselineUsd } = contest.tallies.get(model) ?? UNTESTED;
-  const priorUsd = LIST_PRICE_WEIGHT * getMeanUsd(contest);
+  const { challengerUsd, baselineUsd } = evaluation.tallies.get(model) ?? UNTESTED;
+  const priorUsd = LIST_PRICE_WEIGHT * getMeanUsd(evaluation);
   return (challengerUsd + listedRatio * priorUsd) / (baselineUsd + priorUsd);
 }
 
 /** Returns the judge's expected cost per comparison, as a multiple of the baseline's cost per request. */
-function predictJudgeRatio(contest: Contest, { judge }: Rules, prices: Prices): number {
-  const { requests, inputTokens, outputTokens } = contest.traffic;
+function predictJudgeRatio(evaluation: Evaluation, { judge }: Rules, prices: Prices): number {
+  const { requests, inputTokens, outputTokens } = evaluation.traffic;
   const price = prices.get(judge);
   const read = { inputTokens: (inputTokens + 2 * outputTokens) / requests, outputTokens: 0 };
-  const billedUsd = sumBy(contest.tallies.values(), (tally) => tally.judgeUsd);
-  return (billedUsd + (price ? computeCost(price, read) : 0)) / (countJudged(contest) + 1) / getMeanUsd(contest);
+  const billedUsd = sumBy(evaluation.tallies.values(), (tally) => tally.judgeUsd);
+  return (billedUsd + (price ? computeCost(price, read) : 0)) / (countJudged(evaluation) + 1) / getMeanUsd(evaluation);
 }
 
 /**
  * Lists the challengers that could still replace the recommended model, with the quickest payback first.
  * @param served the model whose answers are in the log, and therefore cost nothing
  */
-export function listProspects(contest: Contest, rules: Rules, prices: Prices, served: string): Prospect[] {
-  const { baseline, recommended, tallies } = contest;
-  const currentCost = recommended === undefined ? 1 : Math.min(1, predictCostRatio(contest, recommended, prices));
+export function listProspects(evaluation: Evaluation, rules: Rules, prices: Prices, served: string): Prospect[] {
+  const { baseline, recommended, tallies } = evaluation;
+  const currentCost = recommended === undefined ? 1 : Math.min(1, predictCostRatio(evaluation, recommended, prices));
   const currentLead = recommended === undefined ? 0 : estimateLead(tallies.get(recommended)!).lead + rules.tolerance;
-  const overhead = predictJudgeRatio(contest, rules, prices) + (served === baseline ? 0 : 1);
+  const overhead = predictJudgeRatio(evaluation, rules, prices) + (served === baseline ? 0 : 1);
   const prospects: Prospect[] = [];
   for (const model of rules.candidates) {
     if (model === baseline || model === recommended) continue;
     const { lead, error, weight } = estimateLead(tallies.get(model) ?? UNTESTED);
-    const cost = predictCostRatio(contest, model, prices);
+    const cost = predictCostRatio(evaluation, model, prices);
     const isNew = weight < PRIOR_COMPARISONS + MIN_COMPARISONS;
     const margin = (isNew ? Math.max(0, lead) : lead) + rules.tolerance - (rules.goal === 'cost' ? 0 : currentLead);
     // A deficit is discounted, so that dismissing a model needs as many standard errors as recommending it.

@@ -1,5 +1,5 @@
 import { DAY_MS } from '@secagg/schema/internal';
-import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, type Outcome, reportContest, type Test } from '../src';
+import { Advisor, DEFAULT_LIMITS, DEFAULT_RULES, type Outcome, reportEvaluation, type Test } from '../src';
 
 const COSTS: Record<string, number> = { usual: 0.01, half: 0.005, tenth: 0.001, double: 0.02, judge: 0.0001 };
 
@@ -24,15 +24,15 @@ function setUp(changes: Partial<Advisor['rules']> = {}) {
       atMs,
       0,
     );
-  const contest = serve('usual', 1000);
-  const createTest = (challenger: string): Test => ({ contest, challenger, purpose: 'search' });
+  const evaluation = serve('usual', 1000);
+  const createTest = (challenger: string): Test => ({ evaluation, challenger, purpose: 'search' });
   const add = (challenger: string, counts: Partial<Record<Outcome, number>>, challengerUsd = COSTS[challenger]) => {
     for (const [outcome, count] of Object.entries(counts) as [Outcome, number][])
       for (let i = 0; i < count; i++)
         advisor.addResult(createTest(challenger), 'app', { outcome, challengerUsd, baselineUsd: 0.01, judgeUsd: 0 });
   };
   const report = (serving = 'usual') =>
-    reportContest(contest, {
+    reportEvaluation(evaluation, {
       rules,
       prices: advisor.prices,
       serving,
@@ -40,8 +40,8 @@ function setUp(changes: Partial<Advisor['rules']> = {}) {
       overrideName: 'the limit',
     });
   const plan = (served = 'usual') =>
-    advisor.planTests(contest, served).map((test) => `${test.purpose} ${test.challenger}`);
-  return { clock, advisor, contest, serve, createTest, add, report, plan };
+    advisor.planTests(evaluation, served).map((test) => `${test.purpose} ${test.challenger}`);
+  return { clock, advisor, evaluation, serve, createTest, add, report, plan };
 }
 
 describe('a recommendation', () => {
@@ -59,17 +59,17 @@ describe('a recommendation', () => {
     ['cost', 'tenth'],
     ['quality', 'half'],
   ] as const)('with the goal %s names %s', (goal, model) => {
-    const { add, contest } = setUp({ goal });
+    const { add, evaluation } = setUp({ goal });
     add('double', { win: 200 });
     add('half', { win: 60 });
     add('tenth', { win: 20 });
-    expect(contest.recommended).toBe(model);
+    expect(evaluation.recommended).toBe(model);
   });
 
   it('relies on bills and not on list prices', () => {
-    const { add, contest } = setUp();
+    const { add, evaluation } = setUp();
     add('tenth', { win: 60 }, 0.011);
-    expect(contest.recommended).toBeUndefined();
+    expect(evaluation.recommended).toBeUndefined();
   });
 
   it('waits for 50 decisive verdicts, which failures do not supply', () => {
@@ -89,17 +89,17 @@ describe('a recommendation', () => {
   });
 
   it('accepts a tolerated loss only with evidence', () => {
-    const { add, contest } = setUp({ tolerance: 0.2 });
+    const { add, evaluation } = setUp({ tolerance: 0.2 });
     add('half', { loss: 40, win: 30, tie: 130 });
     add('tenth', { loss: 1 });
-    expect(contest.recommended).toBe('half');
+    expect(evaluation.recommended).toBe('half');
   });
 
   it('exists only for models with 5% of the bill', () => {
     const { serve, advisor } = setUp();
     serve('half', 120);
     serve('tenth', 500);
-    expect(advisor.listContests().map(({ baseline }) => baseline)).toEqual(['usual', 'half']);
+    expect(advisor.listEvaluations().map(({ baseline }) => baseline)).toEqual(['usual', 'half']);
   });
 });
 
@@ -132,9 +132,9 @@ describe('an inconsistent judge', () => {
   });
 
   it('is accepted if the operator raises the limit', () => {
-    const { add, contest } = setUp({ maxContradictions: 0.4 });
+    const { add, evaluation } = setUp({ maxContradictions: 0.4 });
     add('half', { win: 60, contradiction: 30 });
-    expect(contest.recommended).toBe('half');
+    expect(evaluation.recommended).toBe('half');
   });
 });
 
@@ -148,7 +148,7 @@ it('restores a state that has no count of truncated verdicts', () => {
   const { advisor } = setUp();
   const saved = advisor.serialize().replace('"truncated":0,', '');
   expect(saved).not.toContain('truncated');
-  expect(new Advisor(advisor.rules, () => 0, saved).listContests()[0].truncated).toBe(0);
+  expect(new Advisor(advisor.rules, () => 0, saved).listEvaluations()[0].truncated).toBe(0);
 });
 
 describe('after traffic has moved', () => {
@@ -161,15 +161,15 @@ describe('after traffic has moved', () => {
   }
 
   it('retains the former model as the baseline and the budget', () => {
-    const { advisor, contest, plan } = move();
-    expect([advisor.listContests(), plan('tenth')]).toEqual([[contest], ['watch tenth']]);
+    const { advisor, evaluation, plan } = move();
+    expect([advisor.listEvaluations(), plan('tenth')]).toEqual([[evaluation], ['watch tenth']]);
     expect(advisor.budget.dailyBillUsd).toBeCloseTo(10);
   });
 
   it('spends 1.5% of the bill on the watch', () => {
-    const { advisor, contest } = move();
+    const { advisor, evaluation } = move();
     let tests = 0;
-    for (let test; (test = advisor.planTests(contest, 'tenth').at(0)); tests++) advisor.reserve(test, 0.011);
+    for (let test; (test = advisor.planTests(evaluation, 'tenth').at(0)); tests++) advisor.reserve(test, 0.011);
     expect(tests).toBe(Math.ceil(0.15 / 0.011));
   });
 
@@ -227,15 +227,15 @@ describe('the budget', () => {
     advisor.budget.reserve(2, 'watch');
     const restored = new Advisor({ ...advisor.rules, judge: 'other' }, () => 0, advisor.serialize());
     expect([1.1, 1].map((usd) => restored.budget.reserve(usd, 'watch'))).toEqual([false, true]);
-    expect(restored.listContests()[0].recommended).toBeUndefined();
+    expect(restored.listEvaluations()[0].recommended).toBeUndefined();
   });
 });
 
 it("limits a caller's evidence once there are other callers", () => {
-  const { advisor, contest, add, createTest } = setUp();
+  const { advisor, evaluation, add, createTest } = setUp();
   add('half', { win: 10 });
   expect(advisor.acceptsCaller(createTest('half'), 'app')).toBe(true);
-  for (let i = 0; i < 12; i++) advisor.addSample(contest, 'other');
+  for (let i = 0; i < 12; i++) advisor.addSample(evaluation, 'other');
   expect(['app', 'other'].map((caller) => advisor.acceptsCaller(createTest('half'), caller))).toEqual([false, true]);
 });
 
@@ -251,12 +251,12 @@ describe('a notice', () => {
   });
 
   it('changes neither the recommendation nor the budget', () => {
-    const { advisor, add, report, contest } = setUp({ maxUsd: 1 });
+    const { advisor, add, report, evaluation } = setUp({ maxUsd: 1 });
     add('half', { win: 60 });
     const before = report();
     expect(advisor.addNotice('half')).toBe(true);
     expect(report()).toEqual(before);
-    expect(advisor.reserve(advisor.planTests(contest, 'usual')[0], 1)).toBe(false);
+    expect(advisor.reserve(advisor.planTests(evaluation, 'usual')[0], 1)).toBe(false);
   });
 
   it('about the baseline tests the leading cheaper challenger', () => {
@@ -280,7 +280,7 @@ describe('a notice', () => {
       restarted.prices = advisor.prices;
       return restarted;
     }
-    const getFirst = (advisor: Advisor) => advisor.planTests(advisor.listContests()[0], 'usual')[0].challenger;
+    const getFirst = (advisor: Advisor) => advisor.planTests(advisor.listEvaluations()[0], 'usual')[0].challenger;
 
     it('blocks other notices for 28 days', () => {
       expect([27.9, 28].map((days) => restart(days).addNotice('tenth'))).toEqual([false, true]);

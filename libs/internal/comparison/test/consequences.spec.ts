@@ -6,7 +6,7 @@ import {
   DEFAULT_LIMITS,
   DEFAULT_RULES,
   type Price,
-  reportContest,
+  reportEvaluation,
 } from '../src';
 import { type Comparison } from '../src/contest';
 import { predictBills } from '../src/predicted-bills';
@@ -19,12 +19,19 @@ describe('a recommendation', () => {
   const serve = (usd: number, isSkipped = false) =>
     advisor.addTraffic('usual', { requests: usd, usd, inputTokens: usd, outputTokens: 0, isSkipped }, 0, 0);
   const report = () => {
-    const [contest] = advisor.listContests();
-    const pace = { dailyRequests: advisor.getDailyRequests(contest), days: advisor.budget.days };
-    return reportContest(contest, { rules, prices, pace, serving: 'usual', paybackRequests: 700, overrideName: '' });
+    const [evaluation] = advisor.listEvaluations();
+    const pace = { dailyRequests: advisor.getDailyRequests(evaluation), days: advisor.budget.days };
+    return reportEvaluation(evaluation, {
+      rules,
+      prices,
+      pace,
+      serving: 'usual',
+      paybackRequests: 700,
+      overrideName: '',
+    });
   };
   function add(count: number, changes: Partial<Comparison> = {}): void {
-    const test = { contest: advisor.listContests()[0], challenger: 'half', purpose: 'search' } as const;
+    const test = { evaluation: advisor.listEvaluations()[0], challenger: 'half', purpose: 'search' } as const;
     for (let i = 0; i < count; i++)
       advisor.addResult(test, 'app', { outcome: 'win', baselineUsd: 1, challengerUsd: 0.5, judgeUsd: 0, ...changes });
   }
@@ -58,7 +65,7 @@ describe('a recommendation', () => {
 
   it('mentions estimates and the tests that its own limit ended', () => {
     add(60, { estimates: ['warm_cache'] });
-    addUnfinishedTest(advisor.listContests()[0], 'half', { problem: 'output_limit', model: 'half', usd: 0 });
+    addUnfinishedTest(advisor.listEvaluations()[0], 'half', { problem: 'output_limit', model: 'half', usd: 0 });
     expect(report().summary).toMatch(/omit 1 of the tests, because half reached the output limit.*caches are warm/);
   });
 

@@ -1,5 +1,5 @@
 /** Shows what the node's comparison logic recommends to a simulated gateway. */
-import { formatDollars, PAYBACK_DAYS, reportContest } from '@secagg/comparison';
+import { formatDollars, PAYBACK_DAYS, reportEvaluation } from '@secagg/comparison';
 import { recordModels, SimulatedGateway } from '@secagg/sandbox/compare/simulated-gateway';
 import { createJudge, JUDGE_CALL_USD, JUDGES } from '@secagg/sandbox/compare/simulated-judge';
 import { type Workload } from '@secagg/sandbox/quality/workload';
@@ -25,7 +25,7 @@ export function showRecommendation(workload: Workload): string[] {
   for (; days < DAYS && gateway.serving === baseline; days++) gateway.run(1);
   gateway.run(DAYS - days);
   const { advisor, serving } = gateway;
-  const { summary } = reportContest(advisor.listContests()[0], {
+  const { summary } = reportEvaluation(advisor.listEvaluations()[0], {
     rules: advisor.rules,
     prices: advisor.prices,
     serving: serving.name,

@@ -104,7 +104,7 @@ export class SharedComparisons implements PairDraws {
     return undefined;
   }
 
-  private update(change: (ledger: draws.Ledger) => void): void {
+  private update(change: (ledger: draws.DrawLedger) => void): void {
     this.database.transaction(() => {
       const ledger = this.load();
       change(ledger);
@@ -112,13 +112,13 @@ export class SharedComparisons implements PairDraws {
     });
   }
 
-  private load(): draws.Ledger {
+  private load(): draws.DrawLedger {
     const row = this.database.get('SELECT body FROM shared_comparisons');
-    const stored = row && (JSON.parse(this.sealed.open(row[0], 'shared_comparisons', 1)) as draws.Ledger);
+    const stored = row && (JSON.parse(this.sealed.open(row[0], 'shared_comparisons', 1)) as draws.DrawLedger);
     return draws.startDay(stored ?? draws.createLedger(), this.now());
   }
 
-  private save(ledger: draws.Ledger): void {
+  private save(ledger: draws.DrawLedger): void {
     const body = this.sealed.seal(JSON.stringify(ledger), 'shared_comparisons', 1);
     this.database.run('INSERT OR REPLACE INTO shared_comparisons (id, body) VALUES (1, ?)', body);
   }

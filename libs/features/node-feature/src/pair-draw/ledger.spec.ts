@@ -1,11 +1,11 @@
 import { buildWatchKeys, parseWatchKeys } from '@secagg/schema/internal';
 import { type DrawRules, type Pair } from './draw';
-import { countEligible, createLedger, type Ledger, startDay } from './ledger';
+import { countEligible, createLedger, type DrawLedger, startDay } from './ledger';
 
 const pair: Pair = { names: ['a', 'b'], models: ['a', 'b'] };
 const rules: DrawRules = { traffic: ['all'], pairs: [pair], probability: 1, dailyRequests: 2, retentionMs: Infinity };
 const round = { ...parseWatchKeys(buildWatchKeys(['a', 'b'])), atMs: 0, obstacle: undefined };
-const open = (): Ledger => ({ ...createLedger(), round });
+const open = (): DrawLedger => ({ ...createLedger(), round });
 
 /** Returns whether each request is drawn if its coin selects it. Each letter is a request of one caller. */
 const draw = (callers: string, ledger = open()) =>

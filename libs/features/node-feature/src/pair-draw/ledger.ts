@@ -31,7 +31,7 @@ interface DrawConditions {
   aboveCallerLimit?: number;
 }
 
-export interface Ledger extends DrawConditions {
+export interface DrawLedger extends DrawConditions {
   /** The day of the latest start, whose count may be incomplete. */
   startedDay: number;
   /** Null unless the node ran for that whole day. */
@@ -44,7 +44,7 @@ export interface Ledger extends DrawConditions {
   spentUsd: number;
 }
 
-export const createLedger = (): Ledger => ({
+export const createLedger = (): DrawLedger => ({
   day: 0,
   eligibleToday: 0,
   startedDay: 0,
@@ -63,7 +63,7 @@ export function describeRound({ layout, privacy }: RoundConfig, usesSignals: boo
 }
 
 /** Resets the daily count if the UTC day has changed. A clock that steps back over midnight does not renew the limit. */
-export function startDay(ledger: Ledger, nowMs: number): Ledger {
+export function startDay(ledger: DrawLedger, nowMs: number): DrawLedger {
   const day = Math.floor(nowMs / DAY_MS);
   if (day === ledger.day || day === ledger.day - 1) return ledger;
   const yesterday = day === ledger.day + 1 ? ledger.eligibleToday : 0;
@@ -72,7 +72,7 @@ export function startDay(ledger: Ledger, nowMs: number): Ledger {
 }
 
 /** Prompts are never stored, so a restart fails the pending comparisons. Their unknown cost counts as `maxUsd` each. */
-export function resumeLedger(ledger: Ledger, maxUsd: number): void {
+export function resumeLedger(ledger: DrawLedger, maxUsd: number): void {
   if (ledger.eligibleToday === 0) ledger.eligibleYesterday = null;
   ledger.startedDay = ledger.day;
   while (countPending(ledger) > 0) addOutcome(ledger, { failure: 'interrupted', usd: maxUsd });
@@ -115,7 +115,7 @@ export function countEligible(
   return isDrawn ? findWatchedPair(conditions, pair) : undefined;
 }
 
-export function addOutcome(ledger: Ledger, outcome: DrawOutcome): void {
+export function addOutcome(ledger: DrawLedger, outcome: DrawOutcome): void {
   const failure = 'failure' in outcome ? outcome.failure : null;
   if (failure === null) ledger.completed += 1;
   else ledger.failed[failure] = (ledger.failed[failure] ?? 0) + 1;
@@ -123,5 +123,5 @@ export function addOutcome(ledger: Ledger, outcome: DrawOutcome): void {
   ledger.spentUsd += outcome.usd;
 }
 
-export const countPending = ({ drawn, completed, failed }: Ledger): number =>
+export const countPending = ({ drawn, completed, failed }: DrawLedger): number =>
   drawn - completed - sumBy(Object.values(failed), (count) => count);

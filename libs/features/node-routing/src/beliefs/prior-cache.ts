@@ -24,7 +24,7 @@ import { type Logger } from 'pino';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
 import { CallerPriors, type PriorSets } from './caller-priors';
-import { type OwnCounts, type PriorsPart } from './prior-maker';
+import { type OwnCounts, type PriorsPart } from './prior-calculator';
 
 /** The minimum interval between recomputations. Local requests arrive continuously. */
 const SETTLE_MS = 2_000;

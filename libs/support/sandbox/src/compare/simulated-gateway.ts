@@ -135,19 +135,19 @@ export class SimulatedGateway {
     totals.hours += 1;
     totals.usd += usd;
     totals.correct += mean.correct;
-    const contest = advisor.addTraffic(name, { requests, usd, inputTokens, outputTokens }, this.nowMs, random());
+    const evaluation = advisor.addTraffic(name, { requests, usd, inputTokens, outputTokens }, this.nowMs, random());
     for (let samples = Math.floor(TESTED_SHARE * requests + random()); samples > 0; samples--) {
-      const test = advisor.planTests(contest, name).at(0);
+      const test = advisor.planTests(evaluation, name).at(0);
       if (!test || !this.runTest(test)) break;
     }
-    this.wasJudgeRejected ||= isJudgeRejected(checkJudge(contest, advisor.rules));
-    this.servingName = contest.recommended ?? contest.baseline;
+    this.wasJudgeRejected ||= isJudgeRejected(checkJudge(evaluation, advisor.rules));
+    this.servingName = evaluation.recommended ?? evaluation.baseline;
   }
 
   /** Returns false if the budget does not cover the test. */
   private runTest(test: Test): boolean {
     const { advisor, random } = this;
-    const baseline = this.models.get(test.contest.baseline)!;
+    const baseline = this.models.get(test.evaluation.baseline)!;
     const challenger = this.models.get(test.challenger)!;
     const called = [baseline, challenger].filter((model) => model !== this.serving);
     const longest = { inputTokens: baseline.mean.inputTokens, outputTokens: RESERVED_OUTPUT_TOKENS };

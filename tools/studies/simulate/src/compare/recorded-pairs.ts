@@ -2,7 +2,7 @@
 import {
   addComparison,
   checkJudge,
-  createContest,
+  createEvaluation,
   DEFAULT_RULES,
   isJudgeRejected,
   listProspects,
@@ -40,23 +40,23 @@ function runFile(verdicts: readonly string[], { judgeCallUsd }: Options, random:
   const prices = new Map([BASELINE, CHALLENGER].map(({ name, price }) => [name, price]));
   const baselineUsd = BASELINE.mean.usd;
   const challengerUsd = CHALLENGER.mean.usd;
-  const contest = createContest(BASELINE.name);
-  Object.assign(contest.traffic, { requests: 1, usd: baselineUsd, inputTokens: TOKENS, outputTokens: TOKENS });
-  const isRejected = (): boolean => isJudgeRejected(checkJudge(contest, rules));
+  const evaluation = createEvaluation(BASELINE.name);
+  Object.assign(evaluation.traffic, { requests: 1, usd: baselineUsd, inputTokens: TOKENS, outputTokens: TOKENS });
+  const isRejected = (): boolean => isJudgeRejected(checkJudge(evaluation, rules));
   const unused = [...verdicts];
   let spentUsd = 0;
-  while (unused.length > 0 && !isRejected() && listProspects(contest, rules, prices, BASELINE.name).length > 0) {
+  while (unused.length > 0 && !isRejected() && listProspects(evaluation, rules, prices, BASELINE.name).length > 0) {
     for (let i = 0; i < FILE_STEP && unused.length > 0; i++) {
       const [pair] = unused.splice(Math.floor(random() * unused.length), 1);
       const outcome = replayVerdicts(pair, random);
       const judgeUsd = getJudgementUsd(outcome, judgeCallUsd);
-      addComparison(contest, CHALLENGER.name, { outcome, baselineUsd, challengerUsd, judgeUsd });
+      addComparison(evaluation, CHALLENGER.name, { outcome, baselineUsd, challengerUsd, judgeUsd });
       spentUsd += baselineUsd + challengerUsd + judgeUsd;
     }
-    updateRecommendation(contest, rules);
+    updateRecommendation(evaluation, rules);
   }
   return {
-    recommended: Number(contest.recommended !== undefined),
+    recommended: Number(evaluation.recommended !== undefined),
     judge_rejected: Number(isRejected()),
     tests_usd: spentUsd,
   };

@@ -106,11 +106,11 @@ function sendCostliestNotice(
   models: readonly RecordedModel[],
   judgeCallUsd: number,
 ): void {
-  const [contest] = advisor.listContests();
+  const [evaluation] = advisor.listEvaluations();
   const getUsd = (model: RecordedModel): number => {
-    const notice = planNotice(contest, model.name, advisor.rules, advisor.prices);
+    const notice = planNotice(evaluation, model.name, advisor.rules, advisor.prices);
     const called = models.filter(
-      ({ name }) => name !== serving.name && [contest.baseline, notice?.challenger].includes(name),
+      ({ name }) => name !== serving.name && [evaluation.baseline, notice?.challenger].includes(name),
     );
     return (notice?.remaining ?? 0) * (judgeCallUsd + sum(called.map(({ mean }) => mean.usd)));
   };

@@ -72,7 +72,7 @@ export interface HistoryRequest {
 const KEYS_PER_PART = 5;
 const KEYS_PER_SURVEY_PART = 25;
 
-export class PriorMaker {
+export class PriorCalculator {
   private computation: Iterator<PriorsPart, PriorsPart> | undefined;
 
   constructor(
