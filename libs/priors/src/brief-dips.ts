@@ -7,7 +7,7 @@
  * outage.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { clamp, HOUR_MS } from '@secagg/schema/internal';
 import { type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';
 import { getNoiseVariance } from './score-evidence';
 
@@ -33,46 +33,71 @@ interface Shortfall {
   precision: number;
 }
 
-/** @param readSuccesses returns the successes and requests of each key in a round */
-export function findBriefDips(
-  evidence: readonly RoundEvidence[],
-  readSuccesses: (round: RoundEvidence) => [string, NoisyRatio][],
-): Dips {
+/** A pair's sums over the rounds in which its count is clearly above the noise. */
+interface PairTotal {
+  readonly model: string;
+  sums: NoisyRatio;
+  rounds: number;
+}
+
+/** Returns the successes and requests of each key in a round. */
+type SuccessReader = (round: RoundEvidence) => [string, NoisyRatio][];
+
+/** Finds each model's dips, and assigns them to its pairs unless a pair could be left without any round. */
+export function findBriefDips(evidence: readonly RoundEvidence[], readSuccesses: SuccessReader): Dips {
   const dips = new Map<string, ReadonlySet<RoundEvidence>>();
   const rounds = evidence.filter(({ cluster }) => cluster !== TOTALS);
   if (rounds.length < 2) return dips;
   rounds.sort((a, b) => a.timeMs - b.timeMs || a.round - b.round);
 
-  const totals = new Map<string, { model: string; sums: NoisyRatio; rounds: number }>();
-  for (const round of rounds)
+  const totals = sumPairs(rounds, readSuccesses);
+  if (totals.size === 0) return dips;
+  const shortfalls = measureShortfalls(rounds, readSuccesses, totals);
+  const dipsByModel = new Map([...shortfalls].map(([model, series]) => [model, selectDips(series)]));
+  for (const [key, total] of totals) {
+    const modelDips = dipsByModel.get(total.model);
+    if (modelDips && modelDips.size > 0 && modelDips.size < total.rounds) dips.set(key, modelDips);
+  }
+  return dips;
+}
+
+/** Omits the pairs that only one round has measured, because they have no other round to compare it with. */
+function sumPairs(rounds: readonly RoundEvidence[], readSuccesses: SuccessReader): Map<string, PairTotal> {
+  const totals = new Map<string, PairTotal>();
+  for (const round of rounds) {
     for (const [key, ratio] of readSuccesses(round)) {
       if (!isClear(ratio)) continue;
       const total = totals.get(key);
-      if (total) Object.assign(total, { sums: addSums(total.sums, ratio, 1), rounds: total.rounds + 1 });
-      else totals.set(key, { model: key.slice(0, key.lastIndexOf(':')), sums: ratio, rounds: 1 });
+      if (total) {
+        total.sums = addSums(total.sums, ratio, 1);
+        total.rounds += 1;
+      } else {
+        totals.set(key, { model: key.slice(0, key.lastIndexOf(':')), sums: ratio, rounds: 1 });
+      }
     }
-  // Skip keys that only one round has measured. They have no baseline, and ignoring that round would leave no evidence
-  // about them.
-  for (const [key, total] of totals) if (total.rounds < 2) totals.delete(key);
-  if (totals.size === 0) return dips;
+  }
+  return new Map([...totals].filter(([, total]) => total.rounds >= 2));
+}
 
+/** Returns each model's shortfall in every round that measured one of its pairs, oldest first. */
+function measureShortfalls(
+  rounds: readonly RoundEvidence[],
+  readSuccesses: SuccessReader,
+  totals: ReadonlyMap<string, PairTotal>,
+): Map<string, Shortfall[]> {
   const byModel = new Map<string, Shortfall[]>();
-  for (const round of rounds)
+  for (const round of rounds) {
     for (const [key, ratio] of readSuccesses(round)) {
       const total = totals.get(key);
       if (!total || !isClear(ratio)) continue;
       const series = byModel.get(total.model) ?? [];
       byModel.set(total.model, series);
       if (series.at(-1)?.round !== round) series.push({ round, weighted: 0, precision: 0 });
-      addShortfall(series[series.length - 1], ratio, addSums(total.sums, ratio, -1));
+      const otherRounds = addSums(total.sums, ratio, -1);
+      addShortfall(series[series.length - 1], ratio, otherRounds);
     }
-
-  const dipsByModel = new Map([...byModel].map(([model, series]) => [model, selectDips(series)]));
-  for (const [key, { model, rounds: measured }] of totals) {
-    const found = dipsByModel.get(model);
-    if (found && found.size > 0 && found.size < measured) dips.set(key, found);
   }
-  return dips;
+  return byModel;
 }
 
 const isClear = ({ count, countVariance }: NoisyRatio): boolean =>
@@ -86,10 +111,14 @@ const addSums = (a: NoisyRatio, b: NoisyRatio, sign: 1 | -1): NoisyRatio => ({
   covariance: a.covariance + sign * b.covariance,
 });
 
-/** Adds one task's comparison of a round with all other rounds, as in a two-sample test of proportions. */
+/**
+ * Adds one task's comparison of a round with all other rounds, as in a two-sample test of proportions. With the pooled
+ * rate p, the rate of a side with n requests has the variance (n p (1 - p) + noise variance) / n².
+ */
 function addShortfall(shortfall: Shortfall, ratio: NoisyRatio, others: NoisyRatio): void {
   const requests = ratio.count + others.count;
-  const rate = (Math.min(Math.max(0, ratio.sum + others.sum), requests) + 1) / (requests + 2);
+  const successes = clamp(ratio.sum + others.sum, 0, requests);
+  const rate = (successes + 1) / (requests + 2);
   const getVariance = (sums: NoisyRatio): number =>
     (sums.count * rate * (1 - rate) + getNoiseVariance(sums, rate)) / (sums.count * sums.count);
   const precision = 1 / (getVariance(ratio) + getVariance(others));
@@ -97,7 +126,10 @@ function addShortfall(shortfall: Shortfall, ratio: NoisyRatio, others: NoisyRati
   shortfall.precision += precision;
 }
 
-/** @param series the shortfalls of one model, oldest first */
+/**
+ * Returns the rounds of every short run of low rounds that includes a clear dip.
+ * @param series The shortfalls of one model, oldest first.
+ */
 function selectDips(series: readonly Shortfall[]): Set<RoundEvidence> {
   const isBelow = ({ weighted, precision }: Shortfall, standardErrors: number): boolean =>
     weighted >= standardErrors * Math.sqrt(precision) && weighted >= MIN_DEPTH * precision;

@@ -1,22 +1,15 @@
 /**
  * Combines round results and the router's own requests into the prior for one model–task pair.
  *
- * The likelihood of the noisy sums is integrated on a grid. Adding the counts to a Beta distribution would ignore the
- * noise, the delta method fails for small counts, and Markov chain Monte Carlo is slow and non-deterministic.
+ * The catalogue supplies a prediction from the other pairs. This module selects the pair's evidence by age, updates
+ * that prediction with it (`posteriors.ts`), and describes the result.
  */
 import { splitSignalKey } from '@secagg/schema';
-import {
-  clamp,
-  findHistogram,
-  findMeasureBound,
-  type HistogramMeasureName,
-  HOUR_MS,
-  KNOTS,
-} from '@secagg/schema/internal';
+import { HOUR_MS } from '@secagg/schema/internal';
+import { capMass, fitBeta } from './beta';
 import { type Catalogue } from './catalogue';
 import {
   type CellEvidence,
-  type NoisyRatio,
   noOwnStatistics,
   type OwnBucket,
   type OwnStatistics,
@@ -25,24 +18,15 @@ import {
   TOTALS,
 } from './evidence';
 import { mixQualities } from './fleet-weight';
-import { resolveHistograms } from './histogram-evidence';
 import { hasSuccessLatency, readSuccessLatency, usesSuccessLatency } from './latency-definition';
-import { type Moments, computeMoments } from './special';
+import { estimatePositiveMean, estimateRate } from './posteriors';
 import { type Beta, type Prior, type PriorOptions, type PriorState, selectEstimates } from './prior';
-import {
-  readCellFromResult,
-  readCellFromSums,
-  combineEvidence,
-  isLatencyWithheld,
-  poolRatios,
-  type RoundWeight,
-  weighRounds,
-  type WeightedCell,
-  weightAt,
-} from './likelihood';
 import { countScores, hasScores } from './quality';
+import { readCellFromResult, readCellFromSums } from './round-cells';
+import { poolRatios, type WeightedCell } from './round-pooling';
+import { type RoundWeight, weighAge, weighRounds } from './round-weights';
 import { gatherScores, listScoredRounds } from './score-evidence';
-import { volumePosterior } from './volume';
+import { estimateVolume } from './volume';
 
 export interface KeyEvidence {
   readonly rounds: readonly RoundEvidence[];
@@ -59,13 +43,17 @@ export interface KeyEvidence {
   readonly exploration?: number;
 }
 
-/** Fallback bounds if no round specifies any. They match `defaultFields`. */
-const BOUND = { latency: 60, cost: 1e-4 };
-/** Without a histogram, no estimate is below this fraction of the bound. */
-const MIN_FRACTION = 1e-4;
+/**
+ * The fraction of the posterior's standard deviation used for sampling. It was chosen by measurement.
+ */
+export const EXPLORATION = 0.5;
 
-/** Returns the estimate that own requests alone approach if their mean is lower, as for a free model. */
-export const getMinEstimate = (measure: HistogramMeasureName): number => MIN_FRACTION * BOUND[measure];
+/** The evidence about a pair that remains after the age limit. */
+interface SelectedEvidence {
+  readonly cells: readonly WeightedCell[];
+  readonly own: OwnStatistics;
+  readonly isExpired: boolean;
+}
 
 export const cellOf = ({ source }: RoundEvidence, key: string): CellEvidence | undefined =>
   source.kind === 'sums' ? readCellFromSums(source, key) : readCellFromResult(source, key);
@@ -99,51 +87,73 @@ export function priorOf(key: string, evidence: KeyEvidence, options: PriorOption
 }
 
 function estimatePair(key: string, evidence: KeyEvidence, options: PriorOptions, isSuccessLatency: boolean): Prior {
-  const { nowMs, isListed, catalogue, exploration = EXPLORATION } = evidence;
-  const others = catalogue?.others.get(key);
-  const limitMs = nowMs - options.age_limit_hours * HOUR_MS;
-  const { all, used, isFresh } = selectCells(key, evidence, options);
-  const buckets = evidence.own ?? [];
-  const freshOwn = buckets.filter(({ timeMs }) => timeMs >= limitMs);
-  const isOwnFresh = freshOwn.length > 0;
-  // The router's own requests are subtracted from every round, so use all of them, however old, if any round is used.
-  const own = sumOwnStatistics(used.length === 0 && isOwnFresh ? freshOwn : buckets, nowMs, options, isSuccessLatency);
-  // Recent local requests only prevent expiry if there are enough of them to be usable on their own.
-  const freshRequests = sumOwnStatistics(freshOwn, nowMs, options, isSuccessLatency).count;
-  const hasEnoughOwnData = freshRequests > 0 && freshRequests >= options.min_mass;
-  const isExpired = !isFresh && !hasEnoughOwnData && (all.some(isMeasured) || !isOwnFresh);
+  const { isListed, catalogue, exploration = EXPLORATION } = evidence;
+  const { model, task } = splitSignalKey(key);
+  const selected = selectEvidence(key, evidence, options, isSuccessLatency);
+  const { cells, own } = selected;
 
+  // Brief outages affect neither the success rate nor the latency. Latencies must also share one definition.
   const dips = catalogue?.dips?.get(key);
-  const typical = dips ? used.filter(({ round }) => !dips.has(round)) : used;
-  const comparable = typical.filter(({ round }) => hasSuccessLatency(round) === isSuccessLatency);
-  const before = others ? { prior_alpha: others.success.alpha, prior_beta: others.success.beta } : options;
-  const success = successPosterior({ count: own.count, sum: own.successes }, poolRatios(typical, 'success'), before);
+  const successCells = dips ? cells.filter(({ round }) => !dips.has(round)) : cells;
+  const latencyCells = successCells.filter(({ round }) => hasSuccessLatency(round) === isSuccessLatency);
+
+  const others = catalogue?.others.get(key);
+  const successPrior = others?.success ?? getDefaultPrior(options);
+  const ownSuccesses = { count: own.count, sum: own.successes };
+  const success = estimateRate(successPrior, ownSuccesses, poolRatios(successCells, 'success'));
   const mass = getMass(success, options) - (others?.addedMass ?? 0);
-  const measured = used.filter(isMeasured);
-  const volume = volumePosterior(used);
+  const cappedSuccess = capMass(success, options.max_mass);
+
+  const measured = cells.filter(isMeasured);
+  const volume = estimateVolume(cells);
   const latestMs = measured.reduce((latest, { round }) => Math.max(latest, round.timeMs), 0);
   const outputTokens = catalogue?.outputTokens?.get(key);
-  const { model, task } = splitSignalKey(key);
   return {
     model,
     task,
-    state: determineState(used, own.count, mass, isExpired, options),
+    state: determineState(selected, mass, options),
     listed: isListed,
-    success: capMass(success, options.max_mass),
-    ...(others && { draw: drawnFrom(capMass(success, options.max_mass), exploration, others) }),
-    latency_s: estimatePositiveMean(own, comparable, 'latency', options),
-    cost_usd_per_token: estimatePositiveMean(own, used, 'cost', options),
+    success: cappedSuccess,
+    ...(others && { draw: drawnFrom(cappedSuccess, exploration, others) }),
+    latency_s: estimatePositiveMean('latency', own.latency, latencyCells, options.variation),
+    cost_usd_per_token: estimatePositiveMean('cost', own.cost, cells, options.variation),
     ...estimateQuality(key, evidence, options),
     ...(outputTokens !== undefined && { output_tokens: outputTokens }),
     mass: Math.max(0, mass),
     own_requests: own.count,
     rounds: measured.length,
-    rounds_withheld: used.filter(({ cell }) => isWithheld(cell)).length,
-    requests_per_round: volume ? summarise(volume) : null,
+    rounds_withheld: cells.filter(({ cell }) => isWithheld(cell)).length,
+    requests_per_round: volume ? { mean: volume.mean, standard_deviation: Math.sqrt(volume.variance) } : null,
     newest_round_time: latestMs > 0 ? new Date(latestMs).toISOString() : null,
     from: describeSources(own.count, measured, others !== undefined && isInformative(others.success, options)),
   };
 }
+
+/** Applies the age limit to the rounds and to the router's own requests. */
+function selectEvidence(
+  key: string,
+  evidence: KeyEvidence,
+  options: PriorOptions,
+  isSuccessLatency: boolean,
+): SelectedEvidence {
+  const { nowMs, own: buckets = [] } = evidence;
+  const { all, used, isFresh } = selectCells(key, evidence, options);
+  const limitMs = nowMs - options.age_limit_hours * HOUR_MS;
+  const freshBuckets = buckets.filter(({ timeMs }) => timeMs >= limitMs);
+  const hasFreshBuckets = freshBuckets.length > 0;
+
+  // The router's own requests are subtracted from every round, so use all of them, however old, if any round is used.
+  const usedBuckets = used.length === 0 && hasFreshBuckets ? freshBuckets : buckets;
+  const own = sumOwnStatistics(usedBuckets, nowMs, options, isSuccessLatency);
+
+  // If old rounds are used, recent own requests prevent expiry only if there are enough of them to be usable alone.
+  const freshRequests = sumOwnStatistics(freshBuckets, nowMs, options, isSuccessLatency).count;
+  const hasEnoughFreshRequests = freshRequests > 0 && freshRequests >= options.min_mass;
+  const reliesOnOldEvidence = all.some(isMeasured) || !hasFreshBuckets;
+  return { cells: used, own, isExpired: !isFresh && !hasEnoughFreshRequests && reliesOnOldEvidence };
+}
+
+const getDefaultPrior = ({ prior_alpha: alpha, prior_beta: beta }: PriorOptions): Beta => ({ alpha, beta });
 
 /**
  * Describes the sources of a prior in words. The text is part of exported packs and is compared during verification.
@@ -162,9 +172,9 @@ function describeSources(own: number, measured: readonly WeightedCell[], isFromO
 }
 
 /** Returns whether the other pairs change the prior enough to be listed as a source. */
-function isInformative({ alpha, beta }: Beta, options: PriorOptions): boolean {
-  const { prior_alpha: a, prior_beta: b } = options;
-  return getMass({ alpha, beta }, options) >= 1 || Math.abs(alpha / (alpha + beta) - a / (a + b)) >= 0.05;
+function isInformative(predicted: Beta, options: PriorOptions): boolean {
+  const shift = summariseBeta(predicted).mean - summariseBeta(getDefaultPrior(options)).mean;
+  return getMass(predicted, options) >= 1 || Math.abs(shift) >= 0.05;
 }
 
 const isWithheld = (cell: CellEvidence): boolean => cell.kind !== 'measured' || cell.isWithheld;
@@ -173,9 +183,8 @@ const isMeasured = ({ cell }: WeightedCell): boolean => cell.kind === 'measured'
 /** Returns whether any cell was published, or the withheld cells together carry enough evidence. */
 function hasUsefulEvidence(cells: readonly WeightedCell[], options: PriorOptions): boolean {
   if (cells.some(({ cell }) => !isWithheld(cell))) return true;
-  return (
-    getMass(successPosterior({ count: 0, sum: 0 }, poolRatios(cells, 'success'), options), options) >= options.min_mass
-  );
+  const posterior = estimateRate(getDefaultPrior(options), { count: 0, sum: 0 }, poolRatios(cells, 'success'));
+  return getMass(posterior, options) >= options.min_mass;
 }
 
 /** Returns the effective sample size of a posterior, in requests. */
@@ -183,7 +192,11 @@ const getMass = ({ alpha, beta }: Beta, { prior_alpha, prior_beta }: PriorOption
   alpha + beta - prior_alpha - prior_beta;
 
 /** Returns a pair's cells from all rounds, and the ones to use. Old rounds are used only if no recent round is useful. */
-export function selectCells(key: string, evidence: KeyEvidence, options: PriorOptions) {
+export function selectCells(
+  key: string,
+  evidence: KeyEvidence,
+  options: PriorOptions,
+): { all: WeightedCell[]; used: WeightedCell[]; isFresh: boolean } {
   const limitMs = evidence.nowMs - options.age_limit_hours * HOUR_MS;
   const all = collectCells(key, evidence, options);
   const fresh = all.filter(({ round }) => round.timeMs >= limitMs);
@@ -192,12 +205,13 @@ export function selectCells(key: string, evidence: KeyEvidence, options: PriorOp
 }
 
 function collectCells(key: string, { rounds, nowMs, catalogue }: KeyEvidence, options: PriorOptions): WeightedCell[] {
-  const uses = catalogue?.uses ?? weighRounds(rounds);
+  const roundWeights = catalogue?.uses ?? weighRounds(rounds);
   const cells: WeightedCell[] = [];
   for (const round of rounds) {
     const cell = cellOf(round, key);
-    if (cell)
-      cells.push({ cell, round, use: uses.get(round) as RoundWeight, weight: weightAt(nowMs - round.timeMs, options) });
+    if (!cell) continue;
+    const roundWeight = roundWeights.get(round) as RoundWeight;
+    cells.push({ cell, round, roundWeight, ageWeight: weighAge(nowMs - round.timeMs, options) });
   }
   return cells;
 }
@@ -214,7 +228,7 @@ function sumOwnStatistics(
   let count = 0;
   let successes = 0;
   for (const { timeMs, statistics } of buckets) {
-    const weight = weightAt(nowMs - timeMs, options);
+    const weight = weighAge(nowMs - timeMs, options);
     count += weight * statistics.count;
     successes += weight * statistics.successes;
     addSummary(latency, isSuccessLatency ? readSuccessLatency(statistics) : statistics.latency, weight);
@@ -230,44 +244,6 @@ function addSummary(total: Summary, { count, sum, squares }: Summary, weight: nu
 }
 
 /**
- * Estimates the mean of a positive quantity whose standard deviation is proportional to its mean, with the Gamma
- * quasi-likelihood (McCullagh and Nelder, Generalized Linear Models, 1989). Returns null if no values were reported.
- */
-function estimatePositiveMean(
-  own: OwnStatistics,
-  used: readonly WeightedCell[],
-  measure: HistogramMeasureName,
-  { variation }: PriorOptions,
-): Prior['latency_s'] {
-  const cells = resolveHistograms(used, measure);
-  const rounds = poolRatios(cells, measure);
-  if (own[measure].count === 0 && (rounds.length === 0 || (measure === 'latency' && isLatencyWithheld(cells))))
-    return null;
-  const bounds = used.map(({ round }) => getBound(round, measure)).filter((bound) => bound !== undefined);
-  const squared = squaredVariation(own[measure], variation);
-  const { count, sum: total, logNoise } = combineEvidence(own[measure], rounds);
-  const sum = Math.max(0, total);
-  // The router's own measurements can exceed the bound used in rounds.
-  const high = Math.max(...(bounds.length > 0 ? bounds : [BOUND[measure]]), count > 0 ? (10 * sum) / count : 0);
-  const logDensity = (log: number): number => {
-    const mean = Math.exp(log);
-    const exact = count > 0 ? -(count / squared) * (log + sum / (count * mean)) : 0;
-    return exact + logNoise(mean, squared * mean * mean);
-  };
-  const hasKnots = used.some(
-    ({ round: { source } }) => source.kind === 'sums' && findHistogram(source.layout.fields, measure),
-  );
-  const low = hasKnots ? KNOTS[measure][1] / 16 : high * MIN_FRACTION;
-  const moments = computeMoments(logDensity, Math.log(low), Math.log(high), Math.exp);
-  const { mean, variance } = moments;
-  return { ...summarise(moments), shape: (mean * mean) / variance, rate: mean / variance };
-}
-
-function getBound({ source }: RoundEvidence, measure: HistogramMeasureName): number | undefined {
-  return source.kind === 'sums' ? findMeasureBound(source.layout.fields, measure) : undefined;
-}
-
-/**
  * Estimates the mean of scores in [0, 1]. Their variance is at most that of a Bernoulli variable with the same mean.
  * Scores lose weight slowly, and the age limit does not apply to them.
  */
@@ -278,12 +254,12 @@ function estimateQuality(
 ): Pick<Prior, 'quality' | 'scores' | 'model_unscored'> {
   const { rounds, own = [], nowMs, catalogue } = evidence;
   const pooled = catalogue?.quality?.get(key);
-  if (!pooled && catalogue?.quality && catalogue.others.has(key)) return { quality: null };
+  const isCatalogueUnscored = !pooled && catalogue?.quality !== undefined && catalogue.others.has(key);
+  if (isCatalogueUnscored) return { quality: null };
   const scores = pooled ?? gatherScores(key, listScoredRounds(rounds, nowMs, options), own, nowMs, options);
   const ratios = [scores.noisy, scores.cohorts].filter((ratio) => ratio !== undefined);
   if (!pooled && ratios.length === 0 && scores.exact.count === 0) return { quality: null };
-  const { alpha = 1, beta = 1 } = pooled?.predicted ?? {};
-  const posterior = successPosterior(scores.exact, ratios, { prior_alpha: alpha, prior_beta: beta });
+  const posterior = estimateRate(pooled?.predicted ?? { alpha: 1, beta: 1 }, scores.exact, ratios);
   return {
     quality: { ...summariseBeta(posterior), ...capMass(posterior, options.max_mass) },
     scores: pooled || hasScores([scores]) ? countScores(scores) : 0,
@@ -291,76 +267,19 @@ function estimateQuality(
   };
 }
 
-const summarise = ({ mean, variance }: Moments) => ({ mean, standard_deviation: Math.sqrt(variance) });
-
-function determineState(
-  used: readonly WeightedCell[],
-  ownRequests: number,
-  mass: number,
-  isExpired: boolean,
-  { min_mass }: PriorOptions,
-): PriorState {
-  if (used.length === 0 && ownRequests === 0) return 'no_evidence';
-  const isSilent = ownRequests === 0 && used.every(({ cell }) => isWithheld(cell));
-  if (isSilent && mass < min_mass) return 'withheld';
+/** @param mass The effective sample size of the success rate. */
+function determineState({ cells, own, isExpired }: SelectedEvidence, mass: number, options: PriorOptions): PriorState {
+  if (cells.length === 0 && own.count === 0) return 'no_evidence';
+  const hasOnlyWithheldCells = own.count === 0 && cells.every(({ cell }) => isWithheld(cell));
+  if (hasOnlyWithheldCells && mass < options.min_mass) return 'withheld';
   if (isExpired) return 'expired';
-  return mass >= min_mass ? 'usable' : 'uncertain';
-}
-
-/** The weight of the assumed variation, in requests, when it is blended with the router's observed variation. */
-const VARIATION_REQUESTS = 10;
-
-/** Returns the squared coefficient of variation. It approaches the observed value as the router's own requests grow. */
-function squaredVariation({ count, sum, squares }: Summary, assumed: number): number {
-  const mean = sum / count;
-  const own = count > 1 && mean > 0 ? Math.max(0, squares / count - mean * mean) / (mean * mean) : 0;
-  const weight = count > 1 && mean > 0 ? count : 0;
-  return (weight * own + VARIATION_REQUESTS * assumed * assumed) / (weight + VARIATION_REQUESTS);
-}
-
-// Success probability. Exact evidence updates a Beta prior. Noisy evidence multiplies that density on a grid, and the
-// result is the Beta distribution with the same mean and variance.
-
-/**
- * The fraction of the posterior's standard deviation used for sampling. It was chosen by measurement.
- */
-export const EXPLORATION = 0.5;
-/** Lower bound for both Beta parameters. */
-const MIN_PARAMETER = 0.01;
-
-type Options = Pick<PriorOptions, 'prior_alpha' | 'prior_beta'>;
-
-/**
- * Computes the posterior of the success probability.
- * @param exact Requests observed without noise.
- * @param rounds Independent evidence from rounds.
- */
-export function successPosterior(
-  exact: { readonly count: number; readonly sum: number },
-  rounds: readonly NoisyRatio[],
-  options: Options,
-): Beta {
-  const { count, sum: total, isExact, logNoise } = combineEvidence(exact, rounds);
-  const sum = Math.max(0, total);
-  const alpha = options.prior_alpha + sum;
-  const beta = options.prior_beta + Math.max(0, count - sum);
-  if (isExact) return { alpha, beta };
-  const logDensity = (p: number): number =>
-    (alpha - 1) * Math.log(p) + (beta - 1) * Math.log1p(-p) + logNoise(p, p * (1 - p));
-  return fitBeta(computeMoments(logDensity, 0, 1));
+  return mass >= options.min_mass ? 'usable' : 'uncertain';
 }
 
 export function summariseBeta({ alpha, beta }: Beta): { mean: number; standard_deviation: number } {
   const mass = alpha + beta;
   const mean = alpha / mass;
   return { mean, standard_deviation: Math.sqrt((mean * (1 - mean)) / (mass + 1)) };
-}
-
-/** Returns the Beta distribution with the given mean and variance. */
-export function fitBeta({ mean: exact, variance }: Moments): Beta {
-  const mean = Math.min(Math.max(exact, 1e-12), 1 - 1e-12);
-  const mass = Math.max((mean * (1 - mean)) / variance - 1, Number.MIN_VALUE);
-  return { alpha: mean * mass, beta: (1 - mean) * mass };
 }
 
 /**
@@ -375,17 +294,9 @@ export function drawnFrom(
   others: { readonly correlation: number } = { correlation: 0 },
 ): Beta {
   const mass = alpha + beta;
-  const variance = exploration * exploration * (1 - others.correlation);
-  // Cap the mass so that zero exploration still gives a valid, very narrow distribution.
-  const scale = Math.max(1, Math.min((mass + 1) / variance - 1, 1e9) / mass);
+  const varianceFactor = exploration * exploration * (1 - others.correlation);
+  // The variance is proportional to 1 / (mass + 1). The cap gives zero exploration a valid, very narrow distribution.
+  const narrowedMass = Math.min((mass + 1) / varianceFactor - 1, 1e9);
+  const scale = Math.max(1, narrowedMass / mass);
   return { alpha: alpha * scale, beta: beta * scale };
-}
-
-/** Scales a Beta distribution so that alpha + beta is at most `maxMass`. Both parameters are positive for any input. */
-export function capMass({ alpha, beta }: Beta, maxMass: number): Beta {
-  const mass = alpha + beta;
-  if (!(mass > 0 && mass < Infinity)) return { alpha: 1, beta: 1 };
-  const scale = Math.min(1, maxMass / mass);
-  const rescale = (value: number): number => clamp(value * scale, MIN_PARAMETER, maxMass - MIN_PARAMETER);
-  return { alpha: rescale(alpha), beta: rescale(beta) };
 }

@@ -1,6 +1,6 @@
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { type ComparedPair, computeLogBayesFactor } from './fleet-weight';
-import { QUALITY_SPREADS } from './quality';
+import { QUALITY_DEVIATIONS } from './quality';
 
 it('computes the Bayes factor that sampling from the prior gives', () => {
   const measure = (mean: number, precision: number) => ({ mean, precision });
@@ -15,7 +15,9 @@ it('computes the Bayes factor that sampling from the prior gives', () => {
   const pick = (values: readonly number[]): number => values[Math.floor(random() * values.length)];
   const total = { prior: 0, own: 0, fleet: 0, both: 0 };
   for (let draw = 0; draw < 100_000; draw++) {
-    const [model, task, pair] = [pick(QUALITY_SPREADS.model), pick(QUALITY_SPREADS.task), pick(QUALITY_SPREADS.key)];
+    const model = pick(QUALITY_DEVIATIONS.model);
+    const task = pick(QUALITY_DEVIATIONS.task);
+    const pair = pick(QUALITY_DEVIATIONS.pair);
     const common = 0.7 + 0.2 * gaussian();
     const effects: Record<string, number> = {
       ...{ a: model * gaussian(), b: model * gaussian() },
@@ -27,7 +29,7 @@ it('computes the Bayes factor that sampling from the prior gives', () => {
       own *= Math.exp(-0.5 * item.own.precision * (item.own.mean - truth) ** 2);
       fleet *= Math.exp(-0.5 * item.fleet.precision * (item.fleet.mean - truth) ** 2);
     }
-    // The model weights each combination of spreads by the variance of its pair effect.
+    // The model weights each combination of standard deviations by the variance of its pair effect.
     const weight = pair ** 2;
     total.prior += weight;
     total.own += weight * own;

@@ -4,20 +4,24 @@
  * weighted by how well it predicts the router's own scores.
  */
 import { clamp } from '@secagg/schema/internal';
+import { sum } from './helpers';
+import { compareTasks } from './pooling-types';
 import {
   ASSUMED_QUALITY,
-  compareTasks,
   estimateAlone,
   findScoredModels,
   guessVariance,
   hasScores,
+  type MeanScore,
   MIN_FLEET_SD,
   poolQuality,
-  QUALITY_SPREADS,
+  QUALITY_DEVIATIONS,
   type QualityEvidence,
   type ScoredPair,
+  toPairEvidence,
 } from './quality';
-import { buildGrid, computeLogEvidence, MAX_MODELS } from './random-effects';
+import { computeLogMarginalLikelihood } from './random-effects/average';
+import { buildGrid, MAX_MODELS } from './random-effects/model';
 import { type Moments } from './special';
 
 /** The standard deviation of the difference between the router's judge and the fleet's, before any evidence. */
@@ -37,17 +41,11 @@ export interface FleetAgreement {
   readonly fleetScores: number;
 }
 
-/** A mean score and its precision, which is 0 without evidence. */
-interface Measurement {
-  readonly mean: number;
-  readonly precision: number;
-}
-
 export interface ComparedPair {
   readonly model: string;
   readonly task: string;
-  readonly own: Measurement;
-  readonly fleet: Measurement;
+  readonly own: MeanScore;
+  readonly fleet: MeanScore;
 }
 
 /**
@@ -58,80 +56,105 @@ export function weighFleet(
   own: readonly ScoredPair[],
   fleet: readonly ScoredPair[],
 ): { quality: QualityEvidence[] | undefined; agreement: FleetAgreement } {
-  const isFleetScored = hasScores(fleet.map(({ scores }) => ({ ...scores, cohorts: undefined })));
-  const compared = removeJudgeOffset(
-    own.map(({ model, task, scores }, i) => {
-      const { mean, precision } = estimateAlone(fleet[i].scores);
-      const capped = isFleetScored ? precision / (1 + precision * MIN_FLEET_SD ** 2) : 0;
-      return { model, task, own: estimateAlone(scores), fleet: { mean: clamp(mean, 0, 1), precision: capped } };
-    }),
-  );
-  let ownScores = 0;
-  let fleetScores = 0;
-  const both = compared.map(({ model, task, fleet: { mean, precision } }, i): ScoredPair => {
-    const { count, sum } = own[i].scores.exact;
-    const added = convertToCount(mean, precision);
-    ownScores += count;
-    fleetScores += added;
-    const exact = { count: count + added, sum: sum + added * mean };
-    return { model, task, scores: { exact, noisy: undefined, cohorts: fleet[i].scores.cohorts } };
+  const compared = removeJudgeOffset(compareSources(own, fleet));
+  const ownCounts = own.map(({ scores }) => scores.exact.count);
+  const fleetCounts = compared.map((pair) => convertToCount(pair.fleet));
+  const combined = compared.map((pair, i): ScoredPair => {
+    const exact = {
+      count: ownCounts[i] + fleetCounts[i],
+      sum: own[i].scores.exact.sum + fleetCounts[i] * pair.fleet.mean,
+    };
+    const scores = { exact, noisy: undefined, cohorts: fleet[i].scores.cohorts };
+    return { model: pair.model, task: pair.task, scores };
   });
-  const factor = ownScores > 0 && fleetScores > 0 ? Math.exp(computeLogBayesFactor(compared)) : 1;
-  const verdict = factor >= PRIOR_ODDS ? 'agrees' : factor <= 1 / PRIOR_ODDS ? 'disagrees' : 'unverified';
+  const scoredModels = new Set([...findScoredModels(own), ...findScoredModels(fleet)]);
   return {
-    quality: poolQuality(both, new Set([...findScoredModels(own), ...findScoredModels(fleet)])),
-    agreement: {
-      verdict: fleetScores > 0 ? verdict : 'no_scores',
-      weight: ownScores > 0 ? 1 / (1 + 1 / (PRIOR_ODDS * factor)) : 1,
-      ownScores,
-      fleetScores,
-    },
+    quality: poolQuality(combined, scoredModels),
+    agreement: assessAgreement(compared, sum(ownCounts), sum(fleetCounts)),
   };
 }
 
-/** Returns the number of scores with this mean that have this precision. */
-function convertToCount(mean: number, precision: number): number {
+/** Estimates each pair from each source. Adding `MIN_FLEET_SD`² to the variance of the fleet's mean caps its weight. */
+function compareSources(own: readonly ScoredPair[], fleet: readonly ScoredPair[]): ComparedPair[] {
+  const isFleetScored = hasScores(fleet.map(({ scores }) => ({ ...scores, cohorts: undefined })));
+  return own.map(({ model, task, scores }, i) => {
+    const { mean, precision } = estimateAlone(fleet[i].scores);
+    const cappedPrecision = isFleetScored ? precision / (1 + precision * MIN_FLEET_SD ** 2) : 0;
+    return { model, task, own: estimateAlone(scores), fleet: { mean: clamp(mean, 0, 1), precision: cappedPrecision } };
+  });
+}
+
+/** The fleet's weight is the posterior probability that it describes this router: `odds / (1 + odds)`. */
+function assessAgreement(pairs: readonly ComparedPair[], ownScores: number, fleetScores: number): FleetAgreement {
+  const bayesFactor = ownScores > 0 && fleetScores > 0 ? Math.exp(computeLogBayesFactor(pairs)) : 1;
+  const posteriorOdds = PRIOR_ODDS * bayesFactor;
+  return {
+    verdict: fleetScores > 0 ? chooseVerdict(bayesFactor) : 'no_scores',
+    weight: ownScores > 0 ? 1 / (1 + 1 / posteriorOdds) : 1,
+    ownScores,
+    fleetScores,
+  };
+}
+
+function chooseVerdict(bayesFactor: number): FleetAgreement['verdict'] {
+  if (bayesFactor >= PRIOR_ODDS) return 'agrees';
+  if (bayesFactor <= 1 / PRIOR_ODDS) return 'disagrees';
+  return 'unverified';
+}
+
+/** Returns the number of scores with this mean that have this precision: precision × the variance of one score. */
+function convertToCount({ mean, precision }: MeanScore): number {
   const roughCount = precision * ASSUMED_QUALITY * (1 - ASSUMED_QUALITY);
   return precision * guessVariance(mean * roughCount, roughCount);
 }
 
-/** Returns the precision of the difference between the two sources. */
-const getOverlap = ({ own, fleet }: ComparedPair): number =>
+/** Returns the precision of `own.mean - fleet.mean`, which is 0 unless both sources have evidence. */
+const getDifferencePrecision = ({ own, fleet }: ComparedPair): number =>
   own.precision > 0 && fleet.precision > 0 ? 1 / (1 / own.precision + 1 / fleet.precision) : 0;
 
-/** A judge that is harsher or milder on every model is no reason to distrust the fleet's ranking. */
+/**
+ * Shifts the fleet's means to the level of the router's judge, because a judge that is harsher or milder on every model
+ * is no reason to distrust the fleet's ranking. The offset is the precision-weighted mean of the pairs' differences,
+ * with the prior N(0, `JUDGE_OFFSET_SD`²).
+ */
 function removeJudgeOffset(pairs: readonly ComparedPair[]): ComparedPair[] {
-  let sum = 0;
-  let precision = 1 / JUDGE_OFFSET_SD ** 2;
+  let weightedSum = 0;
+  let totalPrecision = 1 / JUDGE_OFFSET_SD ** 2;
   for (const pair of pairs) {
-    sum += getOverlap(pair) * (pair.own.mean - pair.fleet.mean);
-    precision += getOverlap(pair);
+    const precision = getDifferencePrecision(pair);
+    weightedSum += precision * (pair.own.mean - pair.fleet.mean);
+    totalPrecision += precision;
   }
+  const offset = weightedSum / totalPrecision;
   return pairs.map((pair) => ({
     ...pair,
-    fleet: { mean: clamp(pair.fleet.mean + sum / precision, 0, 1), precision: pair.fleet.precision },
+    fleet: { mean: clamp(pair.fleet.mean + offset, 0, 1), precision: pair.fleet.precision },
   }));
 }
 
 /**
- * Returns log p(own | fleet) - log p(own) under the quality model. The product of a pair's two normal likelihoods is
- * the likelihood of their weighted mean, times a term for their difference.
+ * Returns log p(own, fleet) - log p(fleet) - log p(own) under the quality model. This compares the hypothesis that both
+ * sources measure the same values with the hypothesis that they are independent.
+ *
+ * The product of a pair's two normal likelihoods is the likelihood of their weighted mean, times
+ * exp(-precision × difference² / 2). The joint term is computed in this form.
  */
 export function computeLogBayesFactor(all: readonly ComparedPair[]): number {
   const pairs = selectOwnModels(all).sort(compareTasks);
   const grid = buildGrid(pairs);
-  const fit = (measurements: readonly Measurement[]): number => {
-    const value = Float64Array.from(measurements, ({ mean }) => mean - ASSUMED_QUALITY);
-    const precision = Float64Array.from(measurements, (measurement) => measurement.precision);
-    return computeLogEvidence(grid, { value, precision }, QUALITY_SPREADS);
-  };
-  const merged = pairs.map(({ own, fleet }) => {
-    const precision = own.precision + fleet.precision;
-    const sum = own.precision * own.mean + fleet.precision * fleet.mean;
-    return { mean: precision > 0 ? sum / precision : ASSUMED_QUALITY, precision };
-  });
-  const conflict = pairs.reduce((sum, pair) => sum + getOverlap(pair) * (pair.own.mean - pair.fleet.mean) ** 2, 0);
-  return fit(merged) - conflict / 2 - fit(pairs.map(({ fleet }) => fleet)) - fit(pairs.map(({ own }) => own));
+  const computeLogLikelihood = (scores: readonly MeanScore[]): number =>
+    computeLogMarginalLikelihood(grid, toPairEvidence(scores), QUALITY_DEVIATIONS);
+  const conflict = sum(pairs.map((pair) => getDifferencePrecision(pair) * (pair.own.mean - pair.fleet.mean) ** 2));
+  const logJoint = computeLogLikelihood(pairs.map(mergeSources)) - conflict / 2;
+  const logFleet = computeLogLikelihood(pairs.map(({ fleet }) => fleet));
+  const logOwn = computeLogLikelihood(pairs.map(({ own }) => own));
+  return logJoint - logFleet - logOwn;
+}
+
+function mergeSources({ own, fleet }: ComparedPair): MeanScore {
+  const precision = own.precision + fleet.precision;
+  const weightedSum = own.precision * own.mean + fleet.precision * fleet.mean;
+  return { mean: precision > 0 ? weightedSum / precision : ASSUMED_QUALITY, precision };
 }
 
 /** Returns the pairs of the models with the most own scores, so that the fleet cannot choose the compared pairs. */

@@ -1,4 +1,10 @@
-/** Converts the histograms of several rounds into noisy sums and counts. */
+/**
+ * Converts one model–task pair's histograms of latency or cost into the noisy sums and counts that a prior uses.
+ *
+ * A histogram counts the requests at fixed values, called knots (docs/reference/measures.md, "Histograms"). Every knot
+ * has noise, and the noise of a high, empty knot would dominate the mean. The mean therefore uses only the knots that
+ * stand out from the noise in the weighted sum of all rounds, and every round is read at those same knots.
+ */
 import {
   type HistogramMeasureName,
   decodeHistogram,
@@ -9,60 +15,100 @@ import {
   selectKnots,
   sumKnots,
 } from '@secagg/schema/internal';
-import { TOTALS } from './evidence';
-import { type WeightedCell } from './likelihood';
+import { type MeasuredCell, TOTALS } from './evidence';
+import { type WeightedCell } from './round-pooling';
 
-function readCounts({ cell, round: { source } }: WeightedCell, measure: HistogramMeasureName) {
-  if (source.kind !== 'sums' || cell.kind !== 'measured' || cell.histogramStart === undefined) return undefined;
-  const histogram = findHistogram(source.layout.fields, measure);
-  if (!histogram) return undefined;
-  const own = source.own && readKnotCounts(histogram, source.own, cell.histogramStart);
-  const counts = readKnotCounts(histogram, source.sums, cell.histogramStart).map((count, i) => count - (own?.[i] ?? 0));
-  const hasLimit = measure === 'latency' && hasVersion2Fields(source.layout.fields);
-  const variance = source.noiseByKey?.[cell.histogramStart / source.layout.fields.length] ?? source.noiseVariance;
-  return { cell, knots: histogram.knots, counts, variance: variance / histogram.scale ** 2, hasLimit };
+/** A pair's histogram in one round, without the router's own requests. */
+interface RoundHistogram {
+  readonly weighted: WeightedCell;
+  readonly cell: MeasuredCell;
+  readonly knots: readonly number[];
+  readonly counts: readonly number[];
+  /** The noise variance of each count. */
+  readonly variance: number;
+  /** The weight of the round, including its age. */
+  readonly weight: number;
+  /** Whether the mean that the round publishes limits the effect of slow requests. */
+  readonly limitsSlowRequests: boolean;
 }
 
-function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasureName): readonly WeightedCell[] {
-  const rounds = cells.flatMap((weighted) => {
-    const found = readCounts(weighted, measure);
-    return found ? [{ ...found, weighted, factor: weighted.weight * weighted.use.weight }] : [];
-  });
-  if (rounds.length === 0) return cells;
-  const [{ knots: values }] = rounds;
-  const pooled = values.map((_, i) => rounds.reduce((sum, { counts, factor }) => sum + factor * counts[i], 0));
-  const error = Math.sqrt(rounds.reduce((sum, { variance, factor }) => sum + factor * factor * variance, 0));
-  const selected = selectKnots(pooled, error);
-  if (!selected.includes(true)) return cells;
-  // Like the served mean, the prior limits slow requests, so that one router cannot ruin it.
-  const plain = rounds.some(({ hasLimit }) => hasLimit) && decodeHistogram(values, pooled, error);
-  const knots = plain ? limitKnots(plain) : values;
-  const { sum, count } = sumKnots(knots, pooled, 0, selected);
-  // As in the published standard error, the next knot can hide two standard errors.
-  const hidden = 2 * (2 * knots[Math.max(1, selected.lastIndexOf(true))] - sum / count);
-  const resolved = rounds.map(({ weighted, cell, counts, variance }) => {
-    const ratio = sumKnots(knots, counts, variance, selected);
-    ratio.sumVariance += variance * hidden * hidden;
-    return { ...weighted, cell: { ...cell, ratios: { ...cell.ratios, [measure]: ratio } } };
-  });
-  // Earlier linear rounds are clipped and far noisier, so they would only distort the estimate.
-  const latestMs = Math.max(...resolved.map(({ round }) => round.timeMs));
-  return [...resolved, ...cells.filter(({ round }) => round.timeMs > latestMs)];
+/** How the histograms of all rounds are read. */
+interface KnotSelection {
+  /** The value at which each knot's requests count. */
+  readonly knots: readonly number[];
+  readonly selected: readonly boolean[];
+  /** How much the next knot, which is not selected, could add to a round's sum per standard error of a count. */
+  readonly hiddenSumPerError: number;
 }
 
 /**
- * Returns the cells from which to estimate a measure. Knots are selected in the sum of all rounds, so that a pair with
- * little traffic still gets an estimate. Other cohorts cannot influence the selection for this cluster's rounds.
+ * Returns the cells from which to estimate a measure. The totals of other cohorts select their knots separately, so
+ * that they cannot influence the selection for this cluster's rounds.
  */
 export function resolveHistograms(
   cells: readonly WeightedCell[],
   measure: HistogramMeasureName,
 ): readonly WeightedCell[] {
   if (!cells.some(({ cell }) => cell.kind === 'measured' && cell.histogramStart !== undefined)) return cells;
-  return [false, true].flatMap((isTotal) =>
-    resolveTogether(
-      cells.filter(({ round }) => (round.cluster === TOTALS) === isTotal),
-      measure,
-    ),
-  );
+  const ownCluster = cells.filter(({ round }) => round.cluster !== TOTALS);
+  const otherCohorts = cells.filter(({ round }) => round.cluster === TOTALS);
+  return [...resolveTogether(ownCluster, measure), ...resolveTogether(otherCohorts, measure)];
+}
+
+function resolveTogether(cells: readonly WeightedCell[], measure: HistogramMeasureName): readonly WeightedCell[] {
+  const histograms = cells.flatMap((weighted) => readHistogram(weighted, measure) ?? []);
+  const selection = selectCommonKnots(histograms);
+  if (!selection) return cells;
+  const { knots, selected, hiddenSumPerError } = selection;
+  const resolved = histograms.map(({ weighted, cell, counts, variance }): WeightedCell => {
+    const ratio = sumKnots(knots, counts, variance, selected);
+    ratio.sumVariance += variance * hiddenSumPerError * hiddenSumPerError;
+    return { ...weighted, cell: { ...cell, ratios: { ...cell.ratios, [measure]: ratio } } };
+  });
+  // Earlier rounds without histograms are clipped and far noisier, so they would only distort the estimate.
+  const latestMs = Math.max(...resolved.map(({ round }) => round.timeMs));
+  return [...resolved, ...cells.filter(({ round }) => round.timeMs > latestMs)];
+}
+
+/** Returns undefined if the round has no histogram of the measure for this pair. */
+function readHistogram(weighted: WeightedCell, measure: HistogramMeasureName): RoundHistogram | undefined {
+  const { cell } = weighted;
+  const { source } = weighted.round;
+  if (source.kind !== 'sums' || cell.kind !== 'measured' || cell.histogramStart === undefined) return undefined;
+  const { fields } = source.layout;
+  const histogram = findHistogram(fields, measure);
+  if (!histogram) return undefined;
+  const allCounts = readKnotCounts(histogram, source.sums, cell.histogramStart);
+  const ownCounts = source.own && readKnotCounts(histogram, source.own, cell.histogramStart);
+  const pairIndex = cell.histogramStart / fields.length;
+  const noiseVariance = source.noiseByKey?.[pairIndex] ?? source.noiseVariance;
+  return {
+    weighted,
+    cell,
+    knots: histogram.knots,
+    counts: allCounts.map((count, i) => count - (ownCounts?.[i] ?? 0)),
+    variance: noiseVariance / histogram.scale ** 2,
+    weight: weighted.ageWeight * weighted.roundWeight.weight,
+    limitsSlowRequests: measure === 'latency' && hasVersion2Fields(fields),
+  };
+}
+
+/** Returns undefined if no knot stands out from the noise. */
+function selectCommonKnots(histograms: readonly RoundHistogram[]): KnotSelection | undefined {
+  if (histograms.length === 0) return undefined;
+  const allKnots = histograms[0].knots;
+  const pooled = allKnots.map((_, i) => histograms.reduce((sum, { counts, weight }) => sum + weight * counts[i], 0));
+  const error = Math.sqrt(histograms.reduce((sum, { variance, weight }) => sum + weight * weight * variance, 0));
+  const selected = selectKnots(pooled, error);
+  if (!selected.includes(true)) return undefined;
+
+  // Like the served mean, the prior limits slow requests, so that one router cannot ruin it.
+  const isLimited = histograms.some(({ limitsSlowRequests }) => limitsSlowRequests);
+  const decoded = isLimited ? decodeHistogram(allKnots, pooled, error) : undefined;
+  const knots = decoded ? limitKnots(decoded) : allKnots;
+
+  // Knots double. As in the published standard error, the next knot can hide two standard errors of requests.
+  const { sum, count } = sumKnots(knots, pooled, 0, selected);
+  const nextKnot = 2 * knots[Math.max(1, selected.lastIndexOf(true))];
+  return { knots, selected, hiddenSumPerError: 2 * (nextKnot - sum / count) };
 }

@@ -2,12 +2,16 @@
  * Computes published priors with version 1 of the model, so that packs from earlier releases can still be verified.
  * That version has no brief dips and no rare failures, and it estimates each pair's quality from its own scores only.
  */
-import { predictFromOtherPairs, sumSuccesses } from './catalogue';
-import { capMass, fitBeta, type KeyEvidence, priorOf, selectCells } from './combine';
+import { capMass, fitBeta } from './beta';
+import { sumSuccesses } from './catalogue';
+import { type KeyEvidence, priorOf, selectCells } from './combine';
 import { type RoundEvidence } from './evidence';
-import { combineEvidence, poolRatios, weighRounds } from './likelihood';
+import { combineEvidence } from './likelihood';
 import { type Prior, type PriorOptions } from './prior';
+import { poolRatios } from './round-pooling';
+import { weighRounds } from './round-weights';
 import { computeMoments } from './special';
+import { predictFromOtherPairs } from './success-pooling';
 
 export function computeVersion1Priors(
   keys: readonly string[],
@@ -29,10 +33,10 @@ export function computeVersion1Priors(
 function estimateQuality(key: string, evidence: KeyEvidence, options: PriorOptions): Prior['quality'] {
   const ratios = poolRatios(selectCells(key, evidence, options).used, 'quality');
   if (ratios.length === 0) return null;
-  const { count, sum: total, logNoise } = combineEvidence({ count: 0, sum: 0 }, ratios);
+  const { count, sum: total, getNoisyLogLikelihood } = combineEvidence({ count: 0, sum: 0 }, ratios);
   const sum = Math.min(Math.max(0, total), count);
   const logDensity = (mean: number): number =>
-    sum * Math.log(mean) + (count - sum) * Math.log1p(-mean) + logNoise(mean, mean * (1 - mean));
+    sum * Math.log(mean) + (count - sum) * Math.log1p(-mean) + getNoisyLogLikelihood(mean, mean * (1 - mean));
   const posterior = computeMoments(logDensity, 0, 1);
   const { mean, variance } = posterior;
   return { mean, standard_deviation: Math.sqrt(variance), ...capMass(fitBeta(posterior), options.max_mass) };

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { uniform } from '@secagg/test-support/random';
 import { denseOthers } from '../test/dense-reference';
-import { predictFromOtherPairs } from './catalogue';
-import { type KeySums } from './pooling-types';
+import { type PairSums } from './pooling-types';
+import { predictFromOtherPairs } from './success-pooling';
 
 const PRIOR = { alpha: 1, beta: 1 };
 /** Builds noisy sums from a count, the excess of successes over half the count, and their independent variances. */
@@ -13,15 +13,15 @@ const noisySums = (count: number, excess: number, countVariance: number, excessV
   countVariance,
   covariance: countVariance / 2,
 });
-const makePair = (model: string, task: string, of: Partial<KeySums> = {}): KeySums => ({
+const makePair = (model: string, task: string, of: Partial<PairSums> = {}): PairSums => ({
   ...{ model, task, count: 0, successes: 0, noisy: noisySums(0, 0, 0, 0) },
   ...of,
 });
 /** Builds a pair from exact requests with the given success rate. */
-const makeExactPair = (model: string, task: string, count: number, rate: number): KeySums =>
+const makeExactPair = (model: string, task: string, count: number, rate: number): PairSums =>
   makePair(model, task, { count, successes: count * rate });
 /** Builds a pair from round sums. `noise` is the standard deviation of the noise on the count. */
-const makeNoisyPair = (model: string, task: string, count: number, rate: number, noise = 16): KeySums =>
+const makeNoisyPair = (model: string, task: string, count: number, rate: number, noise = 16): PairSums =>
   makePair(model, task, { noisy: noisySums(count, count * (rate - 0.5), noise ** 2, noise ** 2 / 4) });
 const names = (letter: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${letter}${i}`);
 const getMean = ({ success: { alpha, beta } }: { success: typeof PRIOR }): number => alpha / (alpha + beta);
@@ -41,7 +41,7 @@ it.each([
     const keys = names('m', models)
       .flatMap((model) => names('t', tasks).map((task) => [model, task] as const))
       .filter(() => next() <= share)
-      .map(([model, task]): KeySums => {
+      .map(([model, task]): PairSums => {
         const count = next() < 0.5 ? Math.floor(20 * next()) : 0;
         const exact = { count, successes: Math.floor((count + 1) * next()) };
         const noisy = next() < 0.3 ? 0 : 60 * next() + noise * (next() - 0.5);

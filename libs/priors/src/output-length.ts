@@ -6,6 +6,7 @@
  * therefore estimated for each size class of prompt, and averaged with the task's mix of sizes.
  */
 import { type Summary } from './evidence';
+import { sum } from './helpers';
 
 export interface PairOutput {
   readonly model: string;
@@ -30,42 +31,70 @@ const ITERATIONS = 5;
 
 const getKind = (task: string, size: string): string => `${size}:${task}`;
 
+/** The additive model `log length = byKind[kind] + byModel[model]`. A model's effect is its verbosity. */
+interface LengthModel {
+  readonly byKind: ReadonlyMap<string, number>;
+  readonly byModel: ReadonlyMap<string, number>;
+  /** The mean effect of all kinds, which stands in for a task without requests. */
+  readonly averageKind: number;
+}
+
 /** Returns the expected number of output tokens for each pair, or undefined if no request reported any. */
 export function estimateOutputLengths(pairs: readonly PairOutput[]): number[] | undefined {
   const cells: Cell[] = [];
-  const requestsByTask = new Map<string, Map<string, number>>();
-  for (const { model, task, bySize } of pairs)
-    for (const [size, { count, sum }] of bySize) {
-      if (!(count > 1e-9)) continue;
-      const logLength = Math.log(Math.max(1, sum / count));
-      const weight = count / (count + PREDICTION_WEIGHT);
+  const sizeMixByTask = new Map<string, Map<string, number>>();
+  for (const { model, task, bySize } of pairs) {
+    for (const [size, answers] of bySize) {
+      if (!(answers.count > 1e-9)) continue;
+      const logLength = Math.log(Math.max(1, answers.sum / answers.count));
+      const weight = answers.count / (answers.count + PREDICTION_WEIGHT);
       cells.push({ model, kind: getKind(task, size), logLength, weight });
-      const requests = requestsByTask.get(task) ?? new Map<string, number>();
-      requestsByTask.set(task, requests.set(size, (requests.get(size) ?? 0) + count));
+      const sizeMix = sizeMixByTask.get(task) ?? new Map<string, number>();
+      sizeMix.set(size, (sizeMix.get(size) ?? 0) + answers.count);
+      sizeMixByTask.set(task, sizeMix);
     }
+  }
   if (cells.length === 0) return undefined;
+  const lengthModel = fitLengthModel(cells);
+  return pairs.map((pair) => averageOverSizes(pair, sizeMixByTask.get(pair.task), lengthModel));
+}
 
-  // A cell with few requests borrows from the others: its length is the kind's typical length times the model's verbosity.
+/** Fits the two kinds of effect alternately, each by weighted least squares. */
+function fitLengthModel(cells: readonly Cell[]): LengthModel {
   let byKind = new Map<string, number>();
   let byModel = new Map<string, number>();
   for (let i = 0; i < ITERATIONS; i++) {
     byKind = fitEffects(cells, 'kind', byModel, 0);
     byModel = fitEffects(cells, 'model', byKind, VERBOSITY_SHRINKAGE);
   }
-  const anyKind = [...byKind.values()].reduce((sum, log) => sum + log, 0) / byKind.size;
-  return pairs.map(({ model, task, bySize }) => {
-    const verbosity = byModel.get(model) ?? 0;
-    let tokens = 0;
-    let total = 0;
-    for (const [size, requests] of requestsByTask.get(task) ?? []) {
-      const predicted = Math.exp((byKind.get(getKind(task, size)) as number) + verbosity);
-      const { count = 0, sum = 0 } = bySize.get(size) ?? {};
-      tokens +=
-        (requests * (Math.max(0, sum) + PREDICTION_WEIGHT * predicted)) / (Math.max(0, count) + PREDICTION_WEIGHT);
-      total += requests;
-    }
-    return total > 0 ? tokens / total : Math.exp(anyKind + verbosity);
-  });
+  return { byKind, byModel, averageKind: sum([...byKind.values()]) / byKind.size };
+}
+
+/**
+ * Averages a pair's lengths over the size classes. A class with few answers borrows from the other cells:
+ *
+ *     length = (observed tokens + PREDICTION_WEIGHT × predicted length) / (observed answers + PREDICTION_WEIGHT)
+ *
+ * @param sizeMix The task's requests in each size class, over all models.
+ */
+function averageOverSizes(
+  { model, task, bySize }: PairOutput,
+  sizeMix: ReadonlyMap<string, number> | undefined,
+  { byKind, byModel, averageKind }: LengthModel,
+): number {
+  const verbosity = byModel.get(model) ?? 0;
+  if (!sizeMix) return Math.exp(averageKind + verbosity);
+  let totalTokens = 0;
+  let totalRequests = 0;
+  for (const [size, requests] of sizeMix) {
+    const predicted = Math.exp((byKind.get(getKind(task, size)) as number) + verbosity);
+    const observed = bySize.get(size);
+    const tokens = Math.max(0, observed?.sum ?? 0) + PREDICTION_WEIGHT * predicted;
+    const answers = Math.max(0, observed?.count ?? 0) + PREDICTION_WEIGHT;
+    totalTokens += (requests * tokens) / answers;
+    totalRequests += requests;
+  }
+  return totalTokens / totalRequests;
 }
 
 /** Fits the logarithmic effects of the models or of the kinds, given the effects of the other. */
@@ -83,5 +112,5 @@ function fitEffects(
     total.weight += cell.weight;
     totals.set(cell[by], total);
   }
-  return new Map([...totals].map(([name, { sum, weight }]) => [name, sum / weight]));
+  return new Map([...totals].map(([name, total]) => [name, total.sum / total.weight]));
 }

@@ -2,8 +2,9 @@
  * Replaces the parts of a private prior that the gateway's own requests contradict. A prior pools all members' requests
  * as if they were the gateway's own, although workloads and hosts differ (docs/design/adr/0177).
  */
-import { getMinEstimate, summariseBeta } from './combine';
+import { summariseBeta } from './combine';
 import { type Measure, MEASURES } from './evidence';
+import { getMinEstimate } from './posteriors';
 import { type Estimates, type Prior, selectEstimates } from './prior';
 
 /** A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates. */

@@ -4,8 +4,9 @@
 import { joinKey, DEFAULT_TASKS, printableText, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
 import { HOUR_MS, isWatchKey } from '@secagg/schema/internal';
+import { capMass } from './beta';
 import { catalogueOf } from './catalogue';
-import { capMass, priorOf, summariseBeta } from './combine';
+import { priorOf, summariseBeta } from './combine';
 import { type RoundEvidence, type SummedRound } from './evidence';
 import { groupBy } from './helpers';
 import { computeVersion1Priors } from './model-version-1';

@@ -1,12 +1,17 @@
 /**
  * Predicts each model–task pair's mean score from the scores of all other pairs.
- * The model is the same as for success: a sum of effects for the model, the task and the pair.
+ *
+ * As for success rates, each pair's evidence is reduced to a mean and a precision, and the random-effects model of
+ * `random-effects/model.ts` is fitted to them. Each prediction becomes the Beta prior for the pair's own scores.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
 import { clamp } from '@secagg/schema/internal';
+import { computeBetaMass, createBeta } from './beta';
 import { type NoisyRatio } from './evidence';
+import { compareTasks } from './pooling-types';
 import { type Beta } from './prior';
-import { buildGrid, solve, type Spreads } from './random-effects';
+import { predictPairs } from './random-effects/average';
+import { buildGrid, type EffectDeviations, type PairEvidence } from './random-effects/model';
 import { getNoiseVariance, type ScoreEvidence } from './score-evidence';
 
 /** The mean score that is assumed before anything has been scored. */
@@ -14,11 +19,21 @@ export const ASSUMED_QUALITY = 0.7;
 /** Other gateways have different prompts and judges, so a fleet's mean is never more precise (about 450 scores). */
 export const MIN_FLEET_SD = 0.02;
 
-export const QUALITY_SPREADS: Spreads = { model: [0.05, 0.1, 0.2], task: [0.05, 0.15, 0.25], key: [0.04, 0.08, 0.2] };
+export const QUALITY_DEVIATIONS: EffectDeviations = {
+  model: [0.05, 0.1, 0.2],
+  task: [0.05, 0.15, 0.25],
+  pair: [0.04, 0.08, 0.2],
+};
 /** The total count must exceed this many standard errors before the catalogue is treated as scored. */
 const MIN_TOTAL_ERRORS = 4;
 /** A pair's count informs other pairs only to the extent that it exceeds this many standard errors. */
 const MIN_PAIR_ERRORS = 2;
+
+/** A mean score and its precision, which is 0 without evidence. */
+export interface MeanScore {
+  readonly mean: number;
+  readonly precision: number;
+}
 
 export interface ScoredPair {
   readonly model: string;
@@ -32,9 +47,6 @@ export interface QualityEvidence extends ScoreEvidence {
   /** True if the pair's model has scores for any task. */
   readonly isModelScored: boolean;
 }
-
-export const compareTasks = ({ task: a }: { task: string }, { task: b }: { task: string }): number =>
-  Number(a > b) - Number(a < b);
 
 /** Returns the models that have scores for any task. */
 export function findScoredModels(pairs: readonly ScoredPair[]): Set<string> {
@@ -50,42 +62,52 @@ export function poolQuality(
 ): QualityEvidence[] | undefined {
   if (!hasScores(pairs.map(({ scores }) => scores))) return undefined;
   const order = [...pairs.keys()].sort((a, b) => compareTasks(pairs[a], pairs[b]));
-  const estimates = order.map((i) => estimateAlone(pairs[i].scores));
-  const { mean, variance } = solve(
-    buildGrid(order.map((i) => pairs[i])),
-    {
-      value: Float64Array.from(estimates, (estimate) => estimate.mean - ASSUMED_QUALITY),
-      precision: Float64Array.from(estimates, ({ precision }) => precision),
-    },
-    QUALITY_SPREADS,
-  );
+  const grid = buildGrid(order.map((index) => pairs[index]));
+  const evidence = toPairEvidence(order.map((index) => estimateAlone(pairs[index].scores)));
+  const predictions = predictPairs(grid, evidence, QUALITY_DEVIATIONS);
+
   const pooled = new Array<QualityEvidence>(pairs.length);
-  order.forEach((i, at) => {
-    const centre = clamp(mean[at] + ASSUMED_QUALITY, 0.05, 0.95);
-    const mass = Math.max(2, (centre * (1 - centre)) / variance[at] - 1);
-    const { exact, noisy, cohorts } = pairs[i].scores;
-    // A count within its noise has an almost flat likelihood. Dropping it saves most of the time in a large catalogue.
-    const predicted = { alpha: centre * mass, beta: (1 - centre) * mass };
-    const isModelScored = scoredModels.has(pairs[i].model);
-    pooled[i] = { exact, noisy: exceeds(noisy, 1) ? noisy : undefined, cohorts, predicted, isModelScored };
+  order.forEach((index, i) => {
+    const { model, scores } = pairs[index];
+    const mean = clamp(predictions.mean[i] + ASSUMED_QUALITY, 0.05, 0.95);
+    const mass = Math.max(2, computeBetaMass(mean, predictions.variance[i]));
+    pooled[index] = {
+      exact: scores.exact,
+      // A count within its noise has an almost flat likelihood. Dropping it saves most of the time in a large catalogue.
+      noisy: exceeds(scores.noisy, 1) ? scores.noisy : undefined,
+      cohorts: scores.cohorts,
+      predicted: createBeta(mean, mass),
+      isModelScored: scoredModels.has(model),
+    };
   });
   return pooled;
 }
 
+/** Converts mean scores to the input of the random-effects model, whose values are relative to the prior mean. */
+export const toPairEvidence = (scores: readonly MeanScore[]): PairEvidence => ({
+  value: Float64Array.from(scores, ({ mean }) => mean - ASSUMED_QUALITY),
+  precision: Float64Array.from(scores, ({ precision }) => precision),
+});
+
+/** Returns whether a ratio's count is more than this many standard errors above zero. */
 const exceeds = (ratio: NoisyRatio | undefined, errors: number): ratio is NoisyRatio =>
   ratio !== undefined && ratio.count > errors * Math.sqrt(ratio.countVariance);
 
-/** Returns whether the evidence contains scores, as opposed to noise only. */
-export function hasScores(all: readonly ScoreEvidence[]): boolean {
-  let total = 0;
-  let variance = 0;
-  for (const { exact, noisy, cohorts } of all) {
-    if (exact.count > 0 || [noisy, cohorts].some((ratio) => exceeds(ratio, DEFAULT_WITHHOLD_BELOW))) return true;
+/**
+ * Returns whether the evidence contains scores, as opposed to noise only. Either one pair clearly has scores, or the
+ * pairs do together: with pure noise, the sum of k standardised counts has the standard error sqrt(k).
+ */
+export function hasScores(pairs: readonly ScoreEvidence[]): boolean {
+  let standardisedSum = 0;
+  let noisyPairs = 0;
+  for (const { exact, noisy, cohorts } of pairs) {
+    if (exact.count > 0) return true;
+    if ([noisy, cohorts].some((ratio) => exceeds(ratio, DEFAULT_WITHHOLD_BELOW))) return true;
     if (!noisy || noisy.countVariance === 0) continue;
-    total += noisy.count / Math.sqrt(noisy.countVariance);
-    variance += 1;
+    standardisedSum += noisy.count / Math.sqrt(noisy.countVariance);
+    noisyPairs += 1;
   }
-  return total > MIN_TOTAL_ERRORS * Math.sqrt(variance);
+  return standardisedSum > MIN_TOTAL_ERRORS * Math.sqrt(noisyPairs);
 }
 
 /** Returns the number of noise-free scores that would be as precise as a pair's own evidence. */
@@ -93,8 +115,11 @@ export function countScores({ exact, noisy }: ScoreEvidence): number {
   return exact.count + convertToExact(noisy).count;
 }
 
-/** Totals of other cohorts are excluded, so that a malicious router there affects only the pair that it falsifies. */
-export function estimateAlone({ exact, noisy }: ScoreEvidence): { mean: number; precision: number } {
+/**
+ * Estimates a pair's mean score from its own evidence. Totals of other cohorts are excluded, so that a malicious router
+ * there affects only the pair that it falsifies.
+ */
+export function estimateAlone({ exact, noisy }: ScoreEvidence): MeanScore {
   const converted = convertToExact(noisy);
   const count = exact.count + converted.count;
   const sum = exact.sum + converted.sum;
@@ -102,17 +127,24 @@ export function estimateAlone({ exact, noisy }: ScoreEvidence): { mean: number; 
   return { mean: sum / count, precision: count / guessVariance(sum, count) };
 }
 
+/**
+ * Returns the noise-free scores whose mean would be as precise as a noisy ratio's. With the variance σ² of one score,
+ * that ratio's mean has the variance (N σ² + noise variance) / N². N² is reduced by the part that noise could explain:
+ *
+ *     count = σ² (N² - MIN_PAIR_ERRORS² var(N)) / (N σ² + noise variance)
+ */
 function convertToExact(noisy: NoisyRatio | undefined): ScoreEvidence['exact'] {
   if (!exceeds(noisy, MIN_PAIR_ERRORS)) return { count: 0, sum: 0 };
   const mean = noisy.sum / noisy.count;
-  const variance = guessVariance(noisy.sum, noisy.count);
-  const signal = noisy.count ** 2 - MIN_PAIR_ERRORS ** 2 * noisy.countVariance;
-  const count = (variance * signal) / (noisy.count * variance + getNoiseVariance(noisy, clamp(mean, 0, 1)));
+  const scoreVariance = guessVariance(noisy.sum, noisy.count);
+  const noiseVariance = getNoiseVariance(noisy, clamp(mean, 0, 1));
+  const reducedSquare = noisy.count ** 2 - MIN_PAIR_ERRORS ** 2 * noisy.countVariance;
+  const count = (scoreVariance * reducedSquare) / (noisy.count * scoreVariance + noiseVariance);
   // Malicious routers can make a mean arbitrarily large. Honest noise rarely moves it this far outside [0, 1].
   return { count, sum: clamp(mean, -0.25, 1.25) * count };
 }
 
-/** Returns the variance of one score. A few equal scores must not make it zero. */
+/** Returns the variance of one score. Ten assumed scores are added, so that a few equal scores cannot make it zero. */
 export function guessVariance(sum: number, count: number): number {
   const mean = clamp((sum + 10 * ASSUMED_QUALITY) / (count + 10), 0.1, 0.9);
   return mean * (1 - mean);

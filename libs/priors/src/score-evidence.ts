@@ -1,9 +1,12 @@
 /** Adds up the quality scores of one model–task pair across rounds and local requests. */
 import { DEFAULT_WITHHOLD_BELOW, keyIndex, type RoundLayout } from '@secagg/schema';
-import { isClosed } from '@secagg/schema/internal';
+import { clamp, isClosed } from '@secagg/schema/internal';
 import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
-import { capCohortMass, createReader, isExact, Pool, readCellFromResult, weightAt } from './likelihood';
+import { isExact } from './likelihood';
 import { type PriorOptions } from './prior';
+import { createReader, readCellFromResult } from './round-cells';
+import { capCohortMass, RatioPool } from './round-pooling';
+import { weighAge } from './round-weights';
 
 /**
  * The half-life of a score, as a multiple of `half_life_hours`. It is longer because scores are scarce and a model's
@@ -43,7 +46,7 @@ interface Sample {
 }
 
 export const weighScore = (ageMs: number, options: PriorOptions): number =>
-  weightAt(ageMs / QUALITY_HALF_LIFE_FACTOR, options);
+  weighAge(ageMs / QUALITY_HALF_LIFE_FACTOR, options);
 
 /** Returns the rounds that include scores, oldest first. */
 export function listScoredRounds(
@@ -93,15 +96,18 @@ export function gatherScores(
     else if (!isExact(ratio)) noisy.push({ ratio, weight });
     else {
       exact.count += weight * Math.max(0, ratio.count);
-      exact.sum += weight * Math.min(Math.max(0, ratio.sum), Math.max(0, ratio.count));
+      exact.sum += weight * clamp(ratio.sum, 0, Math.max(0, ratio.count));
     }
   }
   const cohorts = poolRounds(totals);
   return { exact, noisy: poolRounds(noisy), cohorts: cohorts && capCohortMass(cohorts) };
 }
 
-/** Graded scores vary less than scores of 0 or 1 with the same mean, so each of them counts for more. */
-function sumOwnScores(own: readonly OwnBucket[], nowMs: number, options: PriorOptions) {
+/**
+ * Adds up the router's own scores, weighted by age. Graded scores vary less than scores of 0 or 1 with the same mean,
+ * so their count is divided by the dispersion, which is the ratio of these two variances.
+ */
+function sumOwnScores(own: readonly OwnBucket[], nowMs: number, options: PriorOptions): { count: number; sum: number } {
   let count = 0;
   let sum = 0;
   let squares = 0;
@@ -112,13 +118,11 @@ function sumOwnScores(own: readonly OwnBucket[], nowMs: number, options: PriorOp
     squares += weight * statistics.quality.squares;
   }
   if (!(count > 1e-9)) return { count: 0, sum: 0 };
-  const mean = Math.min(Math.max(0, sum / count), 1);
+  const mean = clamp(sum / count, 0, 1);
   const binaryVariance = mean * (1 - mean);
   const observed = binaryVariance > 1e-9 ? Math.max(0, squares / count - mean * mean) / binaryVariance : 1;
-  const dispersion = Math.max(
-    MIN_DISPERSION,
-    (count * Math.min(1, observed) + BINARY_SCORES) / (count + BINARY_SCORES),
-  );
+  const blended = (count * Math.min(1, observed) + BINARY_SCORES) / (count + BINARY_SCORES);
+  const dispersion = Math.max(MIN_DISPERSION, blended);
   return { count: count / dispersion, sum: (mean * count) / dispersion };
 }
 
@@ -131,30 +135,38 @@ function sumOwnScores(own: readonly OwnBucket[], nowMs: number, options: PriorOp
 function poolRounds(samples: readonly Sample[]): NoisyRatio | undefined {
   if (samples.length === 0) return undefined;
   const predicted = predictCounts(samples);
-  const pool = new Pool();
-  samples.forEach(({ ratio, weight }, i) => {
+  const pool = new RatioPool();
+  samples.forEach(({ ratio, weight: ageWeight }, i) => {
     const error = Math.sqrt(ratio.countVariance);
-    const requests =
-      ratio.count > DEFAULT_WITHHOLD_BELOW * error ? ratio.count : Math.max(predicted[i], error / 2, 1e-9);
-    const signal = requests * TYPICAL_VARIANCE;
-    pool.add(ratio, { requests, weight: signal / (signal + getNoiseVariance(ratio, TYPICAL_SCORE)) }, weight);
+    const isAboveNoise = ratio.count > DEFAULT_WITHHOLD_BELOW * error;
+    const requests = isAboveNoise ? ratio.count : Math.max(predicted[i], error / 2, 1e-9);
+    const samplingVariance = requests * TYPICAL_VARIANCE;
+    const weight = samplingVariance / (samplingVariance + getNoiseVariance(ratio, TYPICAL_SCORE));
+    pool.add(ratio, { requests, weight }, ageWeight);
   });
   return pool.ratio;
 }
 
 /** Returns, for each round, an exponentially weighted mean of the counts of all other rounds. */
 function predictCounts(samples: readonly Sample[]): number[] {
-  const { length } = samples;
-  const sums = new Array<number>(length).fill(0);
-  const weights = new Array<number>(length).fill(0);
-  for (const step of [1, -1])
-    for (let i = step > 0 ? 0 : length - 1, sum = 0, weight = 0; i >= 0 && i < length; i += step) {
-      sums[i] += sum;
-      weights[i] += weight;
-      sum = NEIGHBOUR_DECAY * sum + samples[i].ratio.count;
-      weight = NEIGHBOUR_DECAY * weight + 1;
-    }
-  return sums.map((sum, i) => (weights[i] > 0 ? sum / weights[i] : 0));
+  const counts = samples.map(({ ratio }) => ratio.count);
+  const earlier = sumPredecessors(counts);
+  const later = sumPredecessors([...counts].reverse()).reverse();
+  return counts.map((_, i) => {
+    const weight = earlier[i].weight + later[i].weight;
+    return weight > 0 ? (earlier[i].sum + later[i].sum) / weight : 0;
+  });
+}
+
+/** Returns, for each position, the decayed sum of the counts before it, and the total weight of those counts. */
+function sumPredecessors(counts: readonly number[]): { sum: number; weight: number }[] {
+  const totals: { sum: number; weight: number }[] = [];
+  let total = { sum: 0, weight: 0 };
+  for (const count of counts) {
+    totals.push(total);
+    total = { sum: NEIGHBOUR_DECAY * total.sum + count, weight: NEIGHBOUR_DECAY * total.weight + 1 };
+  }
+  return totals;
 }
 
 /** Returns the variance of the noise on `sum - mean * count`. */

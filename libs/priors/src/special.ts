@@ -60,10 +60,13 @@ export function logGamma(x: number): number {
  * Sums 1 + r(0) + r(0) r(1) + ..., the series for the incomplete beta and gamma functions. The terms must be positive
  * and eventually decrease.
  */
-function series(ratio: (n: number) => number): number {
+function sumSeries(ratio: (n: number) => number): number {
   let sum = 1;
   let term = 1;
-  for (let n = 0; n < 100_000 && term > sum * 1e-15; n++) sum += term *= ratio(n);
+  for (let n = 0; n < 100_000 && term > sum * 1e-15; n++) {
+    term *= ratio(n);
+    sum += term;
+  }
   return sum;
 }
 
@@ -74,7 +77,7 @@ export function betaCdf(x: number, a: number, b: number): number {
   // The series converges slowly above the mean, so use the symmetry of the distribution.
   if (x > (a + 1) / (a + b + 2)) return 1 - betaCdf(1 - x, b, a);
   const front = Math.exp(logGamma(a + b) - logGamma(a + 1) - logGamma(b) + a * Math.log(x) + b * Math.log1p(-x));
-  return front * series((n) => (x * (a + b + n)) / (a + 1 + n));
+  return front * sumSeries((n) => (x * (a + b + n)) / (a + 1 + n));
 }
 
 /** P(X <= x) for X ~ Gamma(shape, rate) (NIST Digital Library of Mathematical Functions, section 8.7). */
@@ -83,7 +86,7 @@ export function gammaCdf(x: number, shape: number, rate: number): number {
   if (!(y > 0)) return 0;
   const front = Math.exp(-y + shape * Math.log(y) - logGamma(shape + 1));
   // If the leading factor underflows, x is so far into a tail that the result is 0 or 1.
-  return front > 0 ? Math.min(1, front * series((n) => y / (shape + 1 + n))) : Number(y > shape);
+  return front > 0 ? Math.min(1, front * sumSeries((n) => y / (shape + 1 + n))) : Number(y > shape);
 }
 
 // Numerical computation of the mean and variance from an unnormalised log density on an interval.
@@ -97,6 +100,7 @@ export interface Moments {
 const NODES = 64;
 /** Points whose log density is this far below the peak are negligible, because e^-20 is about 2e-9. */
 const NEGLIGIBLE = 20;
+const MAX_ZOOMS = 60;
 
 /**
  * Computes moments by the midpoint rule, narrowing the interval until the density fills it. The density must be
@@ -114,27 +118,37 @@ export function computeMoments(
   let to = high;
   for (let zoom = 0; ; zoom++) {
     const width = (to - from) / NODES;
-    const pointAt = (i: number): number => from + (i + 0.5) * width;
-    let highest = -Infinity;
-    for (let i = 0; i < NODES; i++) {
-      const log = logDensity(pointAt(i));
-      // A point can round to the end of the interval, where 0 * log(0) is NaN.
-      logs[i] = log < Infinity ? log : -Infinity;
-      if (logs[i] > highest) highest = logs[i];
-    }
-    // If the sums are so implausible that the density underflows everywhere, fall back to a uniform density.
-    if (highest === -Infinity) logs.fill((highest = 0));
+    const getPoint = (i: number): number => from + (i + 0.5) * width;
+    const highest = evaluateNodes(logs, logDensity, getPoint);
     const cutoff = highest - NEGLIGIBLE;
     let first = 0;
     let last = NODES - 1;
     while (first < last && logs[first] <= cutoff) first++;
     while (last > first && logs[last] <= cutoff) last--;
-    if (last - first >= NODES / 2 || zoom === 60) return sumUp(logs, highest, (i) => natural(pointAt(i)));
-    [from, to] = [Math.max(low, pointAt(first) - 1.5 * width), Math.min(high, pointAt(last) + 1.5 * width)];
+    const fillsInterval = last - first >= NODES / 2;
+    if (fillsInterval || zoom === MAX_ZOOMS) return sumMoments(logs, highest, (i) => natural(getPoint(i)));
+    // `getPoint` reads `from`, so `to` must be computed first.
+    to = Math.min(high, getPoint(last) + 1.5 * width);
+    from = Math.max(low, getPoint(first) - 1.5 * width);
   }
 }
 
-function sumUp(logs: readonly number[], highest: number, valueAt: (i: number) => number): Moments {
+/** Overwrites `logs` with the log density at each node, and returns the highest value. */
+function evaluateNodes(logs: number[], logDensity: (point: number) => number, getPoint: (i: number) => number): number {
+  let highest = -Infinity;
+  for (let i = 0; i < NODES; i++) {
+    const log = logDensity(getPoint(i));
+    // A point can round to the end of the interval, where 0 * log(0) is NaN.
+    logs[i] = log < Infinity ? log : -Infinity;
+    if (logs[i] > highest) highest = logs[i];
+  }
+  if (highest > -Infinity) return highest;
+  // If the sums are so implausible that the density underflows everywhere, fall back to a uniform density.
+  logs.fill(0);
+  return 0;
+}
+
+function sumMoments(logs: readonly number[], highest: number, valueAt: (i: number) => number): Moments {
   let mass = 0;
   let mean = 0;
   let second = 0;

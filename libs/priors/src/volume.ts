@@ -1,5 +1,14 @@
-/** Estimates how many requests a model–task pair has per round. */
-import { type WeightedCell } from './likelihood';
+/**
+ * Estimates how many requests a model–task pair has per round.
+ *
+ * With a true rate λ, a round's count is about normal with the variance `noise + λ`, which adds the Poisson variance of
+ * the requests to the noise. A withheld count reveals only that it was below a threshold, so it is a censored
+ * observation (Tobin, Econometrica 26, 1958). The prior is flat, and each round's term is weighted by its age:
+ *
+ *     measured count y:      -((y - λ)² / (noise + λ) + log(noise + λ)) / 2
+ *     count below a limit:   log Φ((limit - λ) / sqrt(noise + λ))
+ */
+import { type WeightedCell } from './round-pooling';
 import { logNormalCdf, type Moments, computeMoments } from './special';
 
 /** The sufficient statistics of the measured counts that have the same noise variance. */
@@ -11,24 +20,22 @@ interface MeasuredGroup {
   squares: number;
 }
 
-/**
- * Returns the posterior of the number of requests per round, or undefined if no round has evidence. A withheld count
- * reveals only that it was below its threshold, so it is a censored observation (Tobin, Econometrica 26, 1958).
- */
-export function volumePosterior(cells: readonly WeightedCell[]): Moments | undefined {
+/** Returns the posterior of the number of requests per round, or undefined if no round has evidence. */
+export function estimateVolume(cells: readonly WeightedCell[]): Moments | undefined {
   const groups = new Map<number, MeasuredGroup>();
   const censored: { below: number; noise: number; weight: number }[] = [];
-  let highest = 10;
-  for (const { cell, weight } of cells) {
+  // The integration ends about ten standard deviations above the highest count.
+  let maxRate = 10;
+  for (const { cell, ageWeight: weight } of cells) {
     if (cell.kind === 'censored') {
       censored.push({ below: cell.below, noise: cell.variance, weight });
-      highest = Math.max(highest, cell.below + 10 * Math.sqrt(cell.variance));
+      maxRate = Math.max(maxRate, cell.below + 10 * Math.sqrt(cell.variance));
     } else if (cell.kind === 'measured') {
       const { value, variance: noise } = cell.samples;
       const group = groups.get(noise) ?? { noise, weight: 0, mean: 0, squares: 0 };
       groups.set(noise, group);
       addCount(group, value, weight);
-      highest = Math.max(highest, value + 10 * Math.sqrt(noise + value ** 2 * 0.01));
+      maxRate = Math.max(maxRate, value + 10 * Math.sqrt(noise + value ** 2 * 0.01));
     }
   }
   if (groups.size === 0 && censored.length === 0) return undefined;
@@ -41,9 +48,10 @@ export function volumePosterior(cells: readonly WeightedCell[]): Moments | undef
       total += weight * logNormalCdf((below - rate) / Math.sqrt(noise + rate));
     return total;
   };
-  return computeMoments(logDensity, 0, highest);
+  return computeMoments(logDensity, 0, maxRate);
 }
 
+/** Updates the mean and the squares in one pass, without cancellation. */
 function addCount(group: MeasuredGroup, value: number, weight: number): void {
   if (weight === 0) return;
   const distance = value - group.mean;

@@ -3,7 +3,7 @@
  * covariance matrix for each combination of standard deviations, and explicitly leaves out each pair in turn.
  */
 import { normalCdf, normalDensity } from '../src/special';
-import { type FromOthers, type KeySums } from '../src/pooling-types';
+import { type FromOthers, type PairSums } from '../src/pooling-types';
 
 type Matrix = number[][];
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
@@ -40,7 +40,7 @@ function truncateNormal(mean: number, variance: number): { mean: number; varianc
   return { mean: mean + deviation * hazard, variance: variance * (1 - z * hazard - hazard ** 2) };
 }
 
-function estimateCounts(keys: readonly KeySums[]): { mean: number; variance: number }[] {
+function estimateCounts(keys: readonly PairSums[]): { mean: number; variance: number }[] {
   const total = sum(keys.map(({ noisy }) => noisy.count));
   const noise = sum(keys.map(({ noisy }) => noisy.countVariance));
   if (noise === 0) return keys.map(({ noisy }) => truncateNormal(noisy.count, 0));
@@ -70,7 +70,7 @@ function estimateCounts(keys: readonly KeySums[]): { mean: number; variance: num
   });
 }
 
-export function denseOthers(keys: readonly KeySums[], prior: { alpha: number; beta: number }): FromOthers[] {
+export function denseOthers(keys: readonly PairSums[], prior: { alpha: number; beta: number }): FromOthers[] {
   const counts = estimateCounts(keys);
   const minMass = prior.alpha + prior.beta;
   const centre = prior.alpha / minMass;
@@ -103,7 +103,7 @@ interface PairEstimate {
 }
 
 /** Returns each pair's leave-one-out moments and its task's correlation, averaged over the grid by likelihood. */
-function mixture(keys: readonly KeySums[], estimates: readonly PairEstimate[]) {
+function mixture(keys: readonly PairSums[], estimates: readonly PairEstimate[]) {
   const points = [0.05, 0.12, 0.25].flatMap((model) =>
     [0.03, 0.12, 0.25].flatMap((task) =>
       [0.1, 0.2, 0.3].map((key) => evaluateGridPoint(keys, estimates, { model, task, key })),
@@ -131,7 +131,7 @@ function mixture(keys: readonly KeySums[], estimates: readonly PairEstimate[]) {
 }
 
 function evaluateGridPoint(
-  keys: readonly KeySums[],
+  keys: readonly PairSums[],
   estimates: readonly PairEstimate[],
   spread: { model: number; task: number; key: number },
 ) {

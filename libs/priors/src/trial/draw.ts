@@ -66,8 +66,9 @@ export function drawTrial(request: TrialRequest, random: Random, settings: Trial
   const trialShare = TRIAL_FRACTION * scoredShare;
   const allowed = isLimited ? limitTrialModels(request, ratio, trialShare) : request.candidates;
   const trialTable = tabulateTrial(request, published, settings.resolveModel, allowed);
-  const drawn = coin < trialShare && { trialModel: request.candidates[drawIndex(trialTable, random)], trialCoin: coin };
-  return { isScored, scoredShare, isEligible, trialTable, ...drawn };
+  if (coin >= trialShare) return { isScored, scoredShare, isEligible, trialTable };
+  const trialModel = request.candidates[drawIndex(trialTable, random)];
+  return { isScored, scoredShare, isEligible, trialTable, trialModel, trialCoin: coin };
 }
 
 /** Returns true if the request may enter the trial. The request alone decides, and not the affinity table. */
@@ -100,10 +101,9 @@ export function tabulateTrial(
     costs.map(({ usdPerToken }) => usdPerToken),
   );
   const lowestCost = Math.min(...costs.map(({ relative }) => relative));
-  const capped = computeWinProbabilities(
-    qualities.map(({ mean }, i) => mean - (costs[i].relative - lowestCost)),
-    qualities.map(({ sd }) => SPREAD * Math.hypot(sd, MIN_FLEET_SD)),
-  ).map((probability) => Math.min(probability, MAX_MODEL_SHARE));
+  const utilities = qualities.map(({ mean }, i) => mean - (costs[i].relative - lowestCost));
+  const deviations = qualities.map(({ sd }) => SPREAD * Math.hypot(sd, MIN_FLEET_SD));
+  const capped = computeWinProbabilities(utilities, deviations).map((share) => Math.min(share, MAX_MODEL_SHARE));
   const excess = 1 - sum(capped);
   const table = new Map(candidates.map((model, i) => [model, capped[i] + excess / capped.length]));
   return request.candidates.map((model) => table.get(model) ?? 0);
@@ -112,14 +112,26 @@ export function tabulateTrial(
 /** Draws an index from a table of probabilities, with exactly one random number. */
 export function drawIndex(probabilities: readonly number[], random: Random): number {
   let remaining = random();
-  const index = probabilities.findIndex((probability) => (remaining -= probability) < 0);
+  for (let index = 0; index < probabilities.length; index++) {
+    remaining -= probabilities[index];
+    if (remaining < 0) return index;
+  }
   // Rounding can leave a remainder, which must not select a candidate that has no probability.
-  return index < 0 ? probabilities.indexOf(Math.max(...probabilities)) : index;
+  return probabilities.indexOf(Math.max(...probabilities));
 }
 
-/** Approximates, for independent normal variables, the probability that each is the largest. */
+/**
+ * Approximates, for independent normal variables, the probability that each is the largest. With the distribution
+ * functions F, for which logistic functions stand in:
+ *
+ *     P(i is the largest) = ∫ Π_j F_j(x) × dF_i(x) / F_i(x)
+ *
+ * The integral is a sum over a grid, with each F averaged over the two ends of a cell. Constant factors are omitted,
+ * because the result is normalised.
+ */
 export function computeWinProbabilities(means: readonly number[], deviations: readonly number[]): number[] {
-  const [low, high] = [-4, 4].map((z) => Math.max(...means.map((mean, i) => mean + z * deviations[i])));
+  const low = Math.max(...means.map((mean, i) => mean - 4 * deviations[i]));
+  const high = Math.max(...means.map((mean, i) => mean + 4 * deviations[i]));
   const evaluate = (x: number): number[] =>
     means.map((mean, i) => 1 / (1 + Math.exp((LOGISTIC_SLOPE * (mean - x)) / deviations[i])));
   const wins = means.map(() => 0);

@@ -45,6 +45,7 @@ export function estimateQualities(
 
 type Candidate = Partial<Record<'mean' | 'logPrice', number>> & { readonly unexplained: number };
 
+/** Weighs each candidate by how much its scores explain. The extra 0.01 makes unscored candidates count a little. */
 function average(candidates: readonly Candidate[], name: 'mean' | 'logPrice'): number | undefined {
   let sum = 0;
   let total = 0;
