@@ -1,10 +1,10 @@
 /** Updates a service's report as rounds arrive, in any order, so that every party reaches the same result. */
 import { type RegressionReport } from '@secagg/schema/internal';
 import { buildRegressionReport } from './report';
-import { LOOKBACK_ROUNDS } from './score';
 import { sortRounds } from './series';
 import { type RoundSummary, summariseRound, summariseUnusedRound } from './summary';
 import { type RegressionState, RETAINED_ROUNDS, trackRegressions } from './track';
+import { LOOKBACK_ROUNDS } from './windows';
 
 /** Testing a larger catalogue would block a service's thread for too long. */
 export const MAX_TESTED_KEYS = 2048;
@@ -23,7 +23,7 @@ export interface FollowerUpdate {
   readonly checkpoint?: RegressionState;
 }
 
-/** Summarises a round, or marks it as unused if its catalogue is too large. */
+/** Summarises a round, or records it as unused if its catalogue is too large. */
 export const summariseWithinLimit: typeof summariseRound = (evidence) =>
   evidence.layout.keys.length > MAX_TESTED_KEYS
     ? summariseUnusedRound(evidence, 'too_large')
@@ -41,6 +41,7 @@ export class RegressionFollower {
     const rounds = sortRounds(summaries);
     const previousLatest = this.states.at(-1)?.round;
     const states: RegressionState[] = [];
+    // A previous state can be reused until the first round that differs from the previous update.
     let isUnchanged = true;
     for (const [index, { round }] of rounds.entries()) {
       if (this.checkpoint && round <= this.checkpoint.round) continue;

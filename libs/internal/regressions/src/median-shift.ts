@@ -5,13 +5,11 @@
  * doublings from 76% to 73%. No other threshold was tried.
  */
 import { KNOTS } from '@secagg/schema/internal';
-import { addTotals, hasTraffic, type Totals } from './totals';
+import { addTotals, hasTraffic, type Points } from './totals';
 
 /** Knots double, so half a knot is a rise of about 40%. */
 const MIN_SHIFT_KNOTS = 0.5;
 const MIN_COUNT_ERRORS = 3;
-
-type Points = readonly (Totals | undefined)[];
 
 function addKnots(histogram: number[], points: Points, weight: number): void {
   for (const point of points) point?.knotCounts?.forEach((count, i) => (histogram[i] += weight * count));
@@ -35,12 +33,14 @@ export function hasSteadyMedian(tasks: readonly { baseline: Points; window: Poin
   const expected = KNOTS.latency.map(() => 0);
   const observed = KNOTS.latency.map(() => 0);
   for (const { baseline, window } of tasks) {
-    const before = addTotals(baseline);
-    const recent = addTotals(window);
-    if (!hasTraffic(before, MIN_COUNT_ERRORS) || recent.count <= 0) continue;
-    addKnots(expected, baseline, recent.count / before.count);
+    const baselineTotals = addTotals(baseline);
+    const windowTotals = addTotals(window);
+    if (!hasTraffic(baselineTotals, MIN_COUNT_ERRORS) || windowTotals.count <= 0) continue;
+    addKnots(expected, baseline, windowTotals.count / baselineTotals.count);
     addKnots(observed, window, 1);
   }
-  const [from, to] = [expected, observed].map(locateMedian);
-  return from !== undefined && to !== undefined && to - from < MIN_SHIFT_KNOTS;
+  const expectedMedian = locateMedian(expected);
+  const observedMedian = locateMedian(observed);
+  if (expectedMedian === undefined || observedMedian === undefined) return false;
+  return observedMedian - expectedMedian < MIN_SHIFT_KNOTS;
 }

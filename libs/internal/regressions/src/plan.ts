@@ -1,17 +1,19 @@
-/** Estimates the smallest loss that the rule detects within a week in about 80% of cases. */
+/**
+ * Estimates the smallest loss that the rule detects within a week in about 80% of cases. As in any power calculation:
+ *
+ *     detectable change = (standard errors that raise an alarm + POWER_ERRORS) × standard error of a week's fall
+ *
+ * A running fleet takes the standard error from its baseline. A planned fleet takes it from assumed traffic.
+ */
 import { type FieldSpec } from '@secagg/schema';
 import { DAY_MS, toComparisonField } from '@secagg/schema/internal';
-import {
-  BASELINE_ROUNDS,
-  fitBaseline,
-  getMinError,
-  getRequiredErrors,
-  getThreshold,
-  MAX_WINDOW,
-  type Stratum,
-} from './score';
+import { type Baseline, countBaselineRequests, fitBaseline } from './baseline';
+import { getMinError } from './fall';
+import { getRequiredErrors, getThreshold } from './score';
 import { type Table } from './series';
-import { getRequestVariance, type Measure } from './totals';
+import { type RoundTime } from './summary';
+import { getRequestVariance, type Measure, type Stratum } from './totals';
+import { BASELINE_ROUNDS, MAX_WINDOW } from './windows';
 
 /** The 80th percentile of the normal distribution. */
 const POWER_ERRORS = 0.84;
@@ -36,15 +38,30 @@ export function findDetectableChange(table: Table, strata: readonly Stratum[]): 
   const { measure, rounds } = table;
   const baseline = fitBaseline(measure, strata, rounds.length);
   if (!baseline) return null;
-  const intervals = rounds.slice(1).map(({ timeMs }, i) => timeMs - rounds[i].timeMs);
-  const window = getWeeklyWindow(intervals.sort((a, b) => a - b)[intervals.length >> 1]);
-  const count = baseline.strata.reduce((sum, stratum) => sum + stratum.count, 0);
-  const variance = baseline.strata.reduce((sum, stratum) => sum + stratum.variance, baseline.extra * count);
-  const factor = Math.min(1, baseline.inflation / window) + Math.min(1, baseline.inflation / baseline.rounds);
-  const mean = baseline.strata.reduce((sum, stratum) => sum + stratum.mean * stratum.count, 0) / count;
-  const error = Math.max(Math.sqrt(variance * baseline.rounds * factor) / count, getMinError(measure, mean));
+  const window = getWeeklyWindow(findMedianInterval(rounds));
+  const error = predictFallError(measure, baseline, window);
   const change = (getRequiredErrors(measure, baseline, table.threshold) + POWER_ERRORS) * error;
   return window > 0 && change < 1 ? change * table.scale : null;
+}
+
+function findMedianInterval(rounds: readonly RoundTime[]): number {
+  const intervals = rounds.slice(1).map(({ timeMs }, i) => timeMs - rounds[i].timeMs);
+  intervals.sort((a, b) => a - b);
+  return intervals[Math.floor(intervals.length / 2)];
+}
+
+/**
+ * Predicts the standard error of a fall in a window whose rounds resemble those of the baseline. If the baseline's sum
+ * over R rounds and N requests has the variance V, the mean of one round has the variance V R / N². The mean of k rounds
+ * has min(1, inflation / k) times that variance, and the variances of the window and the baseline add up.
+ */
+function predictFallError(measure: Measure, baseline: Baseline, window: number): number {
+  const { strata, rounds, extra, inflation } = baseline;
+  const requests = countBaselineRequests(strata);
+  const variance = strata.reduce((sum, stratum) => sum + stratum.variance, extra * requests);
+  const factor = Math.min(1, inflation / window) + Math.min(1, inflation / rounds);
+  const mean = strata.reduce((sum, stratum) => sum + stratum.mean * stratum.count, 0) / requests;
+  return Math.max(Math.sqrt(variance * rounds * factor) / requests, getMinError(measure, mean));
 }
 
 interface FleetPlan {
@@ -69,33 +86,65 @@ interface DetectionEstimate {
   readonly assumptions: string;
 }
 
+/** The assumed traffic of one model. */
+interface AssumedSeries {
+  /** The names of the layout's fields for the sum and for its count. */
+  readonly sumName: string;
+  readonly countName: string;
+  readonly mean: number;
+  readonly strata: number;
+  /** The values that each gateway contributes per day. */
+  readonly dailyCount: number;
+  /** Converts a change in the mean to the reported unit. */
+  readonly scale: number;
+}
+
+function assumeSeries(
+  { watchedModels, models, tasks }: FleetPlan,
+  measure: DetectionEstimate['measure'],
+): AssumedSeries {
+  if (measure === 'success') {
+    const dailyCount = ASSUMED.requestsPerDay / models;
+    return {
+      sumName: 'successes',
+      countName: 'samples',
+      mean: ASSUMED.successRate,
+      strata: tasks,
+      dailyCount,
+      scale: 1,
+    };
+  }
+  // Each comparison counts for two models.
+  const dailyCount = (2 * ASSUMED.comparisonsPerDay) / watchedModels;
+  return {
+    sumName: 'quality',
+    countName: 'quality_samples',
+    mean: 0.5,
+    strata: watchedModels - 1,
+    dailyCount,
+    scale: 2,
+  };
+}
+
 function estimatePoints(plan: FleetPlan, measure: DetectionEstimate['measure']): number | null {
-  const { watchedModels, models, tasks } = plan;
-  const { names, mean, strata, daily, scale } =
-    measure === 'comparison'
-      ? {
-          names: ['quality', 'quality_samples'],
-          mean: 0.5,
-          strata: watchedModels - 1,
-          daily: (2 * ASSUMED.comparisonsPerDay) / watchedModels,
-          scale: 2,
-        }
-      : {
-          names: ['successes', 'samples'],
-          mean: ASSUMED.successRate,
-          strata: tasks,
-          daily: ASSUMED.requestsPerDay / models,
-          scale: 1,
-        };
+  const { sumName, countName, mean, strata, dailyCount, scale } = assumeSeries(plan, measure);
   const fields = plan.fields.map((field) => toComparisonField(field) ?? field);
-  const [sums, counts] = names.map((name) => fields.find((field) => field.name === name));
-  if (!sums || !counts) return null;
-  const noise = plan.noiseVariance * (sums.scale ** -2 + ((mean - sums.centre_units / sums.scale) / counts.scale) ** 2);
-  const count = (plan.routers * daily * plan.intervalMs) / DAY_MS;
-  const variance = (strata * noise + count * getRequestVariance(measure, mean)) / count ** 2;
-  const error = Math.sqrt(variance * (1 / getWeeklyWindow(plan.intervalMs) + 1 / BASELINE_ROUNDS));
-  const errors = PLAN_ALLOWANCE * (getThreshold(measure, models * (tasks + 1)) + POWER_ERRORS);
-  const points = toPoints(measure, scale * errors * Math.max(error, getMinError(measure, mean)));
+  const sumField = fields.find(({ name }) => name === sumName);
+  const countField = fields.find(({ name }) => name === countName);
+  if (!sumField || !countField) return null;
+
+  // In each stratum, `sum - mean × count` has the noise of the centred sum, and that of `(mean - centre) × count`.
+  const centre = sumField.centre_units / sumField.scale;
+  const noiseVariance = plan.noiseVariance * (sumField.scale ** -2 + ((mean - centre) / countField.scale) ** 2);
+  const countPerRound = (plan.routers * dailyCount * plan.intervalMs) / DAY_MS;
+  const roundVariance =
+    (strata * noiseVariance + countPerRound * getRequestVariance(measure, mean)) / countPerRound ** 2;
+  const fallVariance = roundVariance * (1 / getWeeklyWindow(plan.intervalMs) + 1 / BASELINE_ROUNDS);
+  const fallError = Math.max(Math.sqrt(fallVariance), getMinError(measure, mean));
+
+  const threshold = getThreshold(measure, plan.models * (plan.tasks + 1));
+  const requiredErrors = PLAN_ALLOWANCE * (threshold + POWER_ERRORS);
+  const points = toPoints(measure, scale * requiredErrors * fallError);
   return points < 100 ? Number(points.toPrecision(2)) : null;
 }
 

@@ -2,14 +2,15 @@
 import { compareKeys } from '@secagg/schema';
 import { clamp, type Regression, type RegressionReport } from '@secagg/schema/internal';
 import { findCollapse } from './collapse';
-import { type Episode, measureCurrentFall, readHealthyStrata } from './episode';
+import { measureCurrentFall } from './current-fall';
+import { type Episode, readHealthyStrata } from './episode';
 import { estimateSeries, formatRound, poolStrata, type Series } from './estimates';
 import { findDetectableChange, toPoints } from './plan';
-import { LOOKBACK_ROUNDS, REQUIRED_ROUNDS } from './score';
 import { buildTables, sortRounds, type Table } from './series';
 import { type RoundSummary } from './summary';
 import { addTotals, INTERVAL_ERRORS, type Totals } from './totals';
 import { type RegressionState, trackRegressions } from './track';
+import { LOOKBACK_ROUNDS, REQUIRED_ROUNDS } from './windows';
 
 const MAX_LISTED_MODELS = 50;
 /** A restore skips at least this many round numbers (docs/design/protocol.md, "Numbers and backups"). */
@@ -22,8 +23,9 @@ function formatEpisode(episode: Episode, fall = (episode.estimate ?? episode).fa
   const { model, task, measure, baseline, scale } = episode;
   const { start, participants } = episode.estimate ?? episode;
   const expected = clamp(fall.expected, 0, 1);
-  const limit = (change: number): number => clamp(change, -expected, 1 - expected);
-  const value = limit(measure === 'latency' ? fall.value : -fall.value);
+  const change = measure === 'latency' ? fall.value : -fall.value;
+  // Noise must not move the mean after the change outside the measure's range.
+  const value = clamp(change, -expected, 1 - expected);
   const margin = INTERVAL_ERRORS * fall.error;
   return {
     model,
@@ -50,12 +52,18 @@ function countRequests(points: readonly Totals[] = []): RegressionReport['all_mo
   return { value, low: Math.max(0, value - margin), high: value + margin };
 }
 
+/** Returns the round in which an episode last changed the mean. A new level continues the mean of its regression. */
+function getChangedRound({ start, estimate, end }: Episode): number {
+  if (end && end.reason !== 'new_level') return end.round;
+  return (estimate?.start ?? start).round;
+}
+
 function buildSeries(table: PooledTable, model: string, episodes: readonly Episode[]): Series[] {
   const { measure } = table;
   const points = table.pooled.get(model);
   const changes = episodes
     .filter((episode) => episode.measure === measure && (episode.model === model || measure === 'comparison'))
-    .map(({ start, estimate, end }) => (end && end.reason !== 'new_level' ? end : (estimate?.start ?? start)).round);
+    .map(getChangedRound);
   const estimates = points && estimateSeries(table, points, Math.max(0, ...changes));
   if (!estimates) return [];
   const detectable = findDetectableChange(table, readHealthyStrata(table, model, episodes));
@@ -67,9 +75,8 @@ function listModels(
   tables: readonly PooledTable[],
   episodes: readonly Episode[],
 ): Pick<RegressionReport, 'models' | 'omitted_models'> {
-  const [comparisons, successes] = ['comparison', 'success'].map(
-    (name) => tables.find(({ measure }) => measure === name)?.pooled,
-  );
+  const comparisons = tables.find(({ measure }) => measure === 'comparison')?.pooled;
+  const successes = tables.find(({ measure }) => measure === 'success')?.pooled;
   const regressed = new Set(episodes.filter(({ end }) => !end).map(({ model }) => model));
   const all = [...new Set(tables.flatMap(({ models }) => models))]
     .map((model) => ({
@@ -108,7 +115,7 @@ function findDetectableLoss(models: RegressionReport['models']): RegressionRepor
       .flatMap(({ measures }) => measures.find((series) => series.measure === measure)?.detectable_change ?? [])
       .map((change) => Number(toPoints(measure, change).toPrecision(2)))
       .sort((a, b) => a - b);
-    return { measure, points: losses.at(losses.length >> 1) ?? 100 };
+    return { measure, points: losses.at(Math.floor(losses.length / 2)) ?? 100 };
   };
   const signals = [findMedian('quality'), findMedian('success')].sort((a, b) => a.points - b.points);
   return [findMedian('comparison'), ...signals].find(({ points }) => points < 100) ?? null;
@@ -157,7 +164,7 @@ export function buildRegressionReport(
     ),
     collapsed_traffic: tables
       .filter(({ measure }) => measure === 'success')
-      .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table, points))),
+      .flatMap((table) => [...table.pooled].flatMap(([model, points]) => findCollapse(model, table, points) ?? [])),
     detectable_loss: findDetectableLoss(listed.models),
     ...listed,
     all_models: combineModels(tables),

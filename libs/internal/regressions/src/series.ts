@@ -1,16 +1,19 @@
 /** Arranges recent rounds into one time series for each model and measure. */
 import { isWatchKey, parseWatchKeys } from '@secagg/schema/internal';
+import { type ColumnSource, parseColumnSource } from './column-settings';
 import { readKnotPoints } from './knot-points';
-import { getThreshold, type Stratum } from './score';
+import { getThreshold } from './score';
 import { type Column, type KnotColumn, type RoundSummary } from './summary';
-import { type Measure, type Totals } from './totals';
+import { type Measure, type Points, type Stratum, type Totals } from './totals';
 
 const MEASURES: readonly Measure[] = ['comparison', 'quality', 'success', 'latency'];
 
 /** One measure in the rounds whose settings match those of the latest round. */
 export interface Table {
   readonly measure: Measure;
+  /** The settings of the columns, followed by the judge for comparisons. It is only compared for equality. */
   readonly settings: string;
+  readonly source: ColumnSource;
   /** A value from 0 to 1 is reported as `offset + scale * value`. */
   readonly scale: number;
   readonly offset: number;
@@ -22,45 +25,89 @@ export interface Table {
   readStrata(model: string): Stratum[];
 }
 
+/** The place of one stratum in the latest catalogue. */
 interface Cell {
+  /** The task or the rival. */
   readonly name: string;
-  /** The position in the latest catalogue. */
   readonly index: number;
+  /** True for the second model of a watched pair, because a comparison's value is the result of the first model. */
   readonly isReversed?: boolean;
 }
 
+/** A round, with the means to find the latest catalogue's keys in it. */
+interface IndexedRound {
+  readonly summary: RoundSummary;
+  readonly judge: string | undefined;
+  /** The index in this round of each key of the latest catalogue, or -1. */
+  readonly indices: readonly number[];
+}
+
+/** One measure of one round. */
+interface Row extends IndexedRound {
+  readonly column: Column | KnotColumn;
+  readonly settings: string;
+}
+
+/** Returns the cells of each model: its tasks, and its rivals in comparisons. */
 function groupCells(keys: readonly string[]): Record<'tasks' | 'rivals', Map<string, Cell[]>> {
   const tasks = new Map<string, Cell[]>();
   const rivals = new Map<string, Cell[]>();
-  const add = (groups: Map<string, Cell[]>, model: string, cell: Cell): void => {
-    if (!groups.get(model)?.push(cell)) groups.set(model, [cell]);
-  };
-  keys.forEach((key, index) => {
-    const colon = key.lastIndexOf(':');
-    if (!isWatchKey(key)) return add(tasks, key.slice(0, colon), { name: key.slice(colon + 1), index });
-    for (const { first, second } of parseWatchKeys([key]).pairs) {
-      add(rivals, first, { name: second, index });
-      add(rivals, second, { name: first, index, isReversed: true });
+  for (const [index, key] of keys.entries()) {
+    if (isWatchKey(key)) {
+      for (const { first, second } of parseWatchKeys([key]).pairs) {
+        addCell(rivals, first, { name: second, index });
+        addCell(rivals, second, { name: first, index, isReversed: true });
+      }
+    } else {
+      const colon = key.lastIndexOf(':');
+      addCell(tasks, key.slice(0, colon), { name: key.slice(colon + 1), index });
     }
-  });
+  }
   return { tasks, rivals };
 }
 
-/** Returns the judge of a catalogue, and its position of each of the latest keys, or -1. */
-function indexCatalogue(keys: readonly string[], latest: readonly string[]): { judge?: string; positions: number[] } {
-  const positions = new Map(keys.map((key, index) => [key, index]));
-  return { judge: parseWatchKeys(keys).judge, positions: latest.map((key) => positions.get(key) ?? -1) };
+function addCell(cellsByModel: Map<string, Cell[]>, model: string, cell: Cell): void {
+  const cells = cellsByModel.get(model);
+  if (cells) cells.push(cell);
+  else cellsByModel.set(model, [cell]);
 }
 
+/** Consecutive rounds usually have the same catalogue, which is then indexed only once. */
+function indexRounds(summaries: readonly RoundSummary[], latestKeys: readonly string[]): IndexedRound[] {
+  const rounds: IndexedRound[] = [];
+  for (const summary of summaries) {
+    const previous = rounds.at(-1);
+    if (previous && areEqual(summary.keys, previous.summary.keys)) {
+      rounds.push({ ...previous, summary });
+    } else {
+      const indexOfKey = new Map(summary.keys.map((key, index) => [key, index]));
+      const indices = latestKeys.map((key) => indexOfKey.get(key) ?? -1);
+      rounds.push({ summary, judge: parseWatchKeys(summary.keys).judge, indices });
+    }
+  }
+  return rounds;
+}
+
+/**
+ * Converts a column's centred sum, whose noise is independent of the count's, to totals:
+ *
+ *     sum         = centred sum + centre × count
+ *     sumVariance = variance of the centred sum + centre² × countVariance
+ *     covariance  = centre × countVariance
+ *
+ * @param isReversed Replaces each value x with 1 - x.
+ */
 function readPoint(column: Column, index: number, isReversed = false): Totals | undefined {
   const count = index < 0 ? null : column.counts[index];
   if (count === null) return undefined;
   const { countVariance, sumVariance } = column;
   const centre = isReversed ? 1 - column.centre : column.centre;
+  const centredSum = isReversed ? -column.sums[index] : column.sums[index];
+  const centredVariance = typeof sumVariance === 'number' ? sumVariance : sumVariance[index];
   return {
-    sum: (isReversed ? -1 : 1) * column.sums[index] + centre * count,
+    sum: centredSum + centre * count,
     count,
-    sumVariance: (typeof sumVariance === 'number' ? sumVariance : sumVariance[index]) + centre ** 2 * countVariance,
+    sumVariance: centredVariance + centre ** 2 * countVariance,
     countVariance,
     covariance: centre * countVariance,
   };
@@ -71,14 +118,11 @@ function findColumn({ columns, latencyKnots }: RoundSummary, measure: Measure): 
   return measure === 'comparison' ? (columns.comparison ?? columns.quality) : columns[measure];
 }
 
-/** @param rows rounds with equal settings, whose columns are therefore of one kind */
-function readPoints(
-  rows: readonly { column: Column | KnotColumn; positions: number[] }[],
-  { index, isReversed }: Cell,
-): Stratum['points'] {
-  return 'knotCounts' in rows[0].column
-    ? readKnotPoints(rows.map(({ column, positions }) => ({ column: column as KnotColumn, index: positions[index] })))
-    : rows.map(({ column, positions }) => readPoint(column as Column, positions[index], isReversed));
+/** @param rows Rounds with equal settings, whose columns are therefore of one kind. */
+function readPoints(rows: readonly Row[], { index, isReversed }: Cell): Points {
+  if ('knotCounts' in rows[0].column)
+    return readKnotPoints(rows.map(({ column, indices }) => ({ column: column as KnotColumn, index: indices[index] })));
+  return rows.map(({ column, indices }) => readPoint(column as Column, indices[index], isReversed));
 }
 
 const areEqual = (a: readonly string[], b: readonly string[]): boolean =>
@@ -89,38 +133,41 @@ export function buildTables(summaries: readonly RoundSummary[]): Table[] {
   const usable = summaries.filter(({ unused }) => !unused);
   const latest = usable.at(-1);
   if (!latest) return [];
-  const catalogues: ReturnType<typeof indexCatalogue>[] = [];
-  for (const [i, { keys }] of usable.entries())
-    catalogues.push(
-      i > 0 && areEqual(keys, usable[i - 1].keys) ? catalogues[i - 1] : indexCatalogue(keys, latest.keys),
-    );
+  const rounds = indexRounds(usable, latest.keys);
   const { tasks, rivals } = groupCells(latest.keys);
+  return MEASURES.flatMap((measure) => buildTable(measure, rounds, measure === 'comparison' ? rivals : tasks) ?? []);
+}
 
-  return MEASURES.flatMap((measure): Table[] => {
-    const isComparison = measure === 'comparison';
-    const cells = isComparison ? rivals : tasks;
-    const rows = usable.flatMap((summary, i) => {
-      const column = findColumn(summary, measure);
-      if (!column) return [];
-      const { judge = '', positions } = catalogues[i];
-      return { summary, column, positions, settings: isComparison ? `${column.settings},${judge}` : column.settings };
-    });
-    const last = rows.at(-1);
-    if (last?.summary !== latest || cells.size === 0) return [];
-    const matching = rows.filter(({ settings }) => settings === last.settings);
-    const readStratum = (cell: Cell): Stratum => ({ name: cell.name, points: readPoints(matching, cell) });
-    return [
-      {
-        measure,
-        settings: last.settings,
-        ...(isComparison ? { scale: 2, offset: -1 } : { scale: last.column.bound, offset: 0 }),
-        rounds: matching.map(({ summary }) => summary),
-        models: [...cells.keys()],
-        threshold: getThreshold(measure, cells.size + latest.keys.length),
-        readStrata: (model) => (cells.get(model) ?? []).map(readStratum),
-      },
-    ];
-  });
+/** Returns undefined if the latest round lacks the measure, or no model has any cells. */
+function buildTable(
+  measure: Measure,
+  rounds: readonly IndexedRound[],
+  cellsByModel: ReadonlyMap<string, readonly Cell[]>,
+): Table | undefined {
+  const allRows = rounds.map((round) => readRow(round, measure));
+  const latest = allRows.at(-1);
+  if (!latest || cellsByModel.size === 0) return undefined;
+  const rows = allRows.filter((row): row is Row => row?.settings === latest.settings);
+  // A comparison's value from 0 to 1 is reported as a net win rate from -1 to 1.
+  const range = measure === 'comparison' ? { scale: 2, offset: -1 } : { scale: latest.column.bound, offset: 0 };
+  const readStratum = (cell: Cell): Stratum => ({ name: cell.name, points: readPoints(rows, cell) });
+  return {
+    measure,
+    settings: latest.settings,
+    source: parseColumnSource(latest.column.settings),
+    ...range,
+    rounds: rows.map(({ summary }) => summary),
+    models: [...cellsByModel.keys()],
+    threshold: getThreshold(measure, cellsByModel.size + latest.summary.keys.length),
+    readStrata: (model) => (cellsByModel.get(model) ?? []).map(readStratum),
+  };
+}
+
+function readRow(round: IndexedRound, measure: Measure): Row | undefined {
+  const column = findColumn(round.summary, measure);
+  if (!column) return undefined;
+  const settings = measure === 'comparison' ? `${column.settings},${round.judge ?? ''}` : column.settings;
+  return { ...round, column, settings };
 }
 
 /** Sorts rounds by number, and removes duplicates. */

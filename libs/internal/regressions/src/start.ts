@@ -4,47 +4,51 @@
  * Only the report reads the estimate. The rule uses the window that raised the alarm, because a later start would leave
  * doubtful rounds in the baselines, which ends alarms early and hides the next outage.
  */
+import { countBaselineRequests, type FrozenBaseline, selectBaselineStrata } from './baseline';
+import { isSteadySince } from './current-fall';
 import {
   belongsTo,
   describeParticipants,
   type Episode,
   findFrozenBaseline,
   findPosition,
-  isSteadySince,
   readHealthyStrata,
   readOwnStrata,
   type StartEstimate,
 } from './episode';
-import { type Finding, type FrozenBaseline, MAX_WINDOW, measureFall, scoreFall, type Stratum } from './score';
+import { measureFall } from './fall';
+import { type Finding, scoreFall } from './score';
 import { type Table } from './series';
 import { type RoundTime } from './summary';
-import { addTotals } from './totals';
+import { addTotals, type Stratum } from './totals';
+import { MAX_WINDOW } from './windows';
 
 const EVERY_WINDOW = Array.from({ length: MAX_WINDOW }, (_, i) => i + 1);
 
 /** The start of a regression is estimated at its detection, and again in this many further rounds. */
 const REVISION_ROUNDS = 7;
 
-interface Window extends Finding {
-  /** The variance of the fall, divided by the variance of one request. */
+/** The hypothesis that the mean changed in a single step, at the first round of a window. */
+interface Step extends Finding {
+  /** The variance of the fall, divided by the variance σ² of one request: 1 / window's count + 1 / baseline's count. */
   readonly relativeVariance: number;
-  /** Is proportional to the log-likelihood of a single step at the window's first round. */
+  /** fall² / relativeVariance. The log-likelihood ratio of the step against no change is fit / (2 σ²). */
   readonly fit: number;
 }
 
-function fitWindows({ measure }: Table, strata: readonly Stratum[], frozen: FrozenBaseline | undefined): Window[] {
+/** Returns a step for each window in which the model is worse than before, with the latest step first. */
+function fitSteps({ measure }: Table, strata: readonly Stratum[], frozen: FrozenBaseline | undefined): Step[] {
   return EVERY_WINDOW.flatMap((window) => scoreFall(measure, strata, frozen, [window]) ?? [])
     .filter(({ fall }) => fall.value > 0)
     .map((finding) => {
-      const recent = addTotals(strata.map(({ points }) => addTotals(points, finding.from))).count;
-      const before = finding.baseline.strata.reduce((sum, { count }) => sum + count, 0);
-      const relativeVariance = 1 / Math.max(1, recent) + 1 / before;
+      const windowCount = addTotals(strata.map(({ points }) => addTotals(points, finding.from))).count;
+      const relativeVariance = 1 / Math.max(1, windowCount) + 1 / countBaselineRequests(finding.baseline.strata);
       return { ...finding, relativeVariance, fit: finding.fall.value ** 2 / relativeVariance };
     });
 }
 
-const findBestRaised = ({ threshold }: Table, windows: readonly Window[]): Window | undefined =>
-  windows
+const findBestAlarmingStep = ({ threshold }: Table, steps: readonly Step[]): Step | undefined =>
+  steps
     .filter(({ score }) => score > threshold)
     .sort((a, b) => b.fit - a.fit)
     .at(0);
@@ -57,30 +61,36 @@ export const findAlarmWindow = (
   table: Table,
   strata: readonly Stratum[],
   frozen: FrozenBaseline | undefined,
-): Finding | undefined => findBestRaised(table, fitWindows(table, strata, frozen));
+): Finding | undefined => findBestAlarmingStep(table, fitSteps(table, strata, frozen));
 
 /**
  * Returns the posterior median of a single step's position (A. F. M. Smith, Biometrika 62, 1975), or undefined if no
  * window raises an alarm. A window below the threshold can be the result, because a few unlucky rounds before the step
  * often raise the score of a longer window.
  */
-function findMedianPosition(table: Table, windows: readonly Window[]): number | undefined {
-  const best = findBestRaised(table, windows);
+function findMedianPosition(table: Table, steps: readonly Step[]): number | undefined {
+  const best = findBestAlarmingStep(table, steps);
   if (!best) return undefined;
-  // All windows share one variance per request. Their own errors grow with the fall, which would favour an early start.
+  // All steps share one σ². Their own errors grow with the fall, which would favour an early start.
   const requestVariance = best.fall.error ** 2 / best.relativeVariance;
-  const maxFit = Math.max(...windows.map(({ fit }) => fit));
-  // The prior is about inversely proportional to the window's length, because an early start would hide part of a loss.
-  const weights = windows.map(
+  const maxFit = Math.max(...steps.map(({ fit }) => fit));
+  // A step's weight is relativeVariance × its likelihood. The first factor acts as a prior that is about inversely
+  // proportional to the window's length, because an early start would hide part of a loss.
+  const weights = steps.map(
     ({ fit, relativeVariance }) => relativeVariance * Math.exp((fit - maxFit) / (2 * requestVariance)),
   );
-  let remaining = weights.reduce((sum, weight) => sum + weight) / 2;
-  return windows.find((_, i) => (remaining -= weights[i]) <= 0)?.from;
+  let weightUntilMedian = weights.reduce((sum, weight) => sum + weight) / 2;
+  for (const [i, step] of steps.entries()) {
+    weightUntilMedian -= weights[i];
+    if (weightUntilMedian <= 0) return step.from;
+  }
+  return undefined;
 }
 
-/** A window can begin with absent rounds, such as those of an earlier regression or a closed pair. */
+/** Returns a window's first round with a value. An earlier regression or a closed pair can leave rounds without one. */
 export function findFirstRound({ rounds }: Table, strata: readonly Stratum[], from: number): RoundTime {
-  const { round, timeMs } = rounds[rounds.findIndex((_, i) => i >= from && strata.some(({ points }) => points[i]))];
+  const position = rounds.findIndex((_, i) => i >= from && strata.some(({ points }) => points[i]));
+  const { round, timeMs } = rounds[position];
   return { round, timeMs };
 }
 
@@ -88,15 +98,16 @@ export function findFirstRound({ rounds }: Table, strata: readonly Stratum[], fr
 function estimateStart(episode: Episode, others: readonly Episode[], table: Table): RoundTime | undefined {
   const { model, baseline, detected, estimate } = episode;
   const detectedAt = table.rounds.findIndex(({ round }) => round === detected.round);
+  if (detectedAt < 0) return undefined;
   // The windows must still reach the current start, which could otherwise only move forward.
   const { start } = estimate ?? episode;
-  if (detectedAt < 0 || table.rounds.filter(({ round }) => round >= start.round).length > MAX_WINDOW) return undefined;
-  const names = new Set(baseline.strata.map(({ name }) => name));
-  const strata = readHealthyStrata(table, model, others).filter(({ name }) => names.has(name));
+  const roundsSinceStart = table.rounds.filter(({ round }) => round >= start.round).length;
+  if (roundsSinceStart > MAX_WINDOW) return undefined;
+  const strata = selectBaselineStrata(readHealthyStrata(table, model, others), baseline);
   // After a recovery or a further fall, a single step no longer describes the rounds.
   if (!isSteadySince(episode, strata, detectedAt, table.rounds.length)) return undefined;
-  const windows = fitWindows(table, strata, findFrozenBaseline(table, model, strata, others));
-  const position = findMedianPosition(table, windows);
+  const steps = fitSteps(table, strata, findFrozenBaseline(table, model, strata, others));
+  const position = findMedianPosition(table, steps);
   if (position === undefined) return undefined;
   const first = findFirstRound(table, strata, position);
   // A step after the alarm is a further fall, which is no evidence about the start.

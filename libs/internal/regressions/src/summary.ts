@@ -11,17 +11,19 @@ import {
   separatesComparisons,
   toComparisonField,
 } from '@secagg/schema/internal';
+import { formatKnotSettings, formatMeanSettings } from './column-settings';
 
-const SOURCES = [
+/** For each measure, the name of its field in the layout, and the name of its mean in a result. */
+const MEASURE_NAMES = [
   { measure: 'success', name: 'successes', mean: 'success_rate' },
   { measure: 'quality', name: 'quality', mean: 'quality_score' },
   { measure: 'latency', name: 'latency', mean: 'avg_latency' },
 ] as const;
-type Source = (typeof SOURCES)[number];
+type MeasureNames = (typeof MEASURE_NAMES)[number];
 
 /** One measure of every key. Values are fractions of `bound`, and variances cover only the published error. */
 export interface Column {
-  /** Identifies the settings that change what the mean measures. Only rounds with equal settings are compared. */
+  /** Identifies the settings that change what the mean measures. `column-settings.ts` defines the format. */
   readonly settings: string;
   readonly bound: number;
   readonly centre: number;
@@ -50,7 +52,7 @@ export interface RoundSummary extends RoundTime {
   readonly unused?: 'too_large';
   readonly keys: readonly string[];
   /** `comparison` is present only if comparisons have other units than `quality`. */
-  readonly columns: Partial<Record<Source['measure'] | 'comparison', Column>>;
+  readonly columns: Partial<Record<MeasureNames['measure'] | 'comparison', Column>>;
   readonly latencyKnots?: KnotColumn;
 }
 
@@ -69,9 +71,14 @@ interface Evidence extends RoundTime {
 /** Shortens the stored text. Adding 0 turns -0 into 0, as JSON does. */
 const shorten = (value: number): number => Math.round(value * 1e5) / 1e5 + 0;
 
-function readSums({ keys, fields }: Layout, { sums, noiseVariance }: Sums, field: FieldSpec, source: Source): Values {
+function readSums(
+  { keys, fields }: Layout,
+  { sums, noiseVariance }: Sums,
+  field: FieldSpec,
+  names: MeasureNames,
+): Values {
   const sumOffset = fields.indexOf(field);
-  const countOffset = fields.findIndex(({ name }) => name === getDenominator(source.name, fields));
+  const countOffset = fields.findIndex(({ name }) => name === getDenominator(names.name, fields));
   const { scale } = fields[countOffset];
   return {
     sums: keys.map((_, k) => shorten(sums[k * fields.length + sumOffset] / field.bound_units)),
@@ -84,7 +91,7 @@ function readSums({ keys, fields }: Layout, { sums, noiseVariance }: Sums, field
 }
 
 /** Reads the published means of a robust round, because its raw sums include the groups that it discarded. */
-function readResult({ keys }: Layout, { details }: Result, field: FieldSpec, { mean }: Source): Values {
+function readResult({ keys }: Layout, { details }: Result, field: FieldSpec, { mean }: MeasureNames): Values {
   const cells = keys.map((key) => {
     const entry: KeyDetails | undefined = details[key];
     const value = entry?.unclamped[mean];
@@ -102,17 +109,16 @@ function readResult({ keys }: Layout, { details }: Result, field: FieldSpec, { m
   };
 }
 
-function readColumn({ layout, source: data, drawnEpsilon }: Evidence, source: Source): Column | undefined {
-  const field = layout.fields.find(({ name }) => name === source.name);
+function readColumn({ layout, source, drawnEpsilon }: Evidence, names: MeasureNames): Column | undefined {
+  const field = layout.fields.find(({ name }) => name === names.name);
   if (!field) return undefined;
-  const population = drawnEpsilon === undefined ? 'all' : 'sampled';
   const bound = field.bound_units / field.scale;
+  const denominator = getDenominator(names.name, layout.fields);
   return {
-    // A change of resolution moves the bound slightly, which must not restart the baseline.
-    settings: [data.kind, population, getDenominator(source.name, layout.fields), bound.toPrecision(3)].join(),
+    settings: formatMeanSettings({ source: source.kind, isSampled: drawnEpsilon !== undefined, denominator, bound }),
     bound,
     centre: field.centre_units / field.bound_units,
-    ...(data.kind === 'sums' ? readSums(layout, data, field, source) : readResult(layout, data, field, source)),
+    ...(source.kind === 'sums' ? readSums(layout, source, field, names) : readResult(layout, source, field, names)),
   };
 }
 
@@ -120,7 +126,7 @@ function readLatencyKnots({ layout: { keys, fields }, source }: Evidence): KnotC
   const histogram = findHistogram(fields, 'latency');
   if (!histogram || source.kind !== 'sums') return undefined;
   return {
-    settings: omitsFailedLatencies(fields) ? 'knots,successes' : 'knots',
+    settings: formatKnotSettings(omitsFailedLatencies(fields)),
     bound: Math.max(...histogram.knots),
     countVariance: source.noiseVariance / histogram.scale ** 2,
     knotCounts: keys.map((_, k) =>
@@ -135,12 +141,14 @@ function readLatencyKnots({ layout: { keys, fields }, source }: Evidence): KnotC
 export function summariseRound(evidence: Evidence): RoundSummary {
   const { round, timeMs, participants, layout } = evidence;
   const columns: RoundSummary['columns'] = {};
-  for (const source of SOURCES) {
-    const column = readColumn(evidence, source);
-    if (column) columns[source.measure] = column;
-    if (source.measure !== 'quality' || !separatesComparisons(layout.fields) || !layout.keys.some(isWatchKey)) continue;
-    const fields = layout.fields.map((field) => toComparisonField(field) ?? field);
-    columns.comparison = readColumn({ ...evidence, layout: { ...layout, fields } }, source);
+  const hasSeparateComparisons = separatesComparisons(layout.fields) && layout.keys.some(isWatchKey);
+  for (const names of MEASURE_NAMES) {
+    const column = readColumn(evidence, names);
+    if (column) columns[names.measure] = column;
+    if (names.measure === 'quality' && hasSeparateComparisons) {
+      const fields = layout.fields.map((field) => toComparisonField(field) ?? field);
+      columns.comparison = readColumn({ ...evidence, layout: { ...layout, fields } }, names);
+    }
   }
   const latencyKnots = readLatencyKnots(evidence);
   return { round, timeMs, participants, keys: layout.keys, columns, ...(latencyKnots && { latencyKnots }) };

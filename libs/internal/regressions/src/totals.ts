@@ -1,8 +1,9 @@
-/** Noisy totals, which can be added over rounds and tasks. Values range from 0 to 1. */
+/** Noisy totals, which can be added over rounds and tasks. Each request's value is scaled to the range from 0 to 1. */
 import { clamp, type Regression } from '@secagg/schema/internal';
 
 export type Measure = Regression['measure'];
 
+/** The sum of the requests' values and their count. The variances and the covariance cover only the noise. */
 export interface Totals {
   sum: number;
   count: number;
@@ -15,10 +16,20 @@ export interface Totals {
   knotCounts?: readonly number[];
 }
 
+/** A list of totals, usually one for each round of a table. An element is undefined if it has no usable value. */
+export type Points = readonly (Totals | undefined)[];
+
+/** A part of a model's traffic that has its own baseline: one task or, for comparisons, one rival. */
+export interface Stratum {
+  readonly name: string;
+  readonly points: Points;
+}
+
 /** The half-width of a 95% interval, in standard errors. */
 export const INTERVAL_ERRORS = 1.96;
 
-export function addTotals(items: readonly (Totals | undefined)[], from = 0, to = items.length): Totals {
+/** Adds the items from position `from` up to, but not including, `to`. Their noise is independent. */
+export function addTotals(items: Points, from = 0, to = items.length): Totals {
   const totals = { sum: 0, count: 0, sumVariance: 0, countVariance: 0, covariance: 0, hiddenSum: 0 };
   for (let i = from; i < to; i++) {
     const item = items[i];
@@ -44,14 +55,20 @@ export const getNoiseVariance = (totals: Totals, mean: number): number =>
   Math.max(0, totals.sumVariance - 2 * mean * totals.covariance + mean * mean * totals.countVariance);
 
 /**
- * Returns the assumed variance of one request, because rounds publish no squares. Two thirds of the comparisons are
- * decisive, a latency's standard deviation equals its mean, and a rate has the largest variance that its mean allows.
- * @param other a second mean. The result is the maximum between the two, so that a few rare failures raise no alarm.
+ * Returns the assumed variance of one request with the mean m, because rounds publish no squares:
+ *
+ * - A comparison has 1/6, because two thirds of them are decisive. With 1/8, more than a tenth of the four-week runs on
+ *   recorded traffic had a false alarm, both with three watched models and with 300 gateways.
+ * - A rate or a score has m (1 - m), the largest variance that its mean allows.
+ * - A latency has m², so that its standard deviation equals its mean, but at most m (1 - m).
+ *
+ * @param otherMean The result is the maximum for any m between the two means, so that a few rare failures raise no alarm.
  */
-export function getRequestVariance(measure: Measure, mean: number, other = mean): number {
+export function getRequestVariance(measure: Measure, mean: number, otherMean = mean): number {
   if (measure === 'comparison') return 1 / 6;
-  // A fast model's latency is a tiny fraction of a histogram's last knot.
-  const floor = measure === 'latency' ? 1e-6 : 1e-4;
-  const worst = clamp(clamp(0.5, Math.min(mean, other), Math.max(mean, other)), floor, 1 - 1e-4);
-  return worst * Math.min(1 - worst, measure === 'latency' ? worst : 1);
+  // The variance is highest at a mean of 1/2.
+  const nearestToHalf = clamp(0.5, Math.min(mean, otherMean), Math.max(mean, otherMean));
+  // A fast model's latency is a tiny fraction of a histogram's last knot, so its floor is lower.
+  const m = clamp(nearestToHalf, measure === 'latency' ? 1e-6 : 1e-4, 1 - 1e-4);
+  return measure === 'latency' ? m * Math.min(m, 1 - m) : m * (1 - m);
 }

@@ -1,20 +1,22 @@
-/** Applies the rule after each round, and decides which model or task an alarm names. */
-import { describeParticipants, type Episode, findFrozenBaseline, readHealthyStrata, updateEpisode } from './episode';
+/**
+ * Applies the rule after each round (docs/design/regressions.md, "The rule"). Start reading the library here.
+ *
+ * 1. `series.ts` arranges the summaries of the recent rounds into a table for each measure.
+ * 2. `recovery.ts` updates or ends each regression in progress. `episode.ts` defines the record of a regression.
+ * 3. `score.ts` tests each model on the rounds that no regression covers. This module decides whether an alarm names
+ *    the model or a task, and opens an episode for it.
+ * 4. `start.ts` revises the estimated start of each regression, which only `report.ts` reads.
+ */
+import { type FrozenBaseline } from './baseline';
+import { describeParticipants, type Episode, findFrozenBaseline, readHealthyStrata } from './episode';
 import { poolStrata } from './estimates';
-import {
-  type Finding,
-  type FrozenBaseline,
-  LOOKBACK_ROUNDS,
-  MAX_WINDOW,
-  scoreFall,
-  type Stratum,
-  BASELINE_COUNT_ERRORS,
-  BASELINE_ROUNDS,
-} from './score';
+import { updateEpisode } from './recovery';
+import { type Finding, scoreFall } from './score';
 import { buildTables, sortRounds, type Table } from './series';
 import { createEstimate, findAlarmWindow, findFirstRound, updateEstimate } from './start';
 import { type RoundSummary, type RoundTime } from './summary';
-import { hasTraffic } from './totals';
+import { hasTraffic, type Stratum } from './totals';
+import { BASELINE_COUNT_ERRORS, BASELINE_ROUNDS, LOOKBACK_ROUNDS, MAX_WINDOW } from './windows';
 
 /** With this many of the latest rounds, a state that is up to 16 rounds old can be updated exactly. */
 export const RETAINED_ROUNDS = LOOKBACK_ROUNDS + MAX_WINDOW;
@@ -26,8 +28,10 @@ export interface RegressionState {
   readonly episodes: readonly Episode[];
 }
 
-interface Alarm {
+/** The test of a model or of one of its tasks. It raises an alarm if its score exceeds the table's threshold. */
+interface TestResult {
   readonly model: string;
+  /** Null for the model as a whole. */
   readonly task: string | null;
   readonly strata: readonly Stratum[];
   readonly frozen: FrozenBaseline | undefined;
@@ -36,6 +40,7 @@ interface Alarm {
 
 /** A model with this many recent regressions of its success rate is unsteady. */
 const UNSTEADY_EPISODES = 2;
+/** A fall of this size raises an alarm even for an unsteady model. */
 const MAX_USUAL_DIP = 0.1;
 
 const getTime = ({ round, timeMs }: RoundTime): RoundTime => ({ round, timeMs });
@@ -47,52 +52,56 @@ const isOpenFor = (episode: Episode, { measure }: Table, model: string): boolean
  * Returns whether an unsteady model has merely returned to its usual success rate. Its baseline contains only its best
  * rounds, so every such dip would raise a new alarm.
  */
-function isUsualDip(
-  table: Table,
-  { model, strata, finding }: Pick<Alarm, 'model' | 'strata' | 'finding'>,
-  episodes: readonly Episode[],
-): boolean {
+function isUsualDip(table: Table, { model, strata, finding }: TestResult, episodes: readonly Episode[]): boolean {
   const { fall, from, score } = finding;
   if (table.measure !== 'success' || score <= table.threshold || fall.value >= MAX_USUAL_DIP) return false;
   const earlier = episodes.filter((other) => other.model === model && other.measure === 'success' && other.end);
   if (earlier.length < UNSTEADY_EPISODES) return false;
-  const rates = poolStrata(table.readStrata(model).filter(({ name }) => strata.some((own) => own.name === name)))
+
+  // Unlike the baseline, these rounds include the earlier regressions.
+  const unfiltered = table.readStrata(model).filter(({ name }) => strata.some((tested) => tested.name === name));
+  const rates = poolStrata(unfiltered)
     .slice(Math.max(0, from - BASELINE_ROUNDS), from)
-    .flatMap((point) => (hasTraffic(point, BASELINE_COUNT_ERRORS) ? point.sum / point.count : []))
+    .filter((point) => hasTraffic(point, BASELINE_COUNT_ERRORS))
+    .map(({ sum, count }) => sum / count)
     .sort((a, b) => a - b);
-  return fall.expected - fall.value > rates[rates.length >> 1] - fall.error;
+  const medianRate = rates[Math.floor(rates.length / 2)];
+  const windowRate = fall.expected - fall.value;
+  return windowRate > medianRate - fall.error;
 }
 
-/** Names the model as a whole, unless a single task explains the fall better. */
-function findAlarms(table: Table, model: string, episodes: readonly Episode[]): Alarm[] {
-  const healthy = readHealthyStrata(table, model, episodes).filter(({ points }) => points.at(-1));
-  const test = (task: string | null, strata: readonly Stratum[]): Alarm[] => {
+/** Returns the tests that raise an alarm. They name the model as a whole, unless tasks explain the fall better. */
+function findAlarms(table: Table, model: string, episodes: readonly Episode[]): TestResult[] {
+  const test = (task: string | null, strata: readonly Stratum[]): TestResult | undefined => {
     const frozen = findFrozenBaseline(table, model, strata, episodes);
     const finding = scoreFall(table.measure, strata, frozen);
-    return finding && !isUsualDip(table, { model, strata, finding }, episodes)
-      ? [{ model, task, strata, frozen, finding }]
-      : [];
+    if (!finding) return undefined;
+    const result = { model, task, strata, frozen, finding };
+    return isUsualDip(table, result, episodes) ? undefined : result;
   };
-  const isRaised = ({ finding }: Alarm): boolean => finding.score > table.threshold;
-  const whole = test(null, healthy);
-  // The latency of one task mostly reflects the workload of the few members that send it.
-  if (whole.length === 0 || table.measure === 'comparison' || table.measure === 'latency')
-    return whole.filter(isRaised);
-  const tasks = healthy.flatMap((stratum) => test(stratum.name, [stratum])).filter(isRaised);
-  if (!isRaised(whole[0])) return tasks;
-  const isOneTask =
-    tasks.length === 1 &&
-    tasks[0].finding.score > whole[0].finding.score &&
+  const raisesAlarm = ({ finding }: TestResult): boolean => finding.score > table.threshold;
+
+  const testable = readHealthyStrata(table, model, episodes).filter(({ points }) => points.at(-1));
+  const wholeModel = test(null, testable);
+  if (!wholeModel) return [];
+  // Comparisons have no tasks. The latency of one task mostly reflects the workload of the few members that send it.
+  if (table.measure === 'comparison' || table.measure === 'latency') return raisesAlarm(wholeModel) ? [wholeModel] : [];
+
+  const taskAlarms = testable.flatMap((stratum) => test(stratum.name, [stratum]) ?? []).filter(raisesAlarm);
+  if (!raisesAlarm(wholeModel)) return taskAlarms;
+  const isExplainedByOneTask =
+    taskAlarms.length === 1 &&
+    taskAlarms[0].finding.score > wholeModel.finding.score &&
     !episodes.some((episode) => isOpenFor(episode, table, model));
-  return isOneTask ? tasks : whole;
+  return isExplainedByOneTask ? taskAlarms : [wholeModel];
 }
 
 /** Opens a regression. It replaces those that it includes, and inherits their start and their frozen baselines. */
-function openEpisode(episodes: readonly Episode[], table: Table, alarm: Alarm, now: RoundTime): Episode[] {
+function openEpisode(episodes: readonly Episode[], table: Table, alarm: TestResult, now: RoundTime): Episode[] {
   const { measure, settings, scale, offset } = table;
   const { model, task } = alarm;
   const { baseline, fall, from } = findAlarmWindow(table, alarm.strata, alarm.frozen) ?? alarm.finding;
-  const replaced = episodes.filter((other) => isOpenFor(other, table, model) && (task ?? other.task) === other.task);
+  const replaced = episodes.filter((other) => isOpenFor(other, table, model) && (task === null || task === other.task));
   const merged = replaced.filter((other) => other.settings === settings);
   const first = findFirstRound(table, alarm.strata, from);
   const [start] = [first, ...merged.map((other) => other.start)].sort((a, b) => a.round - b.round);
@@ -134,8 +143,8 @@ function applyRound(previous: readonly Episode[], rounds: readonly RoundSummary[
     const alarms = table.models.flatMap((model) => findAlarms(table, model, episodes));
     alarms.sort((a, b) => b.finding.score - a.finding.score);
     // Watched models share their pairs, so only the highest score is named. The others are tested again next round.
-    for (const alarm of table.measure === 'comparison' ? alarms.slice(0, 1) : alarms)
-      episodes = openEpisode(episodes, table, alarm, now);
+    const named = table.measure === 'comparison' ? alarms.slice(0, 1) : alarms;
+    for (const alarm of named) episodes = openEpisode(episodes, table, alarm, now);
   }
   return episodes.map((episode) => updateEstimate(episode, episodes, tables));
 }
