@@ -42,7 +42,7 @@ export function predictFromOtherPairs(pairs: readonly PairSums[], prior: Beta): 
 
   // The precisions depend on the unknown rates, so fit once with a guess, and again with the first fit's predictions.
   const first = predict(sorted.map(() => INITIAL_RATE));
-  const second = predict(Array.from(first.mean, (mean) => clamp(mean + priorMean, 0.1, 0.9)));
+  const second = predict(first.mean.map((mean) => clamp(mean + priorMean, 0.1, 0.9)));
 
   const predictions: FromOthers[] = [];
   grid.tasks.forEach(({ from, to }, task) => {

@@ -5,7 +5,7 @@
 import { sum } from '../helpers';
 import { type Fit, fitAll } from './fit';
 import { type EffectDeviations, type Grid, limitModels, type PairEvidence, type TaskRange } from './model';
-import { computePosterior, type MomentArrays, sumOverTask } from './posterior';
+import { computePosterior, createZeros, type MomentArrays, sumOverTask } from './posterior';
 
 /** A fit with less than this share of the total weight is skipped, which saves inverting its matrix. */
 const MIN_WEIGHT_SHARE = 0.01;
@@ -68,7 +68,7 @@ function selectFits(fits: readonly Fit[]): { fit: Fit; share: number }[] {
 }
 
 /** Solves Var[Σ x_i] = (1 + (n - 1) ρ) Σ Var[x_i] for the average correlation ρ between a task's n pairs. */
-function computeCorrelation(task: TaskRange, pairVariances: Float64Array, varianceOfSum: number): number {
+function computeCorrelation(task: TaskRange, pairVariances: readonly number[], varianceOfSum: number): number {
   const n = task.to - task.from;
   if (n < 2) return 0;
   const sumOfVariances = sumOverTask(pairVariances, task);
@@ -77,12 +77,12 @@ function computeCorrelation(task: TaskRange, pairVariances: Float64Array, varian
 
 /** Accumulates the moments of a mixture of distributions, for a list of quantities. The shares must add up to 1. */
 class Mixture {
-  readonly mean: Float64Array;
-  private readonly meanSquare: Float64Array;
+  readonly mean: number[];
+  private readonly meanSquare: number[];
 
   constructor(length: number) {
-    this.mean = new Float64Array(length);
-    this.meanSquare = new Float64Array(length);
+    this.mean = createZeros(length);
+    this.meanSquare = createZeros(length);
   }
 
   add(share: number, { mean, variance }: MomentArrays): void {
@@ -92,7 +92,7 @@ class Mixture {
     }
   }
 
-  computeVariance(): Float64Array {
+  computeVariance(): number[] {
     return this.meanSquare.map((meanSquare, i) => meanSquare - this.mean[i] ** 2);
   }
 }

@@ -13,8 +13,8 @@ const MIN_PRECISION = 1e-9;
 
 /** The means and variances of a list of quantities. */
 export interface MomentArrays {
-  readonly mean: Float64Array;
-  readonly variance: Float64Array;
+  readonly mean: number[];
+  readonly variance: number[];
 }
 
 export interface Posterior {
@@ -31,18 +31,21 @@ interface FittedModel extends Observations {
   /** C, stored by rows. */
   readonly covariance: Float64Array;
   /** λ_i = 1 / (1 + p_i σc²), the weight of u_i in the estimate of x_i. The remaining weight is that of y_i. */
-  readonly shrinkage: Float64Array;
+  readonly shrinkage: readonly number[];
 }
 
-export const createMomentArrays = (length: number): MomentArrays => ({
-  mean: new Float64Array(length),
-  variance: new Float64Array(length),
+/** Every fit needs several short arrays, and a plain array is much cheaper to allocate than a typed array. */
+export const createZeros = (length: number): number[] => new Array<number>(length).fill(0);
+
+const createMomentArrays = (length: number): MomentArrays => ({
+  mean: createZeros(length),
+  variance: createZeros(length),
 });
 
 export function computePosterior({ grid, evidence }: Observations, fit: Fit): Posterior {
   const { pairVariance } = fit.likelihood;
   const covariance = invertFactorised(fit.precisionFactor, grid.modelCount);
-  const shrinkage = new Float64Array(evidence.precision.length);
+  const shrinkage = createZeros(evidence.precision.length);
   for (let i = 0; i < shrinkage.length; i++) shrinkage[i] = 1 / (1 + evidence.precision[i] * pairVariance);
   const fitted: FittedModel = { grid, evidence, fit, covariance, shrinkage };
   const shared = estimateSharedParts(fitted);
@@ -128,7 +131,7 @@ function estimateTaskSums(fitted: FittedModel, pairs: MomentArrays): MomentArray
   const { grid, fit, covariance, shrinkage } = fitted;
   const { weights, taskTotals, pairVariance } = fit.likelihood;
   const totalShrinkages = grid.tasks.map((range) => sumOverTask(shrinkage, range));
-  const h = new Float64Array(shrinkage.length);
+  const h = createZeros(shrinkage.length);
   grid.tasks.forEach(({ from, to }, task) => {
     const { precision } = taskTotals[task];
     for (let i = from; i < to; i++) h[i] = shrinkage[i] - (totalShrinkages[task] * weights[i]) / precision;
@@ -146,7 +149,7 @@ function estimateTaskSums(fitted: FittedModel, pairs: MomentArrays): MomentArray
   return sums;
 }
 
-export function sumOverTask(values: Float64Array, { from, to }: TaskRange): number {
+export function sumOverTask(values: readonly number[], { from, to }: TaskRange): number {
   let sum = 0;
   for (let i = from; i < to; i++) sum += values[i];
   return sum;
@@ -167,11 +170,11 @@ function countModelsAtSharedIndex({ grid, evidence }: Observations, { from, to }
  * Any number of a task's pairs can share the last model index. The coefficients are therefore summed by index first,
  * which keeps the cost linear in the number of pairs.
  */
-function computeCovariancesWithSum(grid: Grid, covariance: Float64Array, coefficients: Float64Array): Float64Array {
+function computeCovariancesWithSum(grid: Grid, covariance: Float64Array, coefficients: ArrayLike<number>): number[] {
   const { modelCount, modelOf, tasks } = grid;
-  const covariances = new Float64Array(coefficients.length);
-  const coefficientOfModel = new Float64Array(modelCount);
-  const latestTaskOfModel = new Int32Array(modelCount).fill(-1);
+  const covariances = createZeros(coefficients.length);
+  const coefficientOfModel = createZeros(modelCount);
+  const latestTaskOfModel = new Array<number>(modelCount).fill(-1);
   tasks.forEach(({ from, to }, task) => {
     const modelsOfTask: number[] = [];
     for (let j = from; j < to; j++) {
