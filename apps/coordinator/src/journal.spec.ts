@@ -11,17 +11,17 @@ const state = () => emptyCoordinator(view);
 
 /** Returns a log whose transactions the test commits or fails explicitly. */
 function held() {
-  const turns: { types: string[]; commit: () => void; fail: (error: Error) => void }[] = [];
+  const transactions: { types: string[]; commit: () => void; fail: (error: Error) => void }[] = [];
   const log: JournalLog = {
     ...memoryLog(
       (entries: readonly JournalEntry[]) =>
-        new Promise((commit, fail) => turns.push({ types: entries.map(({ type }) => type), commit, fail })),
+        new Promise((commit, fail) => transactions.push({ types: entries.map(({ type }) => type), commit, fail })),
     ),
     everything: async () => {
       throw new Error('nothing to restore');
     },
   };
-  return { turns, log };
+  return { transactions, log };
 }
 const soon = () => new Promise((resolve) => setImmediate(resolve));
 const isSettled = async (promise: Promise<unknown>): Promise<boolean> => {
@@ -33,39 +33,39 @@ const start = (journal: CoordinatorJournal) => journal.commit((current) => start
 
 describe('CoordinatorJournal', () => {
   it('replies once a step is durable', async () => {
-    const { turns, log } = held();
+    const { transactions, log } = held();
     const journal = memoryJournal(state(), log);
     const reply = start(journal);
     expect(await isSettled(reply)).toBe(false);
     expect(journal.state.epochs.has(1)).toBe(true);
-    turns[0].commit();
+    transactions[0].commit();
     expect(await reply).toMatchObject({ epoch: 1 });
-    expect(turns[0].types).toEqual(['epoch-started']);
+    expect(transactions[0].types).toEqual(['epoch-started']);
   });
 
   // A retried request must not get a response while its first write is still in progress.
   it('delays a step without events until earlier writes are durable', async () => {
-    const { turns, log } = held();
+    const { transactions, log } = held();
     const journal = memoryJournal(state(), log);
     void start(journal);
     await soon();
     const reply = journal.commit(() => ({ events: [], reply: 'held already' }));
     const reading = journal.reading()();
     expect(await isSettled(Promise.race([reply, reading]))).toBe(false);
-    turns[0].commit();
+    transactions[0].commit();
     expect(await reply).toBe('held already');
     await reading;
     expect(await isSettled(journal.reading()())).toBe(true);
   });
 
   it('reports a failed commit and rejects replies based on it', async () => {
-    const { turns, log } = held();
+    const { transactions, log } = held();
     const failures: unknown[] = [];
     const journal = memoryJournal(state(), log, (error) => failures.push(error));
     const reply = start(journal);
     const settled = journal.reading();
     await soon();
-    turns[0].fail(new Error('disk full'));
+    transactions[0].fail(new Error('disk full'));
     await expect(reply).rejects.toMatchObject({ code: 'unavailable' });
     expect(failures).toEqual([new Error('disk full')]);
     await expect(settled()).rejects.toMatchObject({ code: 'unavailable' });
@@ -81,7 +81,7 @@ describe('CoordinatorJournal', () => {
   });
 
   it('batches concurrent steps in order and rejects failures individually', async () => {
-    const { turns, log } = held();
+    const { transactions, log } = held();
     const journal = memoryJournal(state(), log);
     const heard: string[] = [];
     journal.onEvent((event) => heard.push(`${event.type} ${journal.state.epochs.size}`));
@@ -91,16 +91,16 @@ describe('CoordinatorJournal', () => {
     const steps = [start(journal), start(journal)];
     void refused.catch(() => undefined);
     await soon();
-    expect(turns.map(({ types }) => types)).toEqual([['epoch-started', 'epoch-started']]);
+    expect(transactions.map(({ types }) => types)).toEqual([['epoch-started', 'epoch-started']]);
     expect(heard).toEqual([]);
-    turns[0].commit();
+    transactions[0].commit();
     await expect(refused).rejects.toMatchObject({ code: 'policy' });
     expect((await Promise.all(steps)).map(({ epoch }) => epoch)).toEqual([1, 2]);
     expect(heard).toEqual(['epoch-started 2', 'epoch-started 2']);
   });
 
   it('skips empty steps and recomputes only after a concurrent change', async () => {
-    const { turns, log } = held();
+    const { transactions, log } = held();
     const journal = memoryJournal(state(), log);
     let decided = 0;
     const due = () =>
@@ -110,28 +110,28 @@ describe('CoordinatorJournal', () => {
       });
     const first = due();
     await soon();
-    turns[0].commit();
+    transactions[0].commit();
     await first;
     expect(decided).toBe(1);
     const [other, second] = [start(journal), due()];
-    while (turns.length < 2) await soon();
-    turns[1].commit();
+    while (transactions.length < 2) await soon();
+    transactions[1].commit();
     await Promise.all([other, second]);
     expect(decided).toBe(3);
-    expect(turns[1].types).toEqual(['epoch-started']);
+    expect(transactions[1].types).toEqual(['epoch-started']);
     await due();
-    expect(turns).toHaveLength(2);
+    expect(transactions).toHaveLength(2);
   });
 
   it('finishes pending steps on close and rejects new ones', async () => {
-    const { turns, log } = held();
+    const { transactions, log } = held();
     const journal = memoryJournal(state(), log);
     const reply = start(journal);
     await soon();
     const closing = journal.close();
     await expect(start(journal)).rejects.toMatchObject({ code: 'unavailable' });
     expect(await isSettled(closing)).toBe(false);
-    turns[0].commit();
+    transactions[0].commit();
     await closing;
     expect(await reply).toMatchObject({ epoch: 1 });
   });

@@ -20,7 +20,7 @@ import {
   type JournalLog,
   type Newer,
   type TaskChange,
-  type Turn,
+  type JournalTransaction,
   type UsedNonce,
 } from './store/journal-log';
 
@@ -77,8 +77,8 @@ interface Decided {
 }
 
 /** Limits on the size of one turn. Steps beyond these limits wait for the next turn. */
-const STEPS_PER_TURN = 256;
-const BYTES_PER_TURN = 8 * 1024 * 1024;
+const STEPS_PER_TRANSACTION = 256;
+const BYTES_PER_TRANSACTION = 8 * 1024 * 1024;
 
 export class CoordinatorJournal {
   private memory: Journal<CoordinatorState, CoordinatorEvent>;
@@ -214,10 +214,10 @@ export class CoordinatorJournal {
     while (this.steps.length + this.readers.length > 0) {
       const readers = this.readers;
       this.readers = [];
-      const steps = this.steps.splice(0, STEPS_PER_TURN);
+      const steps = this.steps.splice(0, STEPS_PER_TRANSACTION);
       try {
         if (this.stale) await this.rebuild();
-        if (steps.length > 0) await this.takeTurn(steps, readers);
+        if (steps.length > 0) await this.commitSteps(steps, readers);
         else {
           const more = this.options.log.newer?.bind(this.options.log);
           if (more) await this.follow(await more(this.position), more);
@@ -237,7 +237,7 @@ export class CoordinatorJournal {
   }
 
   /** Marks the state as stale and invalidates any reads in progress. */
-  private markStale(): void {
+  private invalidateState(): void {
     this.stale = true;
     this.generation += 1;
   }
@@ -251,7 +251,7 @@ export class CoordinatorJournal {
         if (entry.id !== this.position + 1) {
           // The missing entries belong to a released round and were deleted before this process saw them. Their effects
           // now exist only in the snapshot.
-          this.markStale();
+          this.invalidateState();
           throw new EntriesMissed();
         }
         const event = decodeEntry(entry);
@@ -261,25 +261,25 @@ export class CoordinatorJournal {
     }
   }
 
-  private async takeTurn(steps: Pending[], readers: readonly Waiting[]): Promise<void> {
+  private async commitSteps(steps: Pending[], readers: readonly Waiting[]): Promise<void> {
     let ended = (): void => undefined;
     const settle: (() => void)[] = [];
     let own: readonly CoordinatorEvent[];
     try {
-      own = await this.options.log.turn(this.position, async (turn, newer) => {
-        await this.follow(newer, (after) => turn.newer(after));
+      own = await this.options.log.runTransaction(this.position, async (transaction, newer) => {
+        await this.follow(newer, (after) => transaction.newer(after));
         const nonces = steps.flatMap(({ nonce }) => nonce ?? []);
-        const used = nonces.length > 0 ? await turn.used(nonces) : [];
+        const used = nonces.length > 0 ? await transaction.used(nonces) : [];
         this.ahead = new Promise((resolve) => {
           ended = resolve;
         });
-        const decided = await this.decideAll(turn, steps, used, settle);
-        await this.write(turn, decided, newer.nowMs);
+        const decided = await this.decideAll(transaction, steps, used, settle);
+        await this.write(transaction, decided, newer.nowMs);
         return decided.events;
       });
     } catch (error) {
       // Memory may contain uncommitted events.
-      if (this.ahead) this.markStale();
+      if (this.ahead) this.invalidateState();
       throw error;
     } finally {
       this.ahead = undefined;
@@ -296,14 +296,14 @@ export class CoordinatorJournal {
    * contributions are stored outside the journal, they are listed in the journal before their round closes.
    */
   private async decideAll(
-    turn: Turn,
+    transaction: JournalTransaction,
     steps: Pending[],
     used: readonly UsedNonce[],
     settle: (() => void)[],
   ): Promise<Decided> {
     const decided: Decided = { events: [], entries: [], nonces: [], tasks: [], bytes: 0 };
     for (const [index, pending] of steps.entries()) {
-      if (decided.bytes > BYTES_PER_TURN) {
+      if (decided.bytes > BYTES_PER_TRANSACTION) {
         this.steps.unshift(...steps.splice(index));
         break;
       }
@@ -318,10 +318,10 @@ export class CoordinatorJournal {
         settle.push(() => pending.reject(error));
         continue;
       }
-      const closing = turn.shared ? roundsClosedBy(step.events, this.state) : [];
+      const closing = transaction.shared ? roundsClosedBy(step.events, this.state) : [];
       for (const key of closing)
-        for (const headers of (await turn.shared?.closeRound(key)) ?? [])
-          this.apply(turn, decided, [{ type: 'contributions-listed', key, headers }]);
+        for (const headers of (await transaction.shared?.closeRound(key)) ?? [])
+          this.apply(transaction, decided, [{ type: 'contributions-listed', key, headers }]);
       if (closing.length > 0) {
         // Run the step again, now that the state includes the contributions. An error here rolls back the whole turn.
         step = pending.decide(this.state);
@@ -329,15 +329,16 @@ export class CoordinatorJournal {
           throw new SecaggError('internal', 'a round failed to close after its contributions were listed');
       }
       if (nonce) decided.nonces.push(nonce);
-      this.apply(turn, decided, step.events);
-      for (const event of step.events) if (event.type === 'round-announced') await this.open(turn, getRoundKey(event));
-      await this.open(turn, opens);
+      this.apply(transaction, decided, step.events);
+      for (const event of step.events)
+        if (event.type === 'round-announced') await this.open(transaction, getRoundKey(event));
+      await this.open(transaction, opens);
       settle.push(() => pending.resolve(step.reply));
     }
     return decided;
   }
 
-  private apply({ shared }: Turn, decided: Decided, events: readonly CoordinatorEvent[]): void {
+  private apply({ shared }: JournalTransaction, decided: Decided, events: readonly CoordinatorEvent[]): void {
     for (const event of events) {
       this.memory.append([event]);
       this.newest += 1;
@@ -349,28 +350,32 @@ export class CoordinatorJournal {
     }
   }
 
-  private async open({ shared }: Turn, key: string | undefined): Promise<void> {
+  private async open({ shared }: JournalTransaction, key: string | undefined): Promise<void> {
     const round = key === undefined ? undefined : this.state.rounds.get(key);
     if (key === undefined || round?.phase !== 'collecting') return;
     await shared?.openRound(key, round.verified.config.max_participants - round.accepted.size);
   }
 
-  private async write(turn: Turn, { events, entries, nonces, tasks }: Decided, nowMs: number): Promise<void> {
+  private async write(
+    transaction: JournalTransaction,
+    { events, entries, nonces, tasks }: Decided,
+    nowMs: number,
+  ): Promise<void> {
     for (const { type } of events) failpoint(`before-durable:${type}`);
-    if (entries.length > 0) await turn.append(entries);
+    if (entries.length > 0) await transaction.append(entries);
     const released = events.flatMap(keysReleasedBy);
     if (released.length > 0) {
-      await turn.removeEntries(released);
-      await turn.putSnapshot(encodeCanonical(this.options.role.snapshot(this.state)));
+      await transaction.removeEntries(released);
+      await transaction.putSnapshot(encodeCanonical(this.options.role.snapshot(this.state)));
     }
     if (released.length > 0 || events.some(({ type }) => type === 'fleet-updated')) {
       const waiting = [...this.state.enrolments.values()];
-      await turn.removeReplaced(
+      await transaction.removeReplaced(
         waiting.map(({ request, atMs }) => encodeEntry({ type: 'enrolment-asked', request, atMs }, 0).body),
       );
     }
-    if (nonces.length > 0) await turn.useNonces(nonces, nowMs);
-    await turn.shared?.changeTasks(tasks);
+    if (nonces.length > 0) await transaction.useNonces(nonces, nowMs);
+    await transaction.shared?.changeTasks(tasks);
     for (const { type } of events) failpoint(`in-durable:${type}`);
   }
 
@@ -378,7 +383,7 @@ export class CoordinatorJournal {
     try {
       this.memory.append([event]);
     } catch (error) {
-      this.markStale();
+      this.invalidateState();
       throw error;
     }
     this.emit(event, true);

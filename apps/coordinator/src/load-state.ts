@@ -18,7 +18,7 @@ import { type Config, formatSetting } from './config';
 import { type RuntimeState, wakeOnEvents } from './runtime-state';
 import { Scores } from './fleet/scores';
 import { checkDocuments, readStartFiles } from './key-files';
-import { JournalIntake } from './rounds/contributions';
+import { JournalContributionStore } from './rounds/contributions';
 import { RoundStore } from './store/round-store';
 import { openSqlite, sqliteLog } from './store/sqlite';
 
@@ -39,7 +39,7 @@ export async function loadState({ config, logger, onFailure, now, environment, s
     openStorageBackend({ config, authorityKey, documents, validateFleet, changes, logger, onFailure, now }),
   );
   await start({ stop: () => backend.close() });
-  const { journal, intake, store } = backend;
+  const { journal, contributionStore, store } = backend;
   // Detect a read-only database now, rather than at the first event.
   await store.check();
   endStoreKeyChange(storeKey, config, (text) => logger.warn(text));
@@ -60,7 +60,7 @@ export async function loadState({ config, logger, onFailure, now, environment, s
     timings: config.timings,
     quarantinedUntil: (cluster: string, router: string) => scores.quarantinedUntil(journal.state.view, cluster, router),
   };
-  const runtime: RuntimeState = { journal, intake, context, store, changes, now: backend.now };
+  const runtime: RuntimeState = { journal, contributionStore, context, store, changes, now: backend.now };
   return { backend, runtime, scores };
 }
 
@@ -88,7 +88,7 @@ async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {
     );
     return {
       journal,
-      intake: new JournalIntake(journal),
+      contributionStore: new JournalContributionStore(journal),
       store: new RoundStore(db, { ask: whenUnlocked, byteOrder: 'BINARY' }),
       now,
       async close() {

@@ -3,12 +3,12 @@ import { type Changes, poll } from '@secagg/http';
 import { type CoordinatorContext, type CoordinatorEvent } from '@secagg/protocol';
 import { roundConfigMessage, type RoundPhase } from '@secagg/schema';
 import { type CoordinatorJournal } from './journal';
-import { type Intake } from './rounds/contributions';
+import { type ContributionStore } from './rounds/contributions';
 import { type RoundStore } from './store/round-store';
 
 export interface RuntimeState {
   readonly journal: CoordinatorJournal;
-  readonly intake: Intake;
+  readonly contributionStore: ContributionStore;
   readonly context: CoordinatorContext;
   readonly store: RoundStore;
   /** Notifies long polls of state changes (see {@link pollState}). */

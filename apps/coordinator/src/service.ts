@@ -13,7 +13,7 @@ import {
   splitSettings,
   startService,
   startTraces,
-  watchedLogins,
+  createLoginReader,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
 import { createMetrics } from '@secagg/metrics';
@@ -53,7 +53,7 @@ import { certifiedLogin } from './routes/operator-requests';
 
 interface Methods extends Pick<Coordinator, 'reload'> {
   /** Deletes expired rounds now, without waiting for the periodic job. */
-  release(): Promise<unknown>;
+  applyRetention(): Promise<unknown>;
 }
 
 export type Service = Coordinator & Methods;
@@ -207,7 +207,7 @@ function wire(
   const reload = (from: Settings<object>) =>
     reloader.reload(readServiceSettings(configSchema, from, environment).config, replica?.clusters);
   const logins = new Logins(
-    config.loginsFile === undefined ? () => [] : watchedLogins(formatSetting('loginsFile'), config.loginsFile),
+    config.loginsFile === undefined ? () => [] : createLoginReader(formatSetting('loginsFile'), config.loginsFile),
     runtime.context.identity.secretKey,
     now,
     (name) => certifiedLogin(journal.state, name, now()),
@@ -259,7 +259,7 @@ function wire(
       await reload(next);
       activeSettings = next;
     },
-    release: cleanUp.release,
+    applyRetention: cleanUp.applyRetention,
   };
   const parts = [
     registry && registration(() => metrics.addTo(registry, refreshGauges)),

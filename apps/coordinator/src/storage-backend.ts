@@ -23,14 +23,14 @@ import { type RuntimeState } from './runtime-state';
 import { encodeEntry, roundsClosedBy } from './journal-entries';
 import { CoordinatorJournal, type JournalOptions, replayJournal } from './journal';
 import { type OtherReplicas } from './rounds/clusters';
-import { type Intake } from './rounds/contributions';
+import { type ContributionStore } from './rounds/contributions';
 import { readPages, type JournalLog } from './store/journal-log';
 import { type RoundStore } from './store/round-store';
 import { type RouteParts } from './routes/route';
 
 export interface StorageBackend {
   readonly journal: CoordinatorJournal;
-  readonly intake: Intake;
+  readonly contributionStore: ContributionStore;
   readonly store: RoundStore;
   /** Creates the background tasks for a replica. Present only if other coordinators may share the same rounds. */
   readonly replica?: (needs: ReplicaOptions) => ReplicaParts;
@@ -85,15 +85,15 @@ export async function openJournal(
 ): Promise<CoordinatorJournal> {
   const { log } = options;
   const role = coordinatorRole(authorityKey);
-  await log.turn(0, async (turn) => {
-    if ((await turn.newer(0)).entries.length > 0) return;
+  await log.runTransaction(0, async (transaction) => {
+    if ((await transaction.newer(0)).entries.length > 0) return;
     if (!documents)
       throw new ConfigError(
         `${formatSetting('policyFile')}, ${formatSetting('rosterFile')}: both are required on the first start, ` +
           'and must be signed by the fleet authority',
       );
     await validateFleet(verifyFleet(authorityKey, documents));
-    await turn.append([encodeEntry({ type: 'fleet-updated', documents }, 1)]);
+    await transaction.append([encodeEntry({ type: 'fleet-updated', documents }, 1)]);
   });
   logRecovery(logger, await recoverFromBackup(log, role).catch(rethrowRecoveryError));
   const journal = new CoordinatorJournal(
@@ -127,21 +127,25 @@ function isNewer(state: CoordinatorState, documents: FleetDocuments): boolean {
  * determine which round and epoch numbers were used after the backup.
  */
 const recoverFromBackup = (log: JournalLog, role: JournalOptions['role']): Promise<readonly CoordinatorEvent[]> =>
-  log.turn(0, async (turn, { nowMs }) => {
-    const mark = await turn.backupMark();
+  log.runTransaction(0, async (transaction, { nowMs }) => {
+    const backup = await transaction.findRestoredBackup();
     let events: readonly CoordinatorEvent[] = [];
-    if (mark) {
-      const { memory, position } = await replayJournal(role, readPages(turn.newer), await turn.snapshot());
-      const { events: resuming } = resumeFromBackup(memory.state, mark, nowMs);
+    if (backup) {
+      const { memory, position } = await replayJournal(
+        role,
+        readPages(transaction.newer),
+        await transaction.snapshot(),
+      );
+      const { events: resuming } = resumeFromBackup(memory.state, backup, nowMs);
       // Contributions that were acknowledged in the dropped rounds keep their receipts.
       const lists: CoordinatorEvent[] = [];
-      for (const key of turn.shared ? roundsClosedBy(resuming, memory.state) : [])
-        for (const headers of (await turn.shared?.closeRound(key)) ?? [])
+      for (const key of transaction.shared ? roundsClosedBy(resuming, memory.state) : [])
+        for (const headers of (await transaction.shared?.closeRound(key)) ?? [])
           lists.push({ type: 'contributions-listed', key, headers });
       events = [...lists, ...resuming];
-      await turn.append(events.map((event, index) => encodeEntry(event, position + 1 + index)));
+      await transaction.append(events.map((event, index) => encodeEntry(event, position + 1 + index)));
     }
-    await turn.settle();
+    await transaction.settle();
     return events;
   });
 

@@ -36,10 +36,10 @@ const open = (config: object, authorityKey: string) =>
 
 async function expectUsable(config: object, before: (typeof expected)['sqlite' | 'postgres']): Promise<void> {
   const first = await open(config, before.authorityKey);
-  const { journal, intake, store } = first;
+  const { journal, contributionStore, store } = first;
   const { epochs, rounds, latestRound } = journal.state;
   const counts = await Promise.all(
-    [...rounds].map(async ([key, round]) => [key, round.phase, await intake.count(key, round)]),
+    [...rounds].map(async ([key, round]) => [key, round.phase, await contributionStore.count(key, round)]),
   );
   expect({ epochs: [...epochs.keys()], rounds: counts, latestRound: [...latestRound] }).toEqual({
     epochs: before.epochs,

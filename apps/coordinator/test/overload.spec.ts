@@ -9,7 +9,7 @@ import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { Pool, request } from 'undici';
 import { WaitingRouters } from '../src/fleet/routers';
-import { JournalIntake } from '../src/rounds/contributions';
+import { JournalContributionStore } from '../src/rounds/contributions';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { HttpRouter, operatorRequest } from './support/parties';
@@ -66,8 +66,8 @@ it('accepts every retrying router with a concurrency limit of one', async () => 
   // Stall one contribution in the only slot, because a fast coordinator could serve the whole burst one at a time.
   let release = () => {};
   const released = new Promise<void>((resolve) => (release = resolve));
-  const take = jest.spyOn(JournalIntake.prototype, 'take').mockImplementationOnce(async function (
-    this: JournalIntake,
+  const take = jest.spyOn(JournalContributionStore.prototype, 'take').mockImplementationOnce(async function (
+    this: JournalContributionStore,
     arrival,
   ) {
     await released;

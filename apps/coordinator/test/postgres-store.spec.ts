@@ -45,9 +45,9 @@ const LEASE_MS = 60_000;
   afterAll(() => server?.stop());
 
   const append = (rows: readonly JournalEntry[], changes: readonly TaskChange[] = []) =>
-    log.turn(0, async (turn) => {
-      if (rows.length > 0) await turn.append(rows);
-      await turn.shared?.changeTasks(changes);
+    log.runTransaction(0, async (transaction) => {
+      if (rows.length > 0) await transaction.append(rows);
+      await transaction.shared?.changeTasks(changes);
     });
   const entry = (id: number): JournalEntry => ({ id, type: 'round-closed', roundKey: 'a/1', body: bytes(3) });
   const contribution = (id: number, router: string, roundKey = 'a/1') => ({
@@ -71,7 +71,7 @@ const LEASE_MS = 60_000;
     // Prepare the database with the default timeout, because migrations can pause between two statements.
     const setupPool = openPool(url, 2);
     await migrate(kyselyOn(setupPool), postgresTypes, migrations);
-    await new PostgresLog(setupPool).turn(0, (turn) => turn.append([entry(1)]));
+    await new PostgresLog(setupPool).runTransaction(0, (transaction) => transaction.append([entry(1)]));
     await setupPool.end();
     const pool = openPool(url, 2, { idle_in_transaction_session_timeout: 3500 });
     const impatient = new PostgresLog(pool);
@@ -81,10 +81,10 @@ const LEASE_MS = 60_000;
     };
     expect(await impatient.everything(slowly)).toHaveLength(1);
     await kyselyOn(pool).insertInto('backup_mark').values({ id: 1, made_at_ms: 1, assumed_numbers: null }).execute();
-    const resumed = await impatient.turn(0, async (turn) => {
-      await turn.backupMark();
+    const resumed = await impatient.runTransaction(0, async (transaction) => {
+      await transaction.findRestoredBackup();
       await pause(4000);
-      return turn.newer(0);
+      return transaction.newer(0);
     });
     expect(resumed.entries).toHaveLength(1);
     await pool.end();
@@ -121,7 +121,7 @@ const LEASE_MS = 60_000;
         new PostgresLog(journal),
       ];
       const fill = () => Promise.allSettled([store.check(), store.check(), store.check()]);
-      const append = (id: number) => entries.turn(0, (turn) => turn.append([entry(id)]));
+      const append = (id: number) => entries.runTransaction(0, (transaction) => transaction.append([entry(id)]));
       await fill();
       await append(1);
       postgres.failOver(url);

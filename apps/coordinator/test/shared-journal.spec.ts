@@ -179,8 +179,8 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
 
   it('applies a step once if its commit acknowledgement was lost', async () => {
     const replica = await open();
-    const carryOut = PostgresLog.prototype.turn;
-    const spy = jest.spyOn(PostgresLog.prototype, 'turn').mockImplementationOnce(async function lost(
+    const carryOut = PostgresLog.prototype.runTransaction;
+    const spy = jest.spyOn(PostgresLog.prototype, 'runTransaction').mockImplementationOnce(async function lost(
       this: PostgresLog,
       ...args: unknown[]
     ) {
@@ -201,17 +201,17 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
       goOn = resolve;
     });
     let isIn: () => void = () => undefined;
-    const inTurn = new Promise<void>((resolve) => {
+    const inTransaction = new Promise<void>((resolve) => {
       isIn = resolve;
     });
     const still = getErrorCode(
-      new PostgresLog(pool).turn(1, async (turn) => {
+      new PostgresLog(pool).runTransaction(1, async (transaction) => {
         isIn();
         await taken;
-        await turn.append([{ id: 2, type: 'epoch-started', body: new Uint8Array(1) }]);
+        await transaction.append([{ id: 2, type: 'epoch-started', body: new Uint8Array(1) }]);
       }),
     );
-    await inTurn;
+    await inTransaction;
     let outcome: string;
     do outcome = await getErrorCode(journal.commit((state) => startEpoch(state, 1000, now)));
     while (outcome === 'unavailable');

@@ -4,7 +4,7 @@ import { type Bytes, type PartyId } from '@secagg/schema';
 import { whenUnlocked } from '@secagg/journal/sqlite';
 import { lockedBy } from '@secagg/test-support/lock';
 import Database from 'libsql';
-import { type Turn, type UsedNonce } from '../src/store/journal-log';
+import { type JournalTransaction, type UsedNonce } from '../src/store/journal-log';
 import { PRUNE_RECORDS } from '../src/store/round-store';
 import { openSqlite } from '../src/store/sqlite';
 import {
@@ -192,11 +192,11 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
     expect(await replay(opened.log)).toEqual(given);
   });
 
-  it('commits a turn atomically', async () => {
+  it('commits a transaction atomically', async () => {
     await append(opened.log, [entry(1, 'fleet-updated')]);
-    const twice = opened.log.turn(1, async (turn) => {
-      await turn.append([entry(2, 'x')]);
-      await turn.append([entry(1, 'y')]);
+    const twice = opened.log.runTransaction(1, async (transaction) => {
+      await transaction.append([entry(2, 'x')]);
+      await transaction.append([entry(1, 'y')]);
     });
     await expect(twice).rejects.toThrow(/unique/i);
     expect((await replay(opened.log)).map(({ id }) => id)).toEqual([1]);
@@ -208,9 +208,9 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
       opened.log,
       keys.map((key, i) => entry(i + 1, key, key)),
     );
-    await opened.log.turn(0, async (turn) => {
-      await turn.removeEntries(['a/1', 'epoch/1', 'epoch/2']);
-      await turn.putSnapshot(bytes(5));
+    await opened.log.runTransaction(0, async (transaction) => {
+      await transaction.removeEntries(['a/1', 'epoch/1', 'epoch/2']);
+      await transaction.putSnapshot(bytes(5));
     });
     await opened.reopen();
     expect((await replay(opened.log)).map(({ type }) => type)).toEqual(['epoch/12', 'a/2']);
@@ -228,14 +228,14 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
       ...others.map((body, i) => documents(i + 5, body)),
     ]);
     const kept = async () => {
-      await opened.log.turn(0, (turn) => turn.removeReplaced([]));
+      await opened.log.runTransaction(0, (transaction) => transaction.removeReplaced([]));
       const rows = await replay(opened.log);
       return rows.flatMap(({ id, type, body }) => (type === 'fleet-updated' ? [[id, body]] : []));
     };
     const last = [8, 9, 10, 11].map((id) => [id, others[id - 5]]);
     // The first entry now holds the documents that the oldest round was announced under.
     expect(await kept()).toEqual([[1, second], [3, second], ...last]);
-    await opened.log.turn(0, (turn) => turn.removeEntries(['a/1']));
+    await opened.log.runTransaction(0, (transaction) => transaction.removeEntries(['a/1']));
     expect(await kept()).toEqual([[1, others[3]], ...last]);
     expect(await kept()).toEqual([[1, others[3]], ...last]);
   });
@@ -248,7 +248,7 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
       entry(3, 'misbehaviour-proven'),
       ...all.slice(2).map((body, i) => entry(i + 4, 'fleet-updated', undefined, body)),
     ]);
-    await opened.log.turn(0, (turn) => turn.removeReplaced([]));
+    await opened.log.runTransaction(0, (transaction) => transaction.removeReplaced([]));
     const bodies = (await replay(opened.log)).flatMap(({ type, body }) => (type === 'fleet-updated' ? [body] : []));
     expect(bodies).toEqual([all[1], all[1], ...all.slice(3)]);
   });
@@ -256,32 +256,35 @@ describe.each(kinds)('the store on %s', (name, place, open) => {
   it('deletes answered certificate requests once replicas have seen them', async () => {
     const [waiting, answered, recent] = [1, 2, 3].map((id) => entry(id, 'enrolment-asked'));
     await append(opened.log, [waiting, answered, entry(1000, 'x'), { ...recent, id: 1001 }, entry(1003, 'y')]);
-    await opened.log.turn(0, (turn) => turn.removeReplaced([waiting.body]));
+    await opened.log.runTransaction(0, (transaction) => transaction.removeReplaced([waiting.body]));
     expect((await replay(opened.log)).map(({ id }) => id)).toEqual([1, 1000, 1001, 1003]);
   });
 
   it('stores nonces durably and deletes expired ones', async () => {
     const [early, late] = [1000, 2000].map((expiresAtMs) => ({ operator: 'o', nonce: bytes(16), expiresAtMs }));
     const other: UsedNonce = { ...early, operator: 'p' };
-    const used = (nonces: UsedNonce[], act: (turn: Turn) => Promise<void> = async () => undefined) =>
-      opened.log.turn(0, async (turn) => {
-        const found = await turn.used(nonces);
-        await act(turn);
+    const used = (
+      nonces: UsedNonce[],
+      act: (transaction: JournalTransaction) => Promise<void> = async () => undefined,
+    ) =>
+      opened.log.runTransaction(0, async (transaction) => {
+        const found = await transaction.used(nonces);
+        await act(transaction);
         return found;
       });
-    await used([], (turn) => turn.useNonces([early], 1000));
+    await used([], (transaction) => transaction.useNonces([early], 1000));
     await opened.reopen();
     expect(await used([early, late, other])).toEqual([early]);
     // A temporary clock jump must not make the latest nonces reusable.
-    await used([], (turn) => turn.useNonces([late], 1e9));
+    await used([], (transaction) => transaction.useNonces([late], 1e9));
     expect(await used([early, late])).toEqual([early, late]);
     const later = Array.from({ length: 16 }, (_, i): UsedNonce => ({
       ...late,
       nonce: bytes(16),
       expiresAtMs: 3000 + i,
     }));
-    await used([], (turn) => turn.useNonces(later, 1001));
-    await used([], (turn) => turn.useNonces([{ ...late, nonce: bytes(16) }], 1001));
+    await used([], (transaction) => transaction.useNonces(later, 1001));
+    await used([], (transaction) => transaction.useNonces([{ ...late, nonce: bytes(16) }], 1001));
     expect(await used([early, late])).toEqual([late]);
   });
 });
@@ -308,7 +311,7 @@ describe('the embedded database', () => {
       expected[7],
       expected[3],
     ]);
-    await log.turn(0, (turn) => turn.removeEntries(['a/1']));
+    await log.runTransaction(0, (transaction) => transaction.removeEntries(['a/1']));
     expect(await replay(log)).toEqual([elsewhere]);
     expect(await all(store.contributions('a/1'))).toEqual([]);
     expect(await all(store.contributions('b/1'))).toHaveLength(1);
@@ -339,7 +342,7 @@ describe('the embedded database', () => {
     await append(log, [entry(1, 'fleet-updated')]);
     const release = await lockedBy(file);
     expect(await replay(log)).toHaveLength(1);
-    const turns = [append(log, [entry(2, 'x')]), append(log, [entry(3, 'y')])];
+    const transactions = [append(log, [entry(2, 'x')]), append(log, [entry(3, 'y')])];
     let tries = 0;
     const inVain = whenUnlocked(() => {
       tries += 1;
@@ -348,7 +351,7 @@ describe('the embedded database', () => {
     await expect(inVain).rejects.toMatchObject({ code: 'unavailable' });
     expect(tries).toBeGreaterThan(1);
     await release();
-    await Promise.all(turns);
+    await Promise.all(transactions);
     await store.check();
     expect((await replay(log)).map(({ type }) => type)).toEqual(['fleet-updated', 'x', 'y']);
   });

@@ -1,10 +1,10 @@
 import { createClusterHash } from '@secagg/schema';
 import { inputLimits } from '../parse';
-import { nextPolicy, type PolicyOptions } from '../authority/policy/policy-options';
+import { buildPolicyTerms, type PolicyOptions } from '../authority/policy/policy-options';
 
 const cluster = createClusterHash('eu', 'a-salt-for-tests-only');
-const first = nextPolicy(undefined, cluster, { verifiedInputs: inputLimits('2000,200') }, 0);
-const change = (options: PolicyOptions) => nextPolicy(first, cluster, options, 0).clusters[0].verified_inputs;
+const first = buildPolicyTerms(undefined, cluster, { verifiedInputs: inputLimits('2000,200') }, 0);
+const change = (options: PolicyOptions) => buildPolicyTerms(first, cluster, options, 0).clusters[0].verified_inputs;
 
 it('preserves the limits until the option turns them off', () => {
   expect(change({ minParticipants: 6 })).toEqual({ max_requests_per_router: 2000, max_scored_per_router: 200 });

@@ -2,7 +2,7 @@
  * Maintains an active epoch: starts a new one when needed, and retries if its setup times out. If one candidate is
  * absent, its seat stays empty until it returns (docs/design/protocol.md, "An empty seat").
  */
-import { Watch } from '@secagg/host';
+import { PeriodicTask } from '@secagg/host';
 import {
   certificateOf,
   type CoordinatorState,
@@ -69,7 +69,7 @@ interface SetupProgress {
   readonly sinceMs: number;
 }
 
-export class AutoEpochs extends Watch {
+export class AutoEpochs extends PeriodicTask {
   private setup: SetupProgress | undefined;
   /** The last attempt to fill an empty seat, which another replica may have started. */
   private lastRefill: { rosterVersion: number; atMs: number } | undefined;

@@ -1,7 +1,7 @@
 /** Defers warnings about missing nodes while a new fleet's nodes are joining. Probes and metrics are not affected. */
-import { JOINING_MS, Watch } from '@secagg/host';
+import { JOINING_MS, PeriodicTask } from '@secagg/host';
 
-export class JoiningPeriod extends Watch {
+export class JoiningPeriod extends PeriodicTask {
   private readonly endsAtMs = performance.now() + JOINING_MS;
   private readonly deferred = new Map<string, () => void>();
 

@@ -3,7 +3,7 @@
  * (docs/reference/troubleshooting.md, "Readiness and what to do").
  */
 import { type Condition } from '@secagg/conditions';
-import { ReadinessLog, toFleetCondition, Watch } from '@secagg/host';
+import { ReadinessLog, toFleetCondition, PeriodicTask } from '@secagg/host';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import {
   certificateProblem,
@@ -33,7 +33,7 @@ const STORE_CHECK_MS = 500;
 /** How often a failed store is rechecked in the background. */
 const FAILED_STORE_CHECK_MS = 10_000;
 
-export class Readiness extends Watch {
+export class Readiness extends PeriodicTask {
   private readonly log: ReadinessLog;
   private isWritable = true;
   private storeCheck: { readonly atMs: number; readonly done: Promise<void> } | undefined;

@@ -14,7 +14,7 @@ import { beginSession, clientOptions, kyselyOn, NO_LIMITS, openPool } from './co
 import { OpenRounds } from './open-rounds';
 import { JOURNAL_CHANNEL, PostgresLog } from './postgres-log';
 import { ReplicaStore } from './replica-store';
-import { SharedIntake } from './shared-intake';
+import { SharedContributionStore } from './shared-contributions';
 import { ClusterShare, followScores, shareActivity, shareWaiting } from './sharing';
 import { isTransient, toConnectionFault, toDatabaseFault } from './startup-errors';
 import { TaskRunner } from './tasks';
@@ -25,7 +25,7 @@ export { checkDatabaseUrl } from './startup-errors';
 const JOURNAL_CONNECTIONS = 2;
 const STORE_CONNECTIONS = 6;
 /** Connections for contributions: batches from two concurrent rounds, plus queries about them. */
-const INTAKE_CONNECTIONS = 3;
+const CONTRIBUTION_CONNECTIONS = 3;
 /** How often the journal is polled, in case a notification was lost. */
 const POLL_MS = 1000;
 /** Other replicas append in bursts, so wait this long and read the entries together. */
@@ -43,12 +43,12 @@ const LOCK_WARNING =
 export async function openReplica(
   needs: StorageOptions,
   url: string,
-): Promise<StorageBackend & { intake: SharedIntake }> {
+): Promise<StorageBackend & { contributionStore: SharedContributionStore }> {
   const { changes, logger, now } = needs;
   const journalPool = openPool(url, JOURNAL_CONNECTIONS);
   const storePool = openPool(url, STORE_CONNECTIONS);
-  const intakePool = openPool(url, INTAKE_CONNECTIONS);
-  const end = () => Promise.all([journalPool, storePool, intakePool].map((pool) => pool.end()));
+  const contributionPool = openPool(url, CONTRIBUTION_CONNECTIONS);
+  const end = () => Promise.all([journalPool, storePool, contributionPool].map((pool) => pool.end()));
   const failureLog = createFailureLog((detail) => logger.warn({ detail }, 'the database is unavailable'));
   let offsetMs = 0;
   const onClock = (databaseMs: number): void => {
@@ -60,12 +60,12 @@ export async function openReplica(
     const log = new PostgresLog(journalPool);
     const onRestored = () => changes.notify();
     const journal = await openJournal({ log, onStoreError: failureLog.report, onClock, onRestored }, needs);
-    const intake = new SharedIntake(journal, new OpenRounds(intakePool), failureLog.report);
-    const unfollow = follow(journal, intake, url);
+    const contributionStore = new SharedContributionStore(journal, new OpenRounds(contributionPool), failureLog.report);
+    const unfollow = follow(journal, contributionStore, url);
     const store = new ReplicaStore(kyselyOn(storePool), randomUUID(), failureLog.report);
     return {
       journal,
-      intake,
+      contributionStore,
       store,
       replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
         clusters: new ClusterShare(store, clusters, rest.take, runtime.now, unexpected, rest.changedMs),
@@ -79,7 +79,7 @@ export async function openReplica(
       now: () => now() + offsetMs,
       async close() {
         await unfollow();
-        await intake.idle();
+        await contributionStore.idle();
         await journal.close();
         await end();
       },
@@ -117,7 +117,11 @@ async function checkConnection(pool: pg.Pool, url: string): Promise<void> {
   }
 }
 
-function follow(journal: CoordinatorJournal, intake: SharedIntake, url: string): () => Promise<void> {
+function follow(
+  journal: CoordinatorJournal,
+  contributionStore: SharedContributionStore,
+  url: string,
+): () => Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const check = () => {
     timer = undefined;
@@ -126,7 +130,7 @@ function follow(journal: CoordinatorJournal, intake: SharedIntake, url: string):
   };
   const pollTimer = setInterval(() => {
     check();
-    intake.refreshCounts().catch(() => undefined);
+    contributionStore.refreshCounts().catch(() => undefined);
   }, POLL_MS);
   const stop = listenForAppends(url, () => {
     timer ??= setTimeout(check, FOLLOW_DELAY_MS);

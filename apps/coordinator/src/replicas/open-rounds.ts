@@ -6,7 +6,7 @@
  */
 import { type Bytes, decodeCanonical, encodeCanonical, type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { type Pool, type PoolClient } from 'pg';
-import { type SharedTurn } from '../store/journal-log';
+import { type SharedTransaction } from '../store/journal-log';
 
 export interface NewContribution {
   readonly router: PartyId;
@@ -128,7 +128,7 @@ export class OpenRounds {
 }
 
 /** Opens and closes rounds inside a journal transaction, so that the changes commit with it. */
-export const roundTurnOn = (client: PoolClient): Pick<SharedTurn, 'openRound' | 'closeRound'> => ({
+export const createRoundOperations = (client: PoolClient): Pick<SharedTransaction, 'openRound' | 'closeRound'> => ({
   async openRound(roundKey, contributions) {
     await client.query(
       `INSERT INTO open_rounds (round_key, lane, room)

@@ -10,11 +10,11 @@ import {
   type JournalEntry,
   type JournalLog,
   type Newer,
-  type Turn,
-  turnOn,
+  type JournalTransaction,
+  createCommonOperations,
 } from '../store/journal-log';
 import { kyselyOnClient } from './connect';
-import { roundTurnOn } from './open-rounds';
+import { createRoundOperations } from './open-rounds';
 import { NOW_MS } from './replica-store';
 import { getTaskChanges } from './tasks';
 
@@ -25,20 +25,23 @@ const PAGE = 100;
 export class PostgresLog implements JournalLog {
   constructor(private readonly pool: Pool) {}
 
-  async turn<T>(afterId: number, act: (turn: Turn, newer: Newer) => Promise<T>): Promise<T> {
+  async runTransaction<T>(
+    afterId: number,
+    act: (transaction: JournalTransaction, newer: Newer) => Promise<T>,
+  ): Promise<T> {
     return this.session(async (client) => {
       // Send everything in one round trip. Under READ COMMITTED each statement takes a new snapshot, so the read sees
       // everything that other replicas committed before releasing the lock.
       const results = (await client.query(
         `BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(${JOURNAL_LOCK}); ${newerThan(afterId)}`,
       )) as unknown as QueryResult[];
-      const turn = sharedTurn(client);
+      const transaction = createPostgresTransaction(client);
       let appends = 0;
-      const append: Turn['append'] = (entries) => {
+      const append: JournalTransaction['append'] = (entries) => {
         appends += 1;
-        return turn.append(entries);
+        return transaction.append(entries);
       };
-      const result = await act({ ...turn, append }, parseNewer(results.slice(2)));
+      const result = await act({ ...transaction, append }, parseNewer(results.slice(2)));
       const notify = appends > 0 ? `SELECT pg_notify('${JOURNAL_CHANNEL}', '')` : 'SELECT 1';
       const ended = (await client.query(`${notify}; COMMIT`)) as unknown as QueryResult[];
       if (ended[1].command !== 'COMMIT') throw new Error('the transaction was rolled back');
@@ -54,7 +57,7 @@ export class PostgresLog implements JournalLog {
     return this.session(async (client) => {
       // Disable the idle timeout, because replaying can be slow and a read-only transaction blocks no other replica.
       await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${NO_IDLE_LIMIT}`);
-      const { newer, snapshot } = sharedTurn(client);
+      const { newer, snapshot } = createPostgresTransaction(client);
       const result = await use(readPages(newer), await snapshot());
       await client.query('COMMIT');
       return result;
@@ -104,11 +107,11 @@ async function identifyJournal(client: PoolClient): Promise<string> {
   return (await client.query<{ place: string }>(place)).rows[0].place;
 }
 
-function sharedTurn(client: PoolClient): Turn {
+function createPostgresTransaction(client: PoolClient): JournalTransaction {
   const db = kyselyOnClient(client);
-  const turn = turnOn(db);
+  const transaction = createCommonOperations(db);
   return {
-    ...turn,
+    ...transaction,
     newer: (after) => newerIn(client, after),
 
     async append(entries) {
@@ -118,13 +121,13 @@ function sharedTurn(client: PoolClient): Turn {
       await db.insertInto('journal').values(rows).execute();
     },
 
-    async backupMark() {
+    async findRestoredBackup() {
       const home = await db.selectFrom('home').select('place').executeTakeFirst();
       const isMoved = home !== undefined && home.place !== (await identifyJournal(client));
-      const mark = (await turn.backupMark()) ?? (isMoved ? {} : undefined);
+      const backup = (await transaction.findRestoredBackup()) ?? (isMoved ? {} : undefined);
       // Recovery replays the whole journal in this transaction, which can be slow.
-      if (mark) await client.query(NO_IDLE_LIMIT);
-      return mark;
+      if (backup) await client.query(NO_IDLE_LIMIT);
+      return backup;
     },
 
     async settle() {
@@ -134,11 +137,11 @@ function sharedTurn(client: PoolClient): Turn {
         .values({ id: 1, place })
         .onConflict((conflict) => conflict.column('id').doUpdateSet({ place }))
         .execute();
-      await turn.settle();
+      await transaction.settle();
     },
 
     shared: {
-      ...roundTurnOn(client),
+      ...createRoundOperations(client),
       tasksAfter: getTaskChanges,
       async changeTasks(changes) {
         for (const change of changes) await change.execute(db);

@@ -1,6 +1,6 @@
 /** The information that replicas exchange: cluster configuration, node activity and suspicion scores. */
 import { createHash } from 'node:crypto';
-import { ConfigError, every, type Part, Watch } from '@secagg/host';
+import { ConfigError, every, type Part, PeriodicTask } from '@secagg/host';
 import { type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';
@@ -28,7 +28,7 @@ interface Shared {
  * After a replica adopts a propagated configuration, it rejects reloads of its own outdated file until the file
  * matches.
  */
-export class ClusterShare extends Watch implements OtherReplicas {
+export class ClusterShare extends PeriodicTask implements OtherReplicas {
   /** The hashes of configurations that this replica has replaced but not yet announced. */
   private unannounced: string[] = [];
   /** Whether the active configuration came from another replica and differs from the local file. */

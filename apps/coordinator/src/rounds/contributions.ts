@@ -61,18 +61,18 @@ export interface Arrival {
   readonly receive: (state: CoordinatorState, elsewhere?: AcceptedElsewhere) => Step<CoordinatorEvent, Signed>;
 }
 
-export interface IntakeResult {
+export interface StoreResult {
   readonly receipt: Signed;
   /** False if an identical contribution was already stored. */
   readonly isNew: boolean;
 }
 
-export interface Intake {
+export interface ContributionStore {
   /**
    * Stores a contribution and returns its receipt once it is durable. If `receive` throws, the error propagates and
    * nothing changes. Throws `unavailable` if the database fails.
    */
-  take(arrival: Arrival): Promise<IntakeResult>;
+  take(arrival: Arrival): Promise<StoreResult>;
   /** Returns the number of contributions to a round, as last seen by this process. */
   known(key: string, round: RoundState): number;
   /** Returns the current number of contributions to a round. Throws `unavailable` if the database fails. */
@@ -80,10 +80,10 @@ export interface Intake {
 }
 
 /** Stores contributions directly in the journal. Used when the database is not shared. */
-export class JournalIntake implements Intake {
+export class JournalContributionStore implements ContributionStore {
   constructor(private readonly journal: CoordinatorJournal) {}
 
-  take({ receive }: Arrival): Promise<IntakeResult> {
+  take({ receive }: Arrival): Promise<StoreResult> {
     return this.journal.commit((state) => {
       const { events, reply: receipt } = receive(state);
       return { events, reply: { receipt, isNew: events.length > 0 } };

@@ -8,7 +8,7 @@ import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';
 import { type StoredContribution } from '../store/journal-log';
 import { type FinishedRound } from '../store/round-store';
-import { JournalIntake } from './contributions';
+import { JournalContributionStore } from './contributions';
 import { RoundDriver, RoundFinisher } from './round-driver';
 
 const start = Date.UTC(2026, 0, 1);
@@ -72,7 +72,7 @@ function answeredRound() {
   const journal = memoryJournal(coordinator.state);
   const runtime = {
     journal,
-    intake: new JournalIntake(journal),
+    contributionStore: new JournalContributionStore(journal),
     store,
     context: coordinator.context,
     changes: new Changes(),

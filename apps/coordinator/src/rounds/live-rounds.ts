@@ -11,7 +11,7 @@ import {
 } from '@secagg/schema';
 import { type CoordinatorJournal } from '../journal';
 import { type RoundStore } from '../store/round-store';
-import { type Intake } from './contributions';
+import { type ContributionStore } from './contributions';
 
 /** Maps each phase to the input that it waits for. Final phases have no entry. */
 export const waitOfPhase: Partial<Record<RoundPhase, 'contributions' | 'reports' | 'votes' | 'answers'>> = {
@@ -45,9 +45,9 @@ export const toOpenRound = ({ verified: round }: RoundState): OpenRound => ({
   epoch_certificate: round.epoch.certificate,
 });
 
-export async function getRoundStatus(intake: Intake, round: RoundState): Promise<RoundStatus> {
+export async function getRoundStatus(contributionStore: ContributionStore, round: RoundState): Promise<RoundStatus> {
   const { cluster, round: number } = round.verified.config;
-  const counted = await intake.count(roundKey(cluster, number), round);
+  const counted = await contributionStore.count(roundKey(cluster, number), round);
   return {
     cluster,
     round: number,

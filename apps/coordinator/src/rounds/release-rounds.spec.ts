@@ -75,7 +75,7 @@ it('retains a round that a late vote decides just before release', async () => {
   const runtime = { journal, store, now: () => nowMs } as unknown as RuntimeState;
   await retention(runtime, times, (error) => {
     throw error;
-  }).release();
+  }).applyRetention();
   expect([...rounds.keys()]).toEqual(['a/2']);
 });
 
@@ -92,6 +92,6 @@ it.each<[string, (part: Part) => unknown]>([
   const journal = { state: { rounds: new Map() }, recordIfDue: jest.fn() };
   const runtime = { journal, store: { pruneTranscripts: prune, pruneRecords: prune }, now: Date.now };
   const part = retention(runtime as unknown as RuntimeState, times, jest.fn());
-  await part.release();
+  await part.applyRetention();
   expect(decisions).toEqual([false, true]);
 });

@@ -73,15 +73,15 @@ export function retention(
   runtime: RuntimeState,
   times: Retention,
   onError: (error: unknown) => void,
-): Part & { release(): Promise<unknown> } {
+): Part & { applyRetention(): Promise<unknown> } {
   const everyMs = Math.min(60_000, Math.max(1000, times.finishedRoundRetentionMs));
   const clock = new RetentionClock(runtime.now);
   let isStopped = false;
-  const release = () => releaseFinishedRounds(runtime, times, clock, () => isStopped).catch(onError);
-  const timer = every(everyMs, release);
+  const applyRetention = () => releaseFinishedRounds(runtime, times, clock, () => isStopped).catch(onError);
+  const timer = every(everyMs, applyRetention);
   return {
     ...timer,
-    release,
+    applyRetention,
     stop: () => {
       isStopped = true;
       return timer.stop?.();

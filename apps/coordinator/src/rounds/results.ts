@@ -25,7 +25,7 @@ const MAX_CACHED_RESULTS = 2000;
 export class RoundLister {
   private readonly results = new Map<string, Result>();
 
-  constructor(private readonly runtime: Pick<RuntimeState, 'journal' | 'intake' | 'store'>) {}
+  constructor(private readonly runtime: Pick<RuntimeState, 'journal' | 'contributionStore' | 'store'>) {}
 
   /** Returns up to `limit` rounds numbered below `before`, latest first. */
   async list(cluster: string, before: number, limit: number): Promise<ListedRound[]> {
@@ -43,7 +43,7 @@ export class RoundLister {
     );
     return Promise.all(
       found.map(async (live) => {
-        const { round, phase, contributions } = await getRoundStatus(this.runtime.intake, live);
+        const { round, phase, contributions } = await getRoundStatus(this.runtime.contributionStore, live);
         return { round, phase, finished_at: null, contributions, has_progress: true, advice: null, result: null };
       }),
     );

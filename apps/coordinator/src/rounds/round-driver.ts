@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { countPublished } from '@secagg/client';
 import { type CiphertextSum, WordSum } from '@secagg/crypto';
-import { getErrorMessage, type Traces, Watch } from '@secagg/host';
+import { getErrorMessage, type Traces, PeriodicTask } from '@secagg/host';
 import {
   answerTurn,
   type CoordinatorEvent,
@@ -36,7 +36,7 @@ import { countRound } from '../fleet/scores';
 
 /** How often live rounds are checked for timeouts, in milliseconds. */
 const TICK_MS = 50;
-export class RoundDriver extends Watch {
+export class RoundDriver extends PeriodicTask {
   /** The current answer turn of each round, which determines the members that are asked for pieces. */
   private readonly turns = new Map<string, number>();
   private readonly failures = new Map<string, string>();
@@ -76,7 +76,7 @@ export class RoundDriver extends Watch {
     }
     const step = { again: false };
     this.moving.set(key, step);
-    this.move(key)
+    this.advanceRound(key)
       .catch((error: unknown) => this.failed(key, error))
       .finally(() => {
         this.moving.delete(key);
@@ -84,11 +84,11 @@ export class RoundDriver extends Watch {
       });
   }
 
-  private async move(key: string): Promise<void> {
-    const { journal, intake, context, now } = this.runtime;
+  private async advanceRound(key: string): Promise<void> {
+    const { journal, contributionStore, context, now } = this.runtime;
     await journal.recordIfDue((state) => {
       const round = state.rounds.get(key);
-      return round ? tickRound(state, context, key, now(), intake.known(key, round)) : [];
+      return round ? tickRound(state, context, key, now(), contributionStore.known(key, round)) : [];
     });
     const round = journal.state.rounds.get(key);
     // On replicas the state has no sums, and background tasks aggregate and publish instead (replicas/tasks.ts).

@@ -1,5 +1,5 @@
 /** Starts rounds on a schedule, when enough routers are waiting, or at an operator's request. */
-import { Watch } from '@secagg/host';
+import { PeriodicTask } from '@secagg/host';
 import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
@@ -21,7 +21,7 @@ import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './
 /** The delay after a failed start (no epoch yet, budget exhausted), because an immediate retry would fail too. */
 const RETRY_DELAY_MS = 1000;
 
-export class RoundTriggers extends Watch {
+export class RoundTriggers extends PeriodicTask {
   private readonly notBeforeMs = new Map<string, number>();
   private readonly lastErrors = new Map<string, ProblemCode>();
   /** The clusters whose next announcement is being written to the journal. */

@@ -44,7 +44,7 @@ import { type RouteParts } from './route';
 import { describeProgress } from '../rounds/results';
 
 export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operation[] {
-  const { journal, intake, store, now } = runtime;
+  const { journal, contributionStore, store, now } = runtime;
   const { readiness, rounds, contacts, routerActivity: activity, clusters, scores, refreshScores } = parts;
   return [
     defineOperation({
@@ -82,7 +82,7 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       },
       async handle({ params: { cluster, round } }) {
         const live = liveRound(journal.state, cluster, round);
-        const { contributions } = await getRoundStatus(intake, live);
+        const { contributions } = await getRoundStatus(contributionStore, live);
         return jsonReply(describeProgress(live, contributions, eligibleRouters(live.verified.view, cluster), now()));
       },
     }),

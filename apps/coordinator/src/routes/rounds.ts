@@ -58,7 +58,7 @@ import { type RouteParts } from './route';
 const LATEST_MARK_MS = Date.UTC(9000, 0);
 
 export const roundRoutes = (
-  { journal, changes, intake, context, store, now }: RuntimeState,
+  { journal, changes, contributionStore, context, store, now }: RuntimeState,
   { access, clusters, metrics, routerActivity, waiting, triggers, proofs, finisher, regressions }: RouteParts,
 ): Operation[] => [
   // This is the hot path. The body is read once, verified and stored unchanged, and the receipt is sent once it is
@@ -94,7 +94,7 @@ export const roundRoutes = (
         const checked = checkContribution(view, round, body);
         const checkSeconds = since(begun);
         seconds = checkSeconds;
-        const { receipt, isNew } = await intake.take({
+        const { receipt, isNew } = await contributionStore.take({
           key: roundKey(cluster, number),
           bytes: body,
           contribution: checked,
@@ -183,7 +183,7 @@ export const roundRoutes = (
       if (number === undefined) throw new SecaggError('no_round', `cluster ${cluster} has no rounds yet`);
       const live = journal.state.rounds.get(roundKey(cluster, number));
       const { round, phase, contributions } = live
-        ? await getRoundStatus(intake, live)
+        ? await getRoundStatus(contributionStore, live)
         : await recordedStatus(store, cluster, number as RoundNumber);
       const next = triggers.next(cluster);
       const planned = clusters.get(cluster);
@@ -236,7 +236,9 @@ export const roundRoutes = (
       await pollState({ journal, changes }, waitMs, call.signal, hasMoved, key);
       const settled = journal.reading();
       const live = check();
-      const status = live ? await getRoundStatus(intake, live) : await recordedStatus(store, cluster, number);
+      const status = live
+        ? await getRoundStatus(contributionStore, live)
+        : await recordedStatus(store, cluster, number);
       await settled();
       return messageReply(roundStatusMessage, status);
     },

@@ -40,7 +40,7 @@ export interface Newer {
 }
 
 /** The operations available within a turn. They all commit atomically. */
-export interface Turn {
+export interface JournalTransaction {
   newer(afterId: number): Promise<Newer>;
   /** Returns the nonces that have already been used. */
   used(nonces: readonly UsedNonce[]): Promise<UsedNonce[]>;
@@ -56,15 +56,15 @@ export interface Turn {
   putSnapshot(body: Bytes): Promise<void>;
   snapshot(): Promise<Bytes | undefined>;
   /** Returns details of the backup that the database was restored from by any method, or undefined if it was not. */
-  backupMark(): Promise<RestoredFrom | undefined>;
+  findRestoredBackup(): Promise<RestoredFrom | undefined>;
   /** Marks this database as live, so that it no longer counts as restored. */
   settle(): Promise<void>;
   /** Present only if several coordinators can share the database. */
-  readonly shared?: SharedTurn;
+  readonly shared?: SharedTransaction;
 }
 
 /** Additional operations for a shared database, which stores contributions outside the journal and queues tasks. */
-export interface SharedTurn {
+export interface SharedTransaction {
   /** Opens a round with capacity for the given number of contributions. Has no effect if it is already open. */
   openRound(roundKey: string, contributions: number): Promise<void>;
   /**
@@ -94,7 +94,7 @@ export interface JournalLog {
    * Acquires the journal lock, runs `act` and commits. If this throws after `act` was called, the outcome of the commit
    * is unknown. Throws `unavailable` if acquiring the lock times out.
    */
-  turn<T>(afterId: number, act: (turn: Turn, newer: Newer) => Promise<T>): Promise<T>;
+  runTransaction<T>(afterId: number, act: (transaction: JournalTransaction, newer: Newer) => Promise<T>): Promise<T>;
   /** Reads the entries that other replicas have appended. Absent if the database is not shared. */
   newer?(afterId: number): Promise<Newer>;
   /** Reads a consistent view of the whole journal and its snapshot. */
@@ -107,7 +107,9 @@ const RETAINED_DOCUMENTS = 4;
 const idBeforeLatest = (entries: number) => sql<number>`(SELECT max(id) - ${sql.lit(entries)} FROM journal)`;
 
 /** Implements the turn operations that are the same on both databases. */
-export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'append'> => ({
+export const createCommonOperations = (
+  db: Kysely<Tables>,
+): Omit<JournalTransaction, 'newer' | 'shared' | 'append'> => ({
   async used(nonces) {
     const found: UsedNonce[] = [];
     for (const nonce of nonces) {
@@ -190,12 +192,12 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
     return (await db.selectFrom('snapshots').select('body').where('name', '=', 'released').executeTakeFirst())?.body;
   },
 
-  async backupMark() {
-    const mark = await db.selectFrom('backup_mark').select(['made_at_ms', 'assumed_numbers']).executeTakeFirst();
+  async findRestoredBackup() {
+    const backup = await db.selectFrom('backup_mark').select(['made_at_ms', 'assumed_numbers']).executeTakeFirst();
     return (
-      mark && {
-        ...(mark.made_at_ms === null ? {} : { madeAtMs: mark.made_at_ms }),
-        ...(mark.assumed_numbers === null ? {} : { assumedNumbers: mark.assumed_numbers }),
+      backup && {
+        ...(backup.made_at_ms === null ? {} : { madeAtMs: backup.made_at_ms }),
+        ...(backup.assumed_numbers === null ? {} : { assumedNumbers: backup.assumed_numbers }),
       }
     );
   },
@@ -206,7 +208,7 @@ export const turnOn = (db: Kysely<Tables>): Omit<Turn, 'newer' | 'shared' | 'app
 });
 
 /** Yields entries in order, reading one page at a time. */
-export async function* readPages(read: Turn['newer']): AsyncIterable<JournalEntry> {
+export async function* readPages(read: JournalTransaction['newer']): AsyncIterable<JournalEntry> {
   for (let page = await read(0); page.entries.length > 0; page = await read(page.entries.at(-1)!.id)) {
     yield* page.entries;
     await yieldAfterLargePage(page.entries.flatMap(({ contribution }) => contribution ?? []));

@@ -10,7 +10,13 @@ import {
   SqliteQueryCompiler,
   type TransactionSettings,
 } from 'kysely';
-import { readPages, type JournalEntry, type JournalLog, type Turn, turnOn } from './journal-log';
+import {
+  readPages,
+  type JournalEntry,
+  type JournalLog,
+  type JournalTransaction,
+  createCommonOperations,
+} from './journal-log';
 import { migrate, migrations, sqliteTypes } from './migrations';
 import { type Tables } from './tables';
 
@@ -68,22 +74,24 @@ type Opened = Pick<Awaited<ReturnType<typeof openSqlite>>, 'db' | 'database'>;
  * @param now Returns the time in milliseconds since the Unix epoch.
  */
 export function sqliteLog({ db, database }: Opened, now: () => number): JournalLog {
-  const { newer, snapshot } = createSqliteTurn(db, database, now);
+  const { newer, snapshot } = createSqliteTransaction(db, database, now);
   return {
-    turn: (_, act) =>
+    runTransaction: (_, act) =>
       whenUnlocked(() =>
         db
           .transaction()
-          .execute((transaction) => act(createSqliteTurn(transaction, database, now), { entries: [], nowMs: now() })),
+          .execute((connection) =>
+            act(createSqliteTransaction(connection, database, now), { entries: [], nowMs: now() }),
+          ),
       ),
     everything: async (use) => use(readPages(newer), await snapshot()),
   };
 }
 
-const createSqliteTurn = (db: Kysely<Tables>, database: Database, now: () => number): Turn => {
-  const turn = turnOn(db);
+const createSqliteTransaction = (db: Kysely<Tables>, database: Database, now: () => number): JournalTransaction => {
+  const transaction = createCommonOperations(db);
   return {
-    ...turn,
+    ...transaction,
     newer: async (after) => ({ entries: await entriesAfter(db, after), nowMs: now() }),
     /**
      * Inserts one row at a time, because each batch size would need its own prepared statement, and every statement
@@ -97,7 +105,7 @@ const createSqliteTurn = (db: Kysely<Tables>, database: Database, now: () => num
       }
     },
     async removeEntries(keys) {
-      await turn.removeEntries(keys);
+      await transaction.removeEntries(keys);
       await db.deleteFrom('contributions').where('round_key', 'in', keys).execute();
     },
   };

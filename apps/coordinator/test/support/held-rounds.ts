@@ -6,10 +6,12 @@ import { RoundDriver } from '../../src/rounds/round-driver';
  * cannot do this on PostgreSQL, because replicas follow the database's clock.
  */
 export async function holdRounds<T>(act: () => Promise<T>): Promise<T> {
-  const move = jest.spyOn(RoundDriver.prototype as unknown as { move(): Promise<void> }, 'move').mockResolvedValue();
+  const advanceRound = jest
+    .spyOn(RoundDriver.prototype as unknown as { advanceRound(): Promise<void> }, 'advanceRound')
+    .mockResolvedValue();
   try {
     return await act();
   } finally {
-    move.mockRestore();
+    advanceRound.mockRestore();
   }
 }

@@ -56,7 +56,7 @@ export class InProcessCoordinator {
   }
 
   async releaseNow(): Promise<void> {
-    await this.service.release();
+    await this.service.applyRetention();
   }
 
   async stop(): Promise<void> {

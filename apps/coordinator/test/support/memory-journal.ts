@@ -2,11 +2,11 @@
 import { Journal } from '@secagg/journal';
 import { coordinatorRole, type CoordinatorState } from '@secagg/protocol';
 import { CoordinatorJournal } from '../../src/journal';
-import { type JournalEntry, type JournalLog, type Turn } from '../../src/store/journal-log';
+import { type JournalEntry, type JournalLog, type JournalTransaction } from '../../src/store/journal-log';
 
 /** @param append Lets a test delay or fail a write. */
 export function memoryLog(append: (entries: readonly JournalEntry[]) => Promise<void> = async () => undefined) {
-  const turn: Turn = {
+  const transaction: JournalTransaction = {
     newer: async () => ({ entries: [], nowMs: 0 }),
     used: async () => [],
     append,
@@ -15,11 +15,11 @@ export function memoryLog(append: (entries: readonly JournalEntry[]) => Promise<
     removeReplaced: async () => undefined,
     putSnapshot: async () => undefined,
     snapshot: async () => undefined,
-    backupMark: async () => undefined,
+    findRestoredBackup: async () => undefined,
     settle: async () => undefined,
   };
   return {
-    turn: (_, act) => act(turn, { entries: [], nowMs: 0 }),
+    runTransaction: (_, act) => act(transaction, { entries: [], nowMs: 0 }),
     everything: () => Promise.reject(new Error('the in-memory log stores no entries')),
   } satisfies JournalLog;
 }

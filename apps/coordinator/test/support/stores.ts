@@ -77,5 +77,5 @@ export const contribution = (id: number, key: string, router: string) => ({
   contribution: { router: router as PartyId, bytes: bytes(100) },
 });
 export const append = (log: JournalLog, entries: readonly JournalEntry[]) =>
-  log.turn(0, (turn) => turn.append(entries));
+  log.runTransaction(0, (transaction) => transaction.append(entries));
 export const replay = (log: JournalLog) => log.everything((entries) => all(entries));

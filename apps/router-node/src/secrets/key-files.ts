@@ -17,7 +17,7 @@ import {
   type StoreKey,
   systemRandom,
   toVariableName,
-  watchedCertificates,
+  createCertificateReader,
   writeNextIdentity,
   describeFileError,
 } from '@secagg/host';
@@ -58,7 +58,7 @@ export async function readStartFiles(
   const ca = await faults.attempt(() =>
     coordinatorCaFile === undefined
       ? undefined
-      : watchedCertificates(named('coordinatorCaFile'), coordinatorCaFile, warn),
+      : createCertificateReader(named('coordinatorCaFile'), coordinatorCaFile, warn),
   );
   const listLogins = await faults.attempt(() =>
     tokenFile === undefined ? undefined : watchTokenFile(tokenFile, config, warn),

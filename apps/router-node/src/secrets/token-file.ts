@@ -1,5 +1,5 @@
 /** Follows the node's token file, so that a rotation needs no restart. */
-import { hashToken, HostFault, type LoginEntry, readTokenFile, watched } from '@secagg/host';
+import { hashToken, HostFault, type LoginEntry, readTokenFile, cacheUntilChanged } from '@secagg/host';
 import { type Config, named } from '../config';
 
 /**
@@ -12,7 +12,7 @@ export function watchTokenFile(
   { id, groupAccess }: Pick<Config, 'id' | 'groupAccess'>,
   warn: (problem: string) => void,
 ): () => readonly LoginEntry[] {
-  const readHash = watched(file, () => hashToken(readTokenFile(named('tokenFile'), file, groupAccess)));
+  const readHash = cacheUntilChanged(file, () => hashToken(readTokenFile(named('tokenFile'), file, groupAccess)));
   readHash();
   let reported: string | undefined;
   return () => {

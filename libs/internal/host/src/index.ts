@@ -1,5 +1,5 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
-export { closeAll, every, loops, type Part, registration, Watch } from './parts';
+export { closeAll, every, loops, type Part, registration, PeriodicTask } from './parts';
 export { Polls } from './polls';
 export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
 export type { ServiceHandle, ServiceOptions, Settings } from './service-types';
@@ -63,9 +63,9 @@ export {
   readLogins,
   readPublicFile,
   readPublicKey,
-  watched,
-  watchedCertificates,
-  watchedLogins,
+  cacheUntilChanged,
+  createCertificateReader,
+  createLoginReader,
   fileVersion,
 } from './public-files';
 export { count, hostNames, listenHost, path, processFields, settingName, toVariableName } from './settings/setting';

@@ -51,7 +51,7 @@ export function registration(register: () => () => void): Part {
 }
 
 /** A part that runs a check on start and then periodically. */
-export abstract class Watch implements Part {
+export abstract class PeriodicTask implements Part {
   private readonly periodicCheck: Part;
 
   constructor(everyMs: number) {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { needsPosix } from '@secagg/test-support/platform';
-import { readCertificates, readPublicKey, watchedCertificates } from './public-files';
+import { readCertificates, readPublicKey, createCertificateReader } from './public-files';
 
 let folder: string;
 beforeEach(() => {
@@ -85,7 +85,7 @@ needsPosix(describe, 'openssl')('CA files', () => {
     const [first, second] = [certificate(), certificate()];
     const path = file(first);
     const warnings: string[] = [];
-    const now = watchedCertificates('SETTING', path, (problem) => warnings.push(problem));
+    const now = createCertificateReader('SETTING', path, (problem) => warnings.push(problem));
     expect([now(), now()]).toEqual([first, first]);
     writeFileSync(path, `${first}${second}`);
     expect(now()).toBe(`${first}${second}`);

@@ -40,9 +40,9 @@ export function readCertificates(setting: string, path: string): string {
  * Like {@link readCertificates}, but reloads the file when it changes, so that CAs can be replaced without a restart.
  * If the new content is invalid, it warns once and keeps the previous certificates.
  */
-export function watchedCertificates(setting: string, path: string, warn: (problem: string) => void): () => string {
+export function createCertificateReader(setting: string, path: string, warn: (problem: string) => void): () => string {
   let known = readCertificates(setting, path);
-  return watched(path, () => {
+  return cacheUntilChanged(path, () => {
     try {
       known = readCertificates(setting, path);
     } catch (error) {
@@ -54,7 +54,7 @@ export function watchedCertificates(setting: string, path: string, warn: (proble
 }
 
 /** Caches the result of `read` until the file changes. Failures are not cached. */
-export function watched<T>(path: string, read: () => T): () => T {
+export function cacheUntilChanged<T>(path: string, read: () => T): () => T {
   let known: { readonly version: string; readonly value: T } | undefined;
   return () => {
     const version = fileVersion(path);
@@ -157,8 +157,8 @@ export function parseLogins(text: string, reject: (line: number, what: string) =
  * Returns a function that reads the current logins, so that removing a line ends that user's sessions. All logins fail
  * while the file is unreadable.
  */
-export function watchedLogins(setting: string, file: string): () => readonly LoginEntry[] {
-  const logins = watched(file, () => readLogins(setting, file));
+export function createLoginReader(setting: string, file: string): () => readonly LoginEntry[] {
+  const logins = cacheUntilChanged(file, () => readLogins(setting, file));
   return () => {
     try {
       return logins();

@@ -7,7 +7,7 @@
  * existing deployments.
  */
 import { timingSafeEqual } from 'node:crypto';
-import { getErrorMessage, hashToken, readTokenFile, settingName, watched } from '@secagg/host';
+import { getErrorMessage, hashToken, readTokenFile, settingName, cacheUntilChanged } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { parseHostname } from './access';
@@ -46,7 +46,7 @@ export function restrictResults(
   groupAccess: boolean | undefined,
   log: Pick<Logger, 'warn'>,
 ): Operation {
-  const readHash = watched(tokenFile, () => hashToken(readTokenFile(SETTING, tokenFile, groupAccess)));
+  const readHash = cacheUntilChanged(tokenFile, () => hashToken(readTokenFile(SETTING, tokenFile, groupAccess)));
   const reported = new Set<string>();
   const warnOnce = (problem: string): void => {
     if (!reported.has(problem)) log.warn(problem);

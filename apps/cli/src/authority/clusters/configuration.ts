@@ -16,7 +16,7 @@ import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError, type Output, type Command } from '../../output';
 import { withCoordinator } from '../../services';
 import { warnAboutClosedPairs, warnAboutLowCap } from '../policy/owners/pair-minimum';
-import { checkPlanChanges, findSignedCluster, type Plan } from '../policy/signed-terms/configured-terms';
+import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
 import { signRequest } from '../signing/operator';
 import { listCountedRouters } from '../signing/period-minimum';
 import { checkServed, type ConfiguredCatalogue, warnAboutUnconfirmed } from './served-catalogue';
@@ -76,7 +76,11 @@ export async function apply(
 }
 
 /** Warns if a plan's new privacy cost closes pairs that the minimum of routers per pair should open. */
-function warnAboutNoise(directory: FleetDirectory, before: readonly Plan[], after: readonly Plan[]): string[] {
+function warnAboutNoise(
+  directory: FleetDirectory,
+  before: readonly ConfiguredPlan[],
+  after: readonly ConfiguredPlan[],
+): string[] {
   return after.flatMap(({ cluster, privacy }) => {
     if (isDeepStrictEqual(privacy, before.find((plan) => plan.cluster === cluster)?.privacy)) return [];
     const signed = findSignedCluster(directory, cluster);

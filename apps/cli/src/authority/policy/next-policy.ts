@@ -26,7 +26,7 @@ import { applySignedTerms, type SignedTermOptions, hasOptions } from './signed-t
 import { applyMinimums, listCountedRouters } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
 import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './sampling';
-import { nextPolicy, type PolicyOptions, policyWarnings } from './policy-options';
+import { buildPolicyTerms, type PolicyOptions, policyWarnings } from './policy-options';
 import { describeReaders, type Readers } from './signed-terms/readers';
 
 type Options = PolicyOptions & SignedTermOptions & { readonly new?: true; readonly readers?: Readers };
@@ -109,7 +109,7 @@ export function preparePolicy(
   // The cluster that the options apply to.
   const cluster = id === undefined ? undefined : { id, ...resolveCluster(known, id, salt) };
   if (options.sampled) checkSampledDelta(options.delta);
-  const chosen = applySignedTerms(nextPolicy(before, cluster?.hash, options, Date.now()), cluster?.hash, options);
+  const chosen = applySignedTerms(buildPolicyTerms(before, cluster?.hash, options, Date.now()), cluster?.hash, options);
   const selected = chosen.clusters.find((entry) => entry.cluster === cluster?.hash);
   const minimums = { ...fleet.chosen_minimums };
   if (selected?.periods)

@@ -267,7 +267,7 @@ export function policyWarnings(policy: PolicyTerms, cluster: ClusterHash | undef
 }
 
 /** Builds the next policy by applying the options to the previous policy, or to the defaults if there is none. */
-export function nextPolicy(
+export function buildPolicyTerms(
   before: PolicyTerms | undefined,
   cluster: ClusterHash | undefined,
   options: PolicyOptions,

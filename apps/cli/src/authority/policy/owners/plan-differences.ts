@@ -1,7 +1,7 @@
 /** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
 import { DEFAULT_TASKS, splitSignalKey } from '@secagg/schema';
 import { getPlannedUnits } from '../../directory/local-plan';
-import { type Plan } from '../signed-terms/configured-terms';
+import { type ConfiguredPlan } from '../signed-terms/configured-terms';
 import { formatRoundEpsilon } from './describe';
 import { type CatalogueNames } from './signed-names';
 
@@ -9,7 +9,7 @@ interface ServedTerms extends CatalogueNames {
   readonly maxRoundUnits: number;
 }
 
-function listPlannedNames({ keys, models, tasks }: Plan): CatalogueNames {
+function listPlannedNames({ keys, models, tasks }: ConfiguredPlan): CatalogueNames {
   if (!keys) return { models: models ?? [], tasks: tasks ?? DEFAULT_TASKS };
   const pairs = keys.map(splitSignalKey);
   return { models: pairs.map(({ model }) => model), tasks: pairs.map(({ task }) => task) };
@@ -27,7 +27,11 @@ function compareNames(kind: string, served: readonly string[], planned: readonly
  * Returns a warning unless the directory's plan confirms the terms. The coordinator is not trusted to choose them.
  * @param signedUnits the current policy's limit on the cost of a round, which an upgrade never raises
  */
-export function warnAboutServedTerms(served: ServedTerms, plan: Plan | undefined, signedUnits: number): string[] {
+export function warnAboutServedTerms(
+  served: ServedTerms,
+  plan: ConfiguredPlan | undefined,
+  signedUnits: number,
+): string[] {
   const epsilon = formatRoundEpsilon(served.maxRoundUnits);
   const remedy =
     'if that is wrong, correct the signed terms with secagg cluster add-model, remove-model, add-task or ' +

@@ -9,7 +9,7 @@ import { type LocalPlan, readLocalPlan } from '../../directory/local-plan';
 import { CommandError } from '../../../output';
 import { type WatchSettings } from '../fleet-watch';
 
-export interface Plan extends LocalPlan {
+export interface ConfiguredPlan extends LocalPlan {
   readonly keys?: readonly string[];
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
@@ -23,14 +23,17 @@ export interface Plan extends LocalPlan {
 }
 
 /** Returns the cluster's plan, if the fleet directory has a copy of the coordinator's configuration. */
-export const findLocalPlan = (directory: FleetDirectory, hash: string | undefined): Plan | undefined =>
+export const findLocalPlan = (directory: FleetDirectory, hash: string | undefined): ConfiguredPlan | undefined =>
   readLocalPlan(directory, hash);
 
 export const findSignedCluster = (directory: FleetDirectory, hash: string): ClusterPolicy | undefined =>
   directory.document('policy') && directory.policy().clusters.find(({ cluster }) => cluster === hash);
 
 /** @throws CommandError if the plan could not run under the cluster's signed layout */
-export function checkPlanFits({ layout }: ClusterPolicy, plan: Pick<Plan, 'watch' | 'combination'> | undefined): void {
+export function checkPlanFits(
+  { layout }: ClusterPolicy,
+  plan: Pick<ConfiguredPlan, 'watch' | 'combination'> | undefined,
+): void {
   if (!layout || !plan) return;
   if (plan.watch && !layout.measures.includes('quality'))
     throw new CommandError('watching models requires the measure quality; add it to --measures in the policy');
@@ -42,7 +45,7 @@ export const listDetectable = (tasks: readonly string[] = DEFAULT_TASKS): string
   DEFAULT_TASKS.filter((task) => tasks.includes(task)).join();
 
 /** The coordinator ignores a plan's names if the policy signs them, so a plan may only catch up with the policy. */
-function checkNamesUnchanged(pairs: SignedPairs, before: Plan, after: Plan): void {
+function checkNamesUnchanged(pairs: SignedPairs, before: ConfiguredPlan, after: ConfiguredPlan): void {
   const signed = { ...pairs, keys: listSignedKeys(pairs) };
   for (const field of ['keys', 'models', 'tasks'] as const) {
     const matches = (names?: readonly string[]): boolean => isDeepStrictEqual(new Set(names), new Set(after[field]));
@@ -54,7 +57,11 @@ function checkNamesUnchanged(pairs: SignedPairs, before: Plan, after: Plan): voi
 }
 
 /** @throws CommandError if a change of the plans needs a new policy, which the coordinator's machine cannot sign */
-export function checkPlanChanges(directory: FleetDirectory, before: readonly Plan[], after: readonly Plan[]): void {
+export function checkPlanChanges(
+  directory: FleetDirectory,
+  before: readonly ConfiguredPlan[],
+  after: readonly ConfiguredPlan[],
+): void {
   for (const plan of after) {
     const signed = findSignedCluster(directory, plan.cluster);
     if (!signed?.layout) continue;
@@ -90,7 +97,7 @@ export function checkPlanChanges(directory: FleetDirectory, before: readonly Pla
 }
 
 /** Returns the plan's bounds as options, so that a cluster retains them when its policy first signs linear fields. */
-export function readConfiguredBounds(plan: Plan | undefined): {
+export function readConfiguredBounds(plan: ConfiguredPlan | undefined): {
   maxLatencyS?: number;
   maxUsdPerMillionTokens?: number;
 } {

@@ -23,7 +23,7 @@ import { openReplica } from '../src/replicas';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { splitLaneCapacity, OpenRounds } from '../src/replicas/open-rounds';
 import { PostgresLog } from '../src/replicas/postgres-log';
-import { type IntakeResult } from '../src/rounds/contributions';
+import { type StoreResult } from '../src/rounds/contributions';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 
 type Replica = Awaited<ReturnType<typeof openReplica>>;
@@ -31,14 +31,14 @@ type Replica = Awaited<ReturnType<typeof openReplica>>;
 const now = Date.UTC(2026, 0, 1);
 const ROUTERS = 40;
 const server = TestPostgres.start();
-if (!server) console.error('PostgreSQL is not installed: skipping the shared intake tests');
+if (!server) console.error('PostgreSQL is not installed: skipping the tests of shared contributions');
 const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   promise.then(
     () => 'done',
     (error: unknown) => (error instanceof SecaggError ? error.code : String(error)),
   );
 
-(server ? describe : describe.skip)('SharedIntake', () => {
+(server ? describe : describe.skip)('SharedContributionStore', () => {
   const fleet = new LocalFleet({
     routers: ROUTERS,
     committee: { size: 4, threshold: 2 },
@@ -110,9 +110,13 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   };
   const build = (router: LocalRouter, key: string): Bytes =>
     router.contribution(coordinator, key, new Float64Array(3), now);
-  const take = ({ intake, journal: { state } }: Replica, key: string, bytes: Bytes): Promise<IntakeResult> => {
+  const take = (
+    { contributionStore, journal: { state } }: Replica,
+    key: string,
+    bytes: Bytes,
+  ): Promise<StoreResult> => {
     const contribution = checkContribution(state.view, roundOf(state, key).verified, bytes);
-    return intake.take({
+    return contributionStore.take({
       key,
       bytes,
       contribution,
@@ -120,9 +124,9 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
         receiveContribution(current, coordinator.context, key, bytes, contribution, elsewhere),
     });
   };
-  const tick = ({ journal, intake }: Replica, key: string, atMs: number): Promise<undefined> =>
+  const tick = ({ journal, contributionStore }: Replica, key: string, atMs: number): Promise<undefined> =>
     journal.commit((state) => ({
-      events: tickRound(state, coordinator.context, key, atMs, intake.known(key, roundOf(state, key))),
+      events: tickRound(state, coordinator.context, key, atMs, contributionStore.known(key, roundOf(state, key))),
       reply: undefined,
     }));
   const close = (replica: Replica, key: string) => tick(replica, key, now + 2000);
@@ -151,7 +155,8 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     await Promise.all(
       bodies.map(async (bytes, i) => {
         // Stagger the contributions, so that the round closes partway through them.
-        for (let turns = 0; turns < Math.floor(i / 3); turns++) await new Promise((resolve) => setImmediate(resolve));
+        for (let transactions = 0; transactions < Math.floor(i / 3); transactions++)
+          await new Promise((resolve) => setImmediate(resolve));
         try {
           given.push(getRouter((await take(replicas[i % 3], key, bytes)).receipt));
           if (given.length === ROUTERS / 4) closing = close(replicas[1], key);
@@ -229,7 +234,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     expect(Buffer.compare(other[0], other[1])).not.toBe(0);
     const outcomes = await Promise.all(other.map((bytes, i) => getErrorCode(take(replicas[i], key, bytes))));
     expect(outcomes.sort()).toEqual(['done', 'duplicate']);
-    expect(await replicas[2].intake.count(key, roundOf(replicas[2].journal.state, key))).toBe(11);
+    expect(await replicas[2].contributionStore.count(key, roundOf(replicas[2].journal.state, key))).toBe(11);
   });
 
   it.each([5, 20, 200])('closes a round of %i when it is exactly full', async (most) => {
@@ -255,7 +260,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     expect(outcomes.filter((outcome) => outcome === 'done')).toHaveLength(fit);
     expect(outcomes.filter((outcome) => outcome === 'round_full')).toHaveLength(ROUTERS - fit);
     // Any replica can see that the round is full, and closes it on its next tick.
-    await replicas[2].intake.refreshCounts();
+    await replicas[2].contributionStore.refreshCounts();
     await tick(replicas[2], key, now);
     expect(roundOf(replicas[2].journal.state, key)).toMatchObject({ phase: 'checking' });
     expect(await closedSet(replicas[0], key)).toHaveLength(fit);
@@ -299,7 +304,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     const seen: boolean[] = [];
     const bytes = build(fleet.routers[0], key);
     const contribution = checkContribution(two.journal.state.view, roundOf(two.journal.state, key).verified, bytes);
-    const taking = two.intake.take({
+    const taking = two.contributionStore.take({
       key,
       bytes,
       contribution,
@@ -347,7 +352,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     const rows = [{ type: 'fleet-updated' as const, documents }, ...events].map((event, i) =>
       encodeEntry(event, i + 1),
     );
-    await new PostgresLog(pool).turn(0, (turn) => turn.append(rows));
+    await new PostgresLog(pool).runTransaction(0, (transaction) => transaction.append(rows));
     // Store the contributions as that release did: in the journal, under the entry's id.
     for (const [i, bytes] of bodies.slice(0, 4).entries()) {
       const id = rows.length + 1 + i;
@@ -378,7 +383,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     ]);
     expect(await take(one, key, bodies[0])).toMatchObject({ isNew: false });
     await Promise.all(bodies.slice(4).map((bytes, i) => take([one, two][i % 2], key, bytes)));
-    expect(await two.intake.count(key, roundOf(two.journal.state, key))).toBe(9);
+    expect(await two.contributionStore.count(key, roundOf(two.journal.state, key))).toBe(9);
     await close(two, key);
     expect(await closedSet(one, key)).toHaveLength(9);
     expect(await closedSet(await open(), key)).toHaveLength(9);

@@ -7,11 +7,11 @@ import { acceptedHeader, type CoordinatorState, type RoundState } from '@secagg/
 import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type CoordinatorJournal } from '../journal';
-import { type Arrival, type Intake, type IntakeResult } from '../rounds/contributions';
+import { type Arrival, type ContributionStore, type StoreResult } from '../rounds/contributions';
 import { type Lane, splitLaneCapacity, type NewContribution, type OpenRounds } from './open-rounds';
 
 interface Waiting extends Arrival {
-  resolve(taken: IntakeResult): void;
+  resolve(taken: StoreResult): void;
   reject(error: unknown): void;
 }
 
@@ -40,7 +40,7 @@ const BATCH_BYTES = 8 * 1024 * 1024;
  */
 const MAX_ATTEMPTS = 20;
 
-export class SharedIntake implements Intake {
+export class SharedContributionStore implements ContributionStore {
   private readonly queues = new Map<string, Queue>();
   private counts: ReadonlyMap<string, number> = new Map();
   /**
@@ -56,7 +56,7 @@ export class SharedIntake implements Intake {
     private readonly onStoreError: (error: unknown) => void,
   ) {}
 
-  take(arrival: Arrival): Promise<IntakeResult> {
+  take(arrival: Arrival): Promise<StoreResult> {
     return new Promise((resolve, reject) => {
       const { key } = arrival;
       const queue = this.queues.get(key) ?? { waiting: [] };
