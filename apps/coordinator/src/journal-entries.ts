@@ -19,7 +19,7 @@ export function getRoundKey(event: CoordinatorEvent): string | undefined {
 
 /**
  * Returns the round or epoch key under which an event's entry is later deleted, or undefined if it has neither. A
- * release event has no key, so that it outlives the entries that it deletes. This matters because new ids continue from
+ * deleting event has no key, so that it outlives the entries that it deletes. This matters because new ids continue from
  * the latest entry.
  */
 export function getEntryKey(event: CoordinatorEvent): string | undefined {
@@ -30,7 +30,7 @@ export function getEntryKey(event: CoordinatorEvent): string | undefined {
   return getRoundKey(event);
 }
 
-export function keysReleasedBy(event: CoordinatorEvent): string[] {
+export function listDeletedKeys(event: CoordinatorEvent): string[] {
   if (event.type === 'round-released') return [event.key];
   return event.type === 'epochs-released' ? event.epochs.map(epochKey) : [];
 }

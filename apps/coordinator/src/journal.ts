@@ -1,10 +1,10 @@
 /**
- * The coordinator's journal (docs/design/adr/0035). The state is held in memory and changed by steps. Steps run in a
- * "turn", which is one database transaction shared by all queued steps. A turn first applies what other replicas have
- * appended, so that `decide` always sees the latest state. Replies are sent only after the transaction commits.
+ * The coordinator's journal (docs/design/adr/0035). The state is held in memory and changed by steps. All queued steps
+ * share one database transaction. It first applies what other replicas have appended, so that `decide` always sees the
+ * latest state. Replies are sent only after the transaction commits.
  *
- * Between a turn's first event and its commit, memory is ahead of the database. If the commit fails or its outcome is
- * unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state, because the
+ * Between a transaction's first event and its commit, memory is ahead of the database. If the commit fails or its outcome
+ * is unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state, because the
  * pending replies fail with `unavailable`.
  *
  * Writing, following other replicas and rebuilding live in one file because they share the journal position and the
@@ -13,7 +13,7 @@
 import { Journal } from '@secagg/journal';
 import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
 import { type Bytes, decodeCanonical, encodeCanonical, SecaggError } from '@secagg/schema';
-import { encodeEntry, decodeEntry, keysReleasedBy, getRoundKey, roundsClosedBy } from './journal-entries';
+import { encodeEntry, decodeEntry, listDeletedKeys, getRoundKey, roundsClosedBy } from './journal-entries';
 import { failpoint } from './failpoint';
 import {
   type JournalEntry,
@@ -67,7 +67,7 @@ interface Pending {
   reject(error: unknown): void;
 }
 
-/** The accumulated output of the steps in a turn. */
+/** The accumulated output of the steps in a transaction. */
 interface Decided {
   readonly events: CoordinatorEvent[];
   readonly entries: JournalEntry[];
@@ -76,7 +76,7 @@ interface Decided {
   bytes: number;
 }
 
-/** Limits on the size of one turn. Steps beyond these limits wait for the next turn. */
+/** Limits on the size of one transaction. Steps beyond these limits wait for the next one. */
 const STEPS_PER_TRANSACTION = 256;
 const BYTES_PER_TRANSACTION = 8 * 1024 * 1024;
 
@@ -90,7 +90,7 @@ export class CoordinatorJournal {
   private stale = false;
   /** Incremented each time the state is discarded. */
   private generation = 0;
-  /** Set while memory is ahead of the database. Resolves when that turn commits or fails. */
+  /** Set while memory is ahead of the database. Resolves when that transaction commits or fails. */
   private ahead: Promise<void> | undefined;
   private readonly listeners: EventListener[] = [];
   private steps: Pending[] = [];
@@ -147,7 +147,7 @@ export class CoordinatorJournal {
     await this.enqueue({ decide: toStep(() => []), opens: key });
   }
 
-  /** Resolves when the state contains only committed events. That remains true until this process's next turn. */
+  /** Resolves when the state contains only committed events. That remains true until this process writes again. */
   async committed(): Promise<void> {
     while (this.stale || this.ahead) {
       if (this.stale) await this.fresh();
@@ -249,7 +249,7 @@ export class CoordinatorJournal {
       if (newer.entries.length === 0) return;
       for (const entry of newer.entries) {
         if (entry.id !== this.position + 1) {
-          // The missing entries belong to a released round and were deleted before this process saw them. Their effects
+          // The missing entries belong to an expired round and were deleted before this process saw them. Their effects
           // now exist only in the snapshot.
           this.invalidateState();
           throw new EntriesMissed();
@@ -323,7 +323,7 @@ export class CoordinatorJournal {
         for (const headers of (await transaction.shared?.closeRound(key)) ?? [])
           this.apply(transaction, decided, [{ type: 'contributions-listed', key, headers }]);
       if (closing.length > 0) {
-        // Run the step again, now that the state includes the contributions. An error here rolls back the whole turn.
+        // Run the step again, now that the state includes the contributions. An error here rolls back every step.
         step = pending.decide(this.state);
         if (roundsClosedBy(step.events, this.state).length < closing.length)
           throw new SecaggError('internal', 'a round failed to close after its contributions were listed');
@@ -363,12 +363,12 @@ export class CoordinatorJournal {
   ): Promise<void> {
     for (const { type } of events) failpoint(`before-durable:${type}`);
     if (entries.length > 0) await transaction.append(entries);
-    const released = events.flatMap(keysReleasedBy);
-    if (released.length > 0) {
-      await transaction.removeEntries(released);
+    const deletedKeys = events.flatMap(listDeletedKeys);
+    if (deletedKeys.length > 0) {
+      await transaction.removeEntries(deletedKeys);
       await transaction.putSnapshot(encodeCanonical(this.options.role.snapshot(this.state)));
     }
-    if (released.length > 0 || events.some(({ type }) => type === 'fleet-updated')) {
+    if (deletedKeys.length > 0 || events.some(({ type }) => type === 'fleet-updated')) {
       const waiting = [...this.state.enrolments.values()];
       await transaction.removeReplaced(
         waiting.map(({ request, atMs }) => encodeEntry({ type: 'enrolment-asked', request, atMs }, 0).body),
@@ -403,7 +403,7 @@ export class CoordinatorJournal {
   }
 }
 
-/** Rebuilds the state by replaying entries on top of the snapshot, which covers the released rounds. */
+/** Rebuilds the state by replaying entries on top of the snapshot, which covers the rounds that were deleted. */
 export async function replayJournal(
   role: JournalOptions['role'],
   entries: AsyncIterable<JournalEntry>,

@@ -14,7 +14,7 @@ export const TRUST_MS = 600_000;
 export const MAX_TOLERANCE_MS = DAY_MS;
 
 /**
- * Releases and other small obsolete journal entries are retained until this many newer entries exist. A replica that
- * falls further behind rebuilds its state.
+ * Small obsolete journal entries, such as the records of deleted rounds, are retained until this many newer entries
+ * exist. A replica that falls further behind rebuilds its state.
  */
-export const RETAINED_RELEASES = 1000;
+export const RETAINED_OBSOLETE_ENTRIES = 1000;

@@ -42,7 +42,7 @@ export function wakeOnEvents(changes: Changes, journal: Pick<CoordinatorJournal,
 /**
  * Long-polls the coordinator's state and returns a result only once that state is durable. If the state is rolled back,
  * for example after a failed write, it checks again. Throws `unavailable` if that is not possible.
- * @param subject The cluster or round key to watch. If omitted, every event triggers a check.
+ * @param subject The cluster or round key to wait for. If omitted, every event triggers a check.
  */
 export async function pollState<T>(
   { journal, changes }: Pick<RuntimeState, 'journal' | 'changes'>,

@@ -43,7 +43,7 @@ import { HARD_CAP_BYTES } from './rounds/contributions';
 import { isFinal } from './rounds/live-rounds';
 import { scheduleWarnings } from './rounds/plan-problems';
 import { ProofSource, ViewSource } from './rounds/proofs';
-import { retention } from './rounds/release-rounds';
+import { createRetentionTask } from './rounds/retention';
 import { RoundLister, ServedSignals } from './rounds/results';
 import { RoundDriver, RoundFinisher, traceRounds } from './rounds/round-driver';
 import { RoundTriggers } from './rounds/start-rounds';
@@ -252,7 +252,7 @@ function wire(
     },
     setupTimeoutMs: config.epochSetupTimeoutMs,
   };
-  const cleanUp = retention(runtime, config, unexpected);
+  const cleanUp = createRetentionTask(runtime, config, unexpected);
   const methods: Methods = {
     async reload(next = activeSettings) {
       if (closing.signal.aborted) throw new SecaggError('unavailable', 'the service has been closed');

@@ -53,7 +53,7 @@ export async function openReplica(
   let offsetMs = 0;
   const onClock = (databaseMs: number): void => {
     offsetMs = databaseMs - now();
-    failureLog.markRecovered();
+    failureLog.reset();
   };
   try {
     await retryUntilWritable(() => migrateWithLock(url, logger));
@@ -157,7 +157,7 @@ async function retryUntilWritable(act: () => Promise<void>): Promise<void> {
  * Logs each distinct failure once until the database recovers. The driver's messages may name hosts and users, but
  * never a password or a value.
  */
-function createFailureLog(warn: (text: string) => void): { report(error: unknown): void; markRecovered(): void } {
+function createFailureLog(warn: (text: string) => void): { report(error: unknown): void; reset(): void } {
   const logged = new Set<string>();
   return {
     report(error) {
@@ -166,7 +166,7 @@ function createFailureLog(warn: (text: string) => void): { report(error: unknown
       logged.add(text);
       warn(text);
     },
-    markRecovered: () => logged.clear(),
+    reset: () => logged.clear(),
   };
 }
 

@@ -13,7 +13,7 @@ const NODE_BYTES_PER_MS = 125;
 const COORDINATOR_BYTES_PER_MS = 12_500;
 const MAX_WORD_BYTES = 8;
 /** The coordinator's time to receive, verify and store a contribution, apart from its vector. */
-const INTAKE_MS = 10;
+const RECEIVE_MS = 10;
 /** The coordinator checks proofs one at a time, and allows each a tenth of the time for proving. */
 const VERIFY_MS_PER_COORDINATE = PREPARATION_MS.perProvenCoordinate / 10;
 /** A node that has joined a fleet with signed pairs stores the rows of two full rounds. */
@@ -35,7 +35,7 @@ export function getActiveDuration(view: FleetView, plan: ClusterPlan): number {
 /** The configured duration covers the plan's own limit, so only the routers beyond that limit add time. */
 function computeGrowthMs({ vector, keys, fields, maxParticipants }: ClusterPlan, senders: number): number {
   const bytes = (vector?.length ?? keys.length * fields.length) * MAX_WORD_BYTES;
-  return Math.ceil(Math.max(0, senders - maxParticipants) * (INTAKE_MS + bytes / COORDINATOR_BYTES_PER_MS));
+  return Math.ceil(Math.max(0, senders - maxParticipants) * (RECEIVE_MS + bytes / COORDINATOR_BYTES_PER_MS));
 }
 
 function computePairsMs(view: FleetView, plan: ClusterPlan, senders: number): number {

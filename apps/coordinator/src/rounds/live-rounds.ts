@@ -71,7 +71,7 @@ export async function recordedStatus(
 }
 
 /**
- * Returns the in-memory round that a request targets. Throws `stale_round` if it has been released, or `no_round` if it
+ * Returns the in-memory round that a request targets. Throws `stale_round` if it has left memory, or `no_round` if it
  * never existed.
  */
 export function liveRound(state: CoordinatorState, cluster: ClusterHash, round: RoundNumber): RoundState {

@@ -100,7 +100,7 @@ export const roundRoutes = (
           contribution: checked,
           receive: (state, elsewhere) => {
             const start = performance.now();
-            // This throws `stale_round` if the round has been released in the meantime.
+            // This throws `stale_round` if the round has left memory in the meantime.
             const { verified: current } = liveRound(state, cluster, number);
             const contribution = state.view === view ? checked : checkContribution(state.view, current, body);
             const step = receiveContribution(state, context, roundKey(cluster, number), body, contribution, elsewhere);

@@ -1,13 +1,13 @@
 /**
- * The journal's storage interface: entries with consecutive ids, plus a snapshot of what remains from released rounds.
- * Writes happen in turns, each of which is one transaction. The process that holds the turn first reads what others
- * have appended, and then appends its own entries.
+ * The journal's storage interface: entries with consecutive ids, plus a snapshot of what remains from deleted rounds.
+ * Only one process at a time can have a write transaction. It first reads what others have appended, and then appends
+ * its own entries.
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type CoordinatorEvent, type CoordinatorState, type RestoredFrom } from '@secagg/protocol';
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
 import { type Kysely, type RawBuilder, sql } from 'kysely';
-import { RETAINED_RELEASES } from '../retention-limits';
+import { RETAINED_OBSOLETE_ENTRIES } from '../retention-limits';
 import { type Tables } from './tables';
 
 /** One stored event. Applying the entries in id order rebuilds the state. */
@@ -39,14 +39,14 @@ export interface Newer {
   readonly nowMs: number;
 }
 
-/** The operations available within a turn. They all commit atomically. */
+/** The operations available within a write transaction. They all commit atomically. */
 export interface JournalTransaction {
   newer(afterId: number): Promise<Newer>;
   /** Returns the nonces that have already been used. */
   used(nonces: readonly UsedNonce[]): Promise<UsedNonce[]>;
   append(entries: readonly JournalEntry[]): Promise<void>;
   useNonces(nonces: readonly UsedNonce[], nowMs: number): Promise<void>;
-  /** Deletes the entries with these keys, along with old release and freshness entries. */
+  /** Deletes the entries with these keys, along with old freshness entries and old records of deletions. */
   removeEntries(keys: readonly string[]): Promise<void>;
   /**
    * Deletes superseded fleet documents, except the last few and those that remaining rounds depend on. Also deletes
@@ -82,7 +82,7 @@ export interface SharedTransaction {
  * - `sum` adds up the ciphertexts in one part of a closed round.
  * - `publish` opens a round once all of its sums and pieces are available.
  * - `finish` writes the record, transcript and signal of a finished round.
- * - `prune` deletes the contributions and partial sums of a released round.
+ * - `prune` deletes the contributions and partial sums of a round that has left the journal.
  */
 export type TaskKind = 'sum' | 'publish' | 'finish' | 'prune';
 
@@ -106,7 +106,7 @@ const RETAINED_DOCUMENTS = 4;
 
 const idBeforeLatest = (entries: number) => sql<number>`(SELECT max(id) - ${sql.lit(entries)} FROM journal)`;
 
-/** Implements the turn operations that are the same on both databases. */
+/** Implements a transaction's operations that are the same on both databases. */
 export const createCommonOperations = (
   db: Kysely<Tables>,
 ): Omit<JournalTransaction, 'newer' | 'shared' | 'append'> => ({
@@ -133,9 +133,9 @@ export const createCommonOperations = (
 
   async removeEntries(keys) {
     if (keys.length > 0) await db.deleteFrom('journal').where('round_key', 'in', keys).execute();
-    const old = idBeforeLatest(RETAINED_RELEASES);
-    const releases = ['round-released', 'epochs-released'];
-    await db.deleteFrom('journal').where('type', 'in', releases).where('id', '<', old).execute();
+    const old = idBeforeLatest(RETAINED_OBSOLETE_ENTRIES);
+    const deletionTypes = ['round-released', 'epochs-released'];
+    await db.deleteFrom('journal').where('type', 'in', deletionTypes).where('id', '<', old).execute();
     await db
       .deleteFrom('journal')
       .where('type', '=', 'freshness-taken')
@@ -173,7 +173,7 @@ export const createCommonOperations = (
       .selectFrom('journal')
       .select(['id', 'body'])
       .where('type', '=', 'enrolment-asked')
-      .where('id', '<', idBeforeLatest(RETAINED_RELEASES))
+      .where('id', '<', idBeforeLatest(RETAINED_OBSOLETE_ENTRIES))
       .execute();
     const answered = requests.filter(({ body }) => !wanted.has(Buffer.from(body).toString('latin1')));
     const ids = answered.map(({ id }) => id);

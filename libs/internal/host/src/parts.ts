@@ -50,7 +50,7 @@ export function registration(register: () => () => void): Part {
   return { start: () => void (unregister = register()), stop: () => unregister?.() };
 }
 
-/** A part that runs a check on start and then periodically. */
+/** A part that calls `check` on start and then periodically, without overlapping calls. */
 export abstract class PeriodicTask implements Part {
   private readonly periodicCheck: Part;
 

@@ -43,7 +43,7 @@ describe('Admission', () => {
     admission.requireCapacity();
     admission.reserveBytes(100);
     expect(catchRejection(() => admission.reserveBytes(1)).code).toBe('unavailable');
-    admission.releaseBytes(60);
+    admission.freeBytes(60);
     admission.reserveBytes(60);
     const leave = admission.beginWait('a', 'r1');
     admission.beginWait('a', 'r2');

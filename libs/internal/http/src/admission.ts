@@ -71,7 +71,7 @@ export class Admission {
     this.bytes += bytes;
   }
 
-  releaseBytes(bytes: number): void {
+  freeBytes(bytes: number): void {
     this.bytes -= bytes;
   }
 
@@ -263,7 +263,7 @@ export class WorkQueue {
   }
 
   /** Resolves when the request may start. Requests start in the order of their calls. */
-  turn(): Promise<void> {
+  waitToStart(): Promise<void> {
     return new Promise((resolve) => {
       this.waiting.push(resolve);
       if (this.isRunning) return;
@@ -277,11 +277,11 @@ export class WorkQueue {
     this.acceptConnections(64);
   }
 
-  /** Yields for up to `turns` iterations to accept connections, stopping at the first that accepts none. */
-  private acceptConnections(turns: number): void {
+  /** Yields to the event loop so that it accepts connections, and stops at the first iteration that accepts none. */
+  private acceptConnections(iterations: number): void {
     const before = this.accepted;
     setImmediate(() => {
-      if (this.accepted > before && turns > 0) this.acceptConnections(turns - 1);
+      if (this.accepted > before && iterations > 0) this.acceptConnections(iterations - 1);
       else if (this.waiting.length > 0) this.startSome();
       else this.isRunning = false;
     });

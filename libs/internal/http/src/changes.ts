@@ -1,9 +1,9 @@
 /** Wakes long polls when the state changes. Each poll then reads the state itself. */
 export class Changes {
-  /** The waiters by subject. Those under `undefined` watch every subject. */
+  /** The waiters by subject. Those under `undefined` subscribe to every subject. */
   private readonly waiting = new Map<string | undefined, Set<() => void>>();
 
-  /** Wakes the waiters for a subject, and those that watch every subject. Without a subject, wakes all waiters. */
+  /** Wakes the waiters for a subject, and those for every subject. Without a subject, wakes all waiters. */
   notify(subject?: string): void {
     const woken = subject === undefined ? [...this.waiting.keys()] : [undefined, subject];
     for (const key of woken) for (const wake of [...(this.waiting.get(key) ?? [])]) wake();
@@ -16,7 +16,7 @@ export class Changes {
   }
 
   /** Calls `wake` on every change until the returned function is called. */
-  watch(wake: () => void, subject?: string): () => void {
+  subscribe(wake: () => void, subject?: string): () => void {
     const waiting = this.waiting.get(subject) ?? new Set();
     this.waiting.set(subject, waiting.add(wake));
     return () => {
@@ -56,12 +56,12 @@ export function poll<T>(
     if (!isOnce) {
       const stop = () => recheck(true);
       const timer = setTimeout(stop, waitMs);
-      const unwatch = changes.watch(() => recheck(false), subject);
+      const unsubscribe = changes.subscribe(() => recheck(false), subject);
       signal.addEventListener('abort', stop, { once: true });
       end = () => {
         clearTimeout(timer);
         signal.removeEventListener('abort', stop);
-        unwatch();
+        unsubscribe();
       };
     }
     recheck(isOnce);

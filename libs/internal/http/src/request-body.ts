@@ -77,17 +77,17 @@ async function* unpack(packed: AsyncIterable<Buffer>, unpacked: Transform, limit
 }
 
 /**
- * Collects a body into one buffer, which counts against the admission limit until `release` is called. Throws
+ * Collects a body into one buffer, which counts against the admission limit until `free` is called. Throws
  * `unavailable` if the limit is exceeded.
  */
 export async function readBody(
   pieces: AsyncIterable<Buffer>,
-  admission: Pick<Admission, 'reserveBytes' | 'releaseBytes'>,
-): Promise<{ readonly bytes: Buffer; release(): void }> {
+  admission: Pick<Admission, 'reserveBytes' | 'freeBytes'>,
+): Promise<{ readonly bytes: Buffer; free(): void }> {
   const held: Buffer[] = [];
   let length = 0;
-  const release = (): void => {
-    admission.releaseBytes(length);
+  const free = (): void => {
+    admission.freeBytes(length);
     length = 0;
   };
   try {
@@ -97,10 +97,10 @@ export async function readBody(
       held.push(piece);
     }
   } catch (error) {
-    release();
+    free();
     throw error;
   }
-  return { bytes: held.length === 1 ? held[0] : Buffer.concat(held, length), release };
+  return { bytes: held.length === 1 ? held[0] : Buffer.concat(held, length), free };
 }
 
 const tooLarge = (limit: number) =>

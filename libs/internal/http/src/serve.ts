@@ -150,7 +150,7 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
     if (operation.waits === undefined)
       shared.onAnswered?.(operation.id, reply.status, (performance.now() - startedMs) / 1000);
     // Release the concurrency slot now, so that a slow client counts only against the response buffer limit.
-    if (!reply.stream) held.releaseAll();
+    if (!reply.stream) held.freeAll();
     await sent.catch((error: unknown) => {
       if (!reply.download) throw error;
       // The status has already been sent, so closing the connection is the only way to notify the client.
@@ -159,7 +159,7 @@ async function serve(operation: Operation, shared: Shared, request: Request, res
     });
   } finally {
     leaves?.();
-    held.releaseAll();
+    held.freeAll();
   }
 }
 
@@ -274,11 +274,11 @@ function createCall(
       deadline.pause();
       const allowedMs = limits.bodyGraceMs + msPerByte * Number(request.headers['content-length'] ?? limit);
       const pieces = bodyStream(request, type, limit, { allowedMs, msPerByte: 0 });
-      const { bytes, release } = await readBody(pieces, admission);
+      const { bytes, free } = await readBody(pieces, admission);
       deadline.restart();
-      held.add(release);
+      held.add(free);
       held.add(admission.beginWork());
-      if (urgent !== true) await queue.turn();
+      if (urgent !== true) await queue.waitToStart();
       return bytes;
     },
     stream: async function* (limit) {
@@ -313,19 +313,19 @@ function rejectRequest(
 
 /** The admission capacity that a request holds until its response is sent or its client disconnects. */
 class HeldResources {
-  private releases: (() => void)[] = [];
+  private cleanups: (() => void)[] = [];
   private isOver = false;
 
-  add(release: () => void): void {
+  add(free: () => void): void {
     // A handler may outlive its abandoned request, so release anything that it acquires afterwards.
-    if (this.isOver) release();
-    else this.releases.push(release);
+    if (this.isOver) free();
+    else this.cleanups.push(free);
   }
 
-  releaseAll(): void {
+  freeAll(): void {
     this.isOver = true;
-    for (const releaseOne of this.releases) releaseOne();
-    this.releases = [];
+    for (const free of this.cleanups) free();
+    this.cleanups = [];
   }
 }
 

@@ -173,7 +173,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a brief clock jump deletes round data early',
     formerName: 'what is old is deleted by a clock that is ahead for a moment',
-    file: 'apps/coordinator/src/rounds/release-rounds.ts',
+    file: 'apps/coordinator/src/rounds/retention.ts',
     find: 'if (earlier.length === 0) return 0;',
     replace: 'return this.now() - retentionMs;',
   },

@@ -150,8 +150,8 @@ function forget({ rounds }: Fixture): void {
 
 function selectScene({ seed, workload }: Stage): string | undefined {
   const names = [...Object.keys(scenes), ...(workload.isLong || workload.changes > 0 ? [] : [DEAD_NODE])];
-  const turn = Number(seed) / SCENE_EVERY;
-  return workload.scene ?? (Number.isInteger(turn) ? names[(turn - 1) % names.length] : undefined);
+  const sceneNumber = Number(seed) / SCENE_EVERY;
+  return workload.scene ?? (Number.isInteger(sceneNumber) ? names[(sceneNumber - 1) % names.length] : undefined);
 }
 
 /** Checks that the committee can complete a round, including any unfinished work, while one member is down. */

@@ -65,9 +65,9 @@ const noReceipt: Scene = async (fixture, { lose }) => {
  * The coordinator's disk is full while contributions arrive. It must not acknowledge a contribution that it cannot
  * store.
  */
-const fullDisk: Scene = (fixture, { chaos, watch }) =>
+const fullDisk: Scene = (fixture, { chaos, detectMessage }) =>
   runRound(fixture, 'ordinary', async () => {
-    const hasContributed = watch('POST contributions');
+    const hasContributed = detectMessage('POST contributions');
     const empty = chaos.fillDisk('coordinator');
     await retryUntil('a contribution', PHASE_LIMIT_MS, () => Promise.resolve(hasContributed() || undefined));
     await pause(1000);
@@ -117,9 +117,9 @@ const setBackTo =
  * Rolls the coordinator back to a proposal that the members could not vote for, because they had restarted and could
  * not fetch their views. The round is still published if enough members have not yet voted to abort.
  */
-const setBackToVoting: Scene = (fixture, { lose, watch, image, chaos }) =>
+const setBackToVoting: Scene = (fixture, { lose, detectMessage, image, chaos }) =>
   runRound(fixture, 'ordinary', async ({ round, config }) => {
-    const unblockWork = lose({ messages: ['GET work'], when: watch('POST reports') });
+    const unblockWork = lose({ messages: ['GET work'], when: detectMessage('POST reports') });
     await waitUntilNearDeadline(fixture, lose, config?.deadline_ms);
     await until(fixture, round, 'voting');
     const restore = image('coordinator');

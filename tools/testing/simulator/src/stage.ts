@@ -11,7 +11,7 @@ import { type Mix } from './faults/mix';
 import { type Loss, NetworkFaults } from './faults/network-faults';
 import { type ReportFilter } from './input-attacks';
 import { type NewFleet, readNewFleet } from './new-fleet';
-import { markAsBackup } from './platform/databases';
+import { flagAsBackup } from './platform/databases';
 import { EventLog } from './platform/event-log';
 import { BEGINNING_MS } from './platform/globals';
 import { Machine } from './platform/machine';
@@ -114,7 +114,7 @@ export class Stage {
   /** Blocks matching messages until the returned function is called. */
   readonly lose = (loss: Loss): (() => void) => this.networkFaults.lose(loss);
 
-  readonly watch: NetworkFaults['watch'] = (message) => this.networkFaults.watch(message);
+  readonly detectMessage: NetworkFaults['detectMessage'] = (message) => this.networkFaults.detectMessage(message);
 
   /**
    * Takes a snapshot of a machine's disk. The returned function restores the snapshot, optionally marked as a backup,
@@ -126,7 +126,7 @@ export class Stage {
     const restore = (this.machines.get(name) as Machine).image();
     return (isBackup) => {
       const folder = restore();
-      if (isBackup) markAsBackup(folder, Math.floor(BEGINNING_MS + madeAtMs));
+      if (isBackup) flagAsBackup(folder, Math.floor(BEGINNING_MS + madeAtMs));
       return readClock() - madeAtMs;
     };
   };

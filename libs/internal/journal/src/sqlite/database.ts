@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { exitCodes, failpoint, toHostFault, HostFault, ensurePrivateDatabase, syncPath } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import Libsql from 'libsql';
-import { closeAfterFailure, release, retryRelease } from './release';
+import { closeAfterFailure, closeConnection, retryClose } from './close-connection';
 
 export type SqlValue = string | number | Uint8Array | null;
 /** A row's values in the order of the selected columns. Byte strings are `Uint8Array`s. */
@@ -49,7 +49,7 @@ export class Database {
     { readable = false, groupAccess = false, isLarge = false } = {},
   ): Database {
     ensurePrivateDatabase(path, groupAccess);
-    retryRelease(path);
+    retryClose(path);
     const unlock = readable ? lock(path) : () => undefined;
     const db = new Libsql(path, { timeout: OPEN_TIMEOUT_MS });
     try {
@@ -219,7 +219,7 @@ export class Database {
     if (this.isClosed) return;
     this.isClosed = true;
     try {
-      release(this.db, this.isShared ? undefined : this.path);
+      closeConnection(this.db, this.isShared ? undefined : this.path);
     } finally {
       // The driver closes the file only after every statement has been garbage-collected.
       this.statements.clear();

@@ -97,12 +97,12 @@ describe('StoredJournal', () => {
     opened.push(database);
     const journal = createJournal(database);
     journal.append([{ type: 'append', value: 1 }]);
-    const release = await lockedBy(path);
+    const unlock = await lockedBy(path);
     expect(() => journal.append([{ type: 'append', value: 2 }])).toThrow(
       expect.objectContaining({ code: 'unavailable' }),
     );
     expect([journal.state, failures]).toEqual([[1], []]);
-    await release();
+    await unlock();
     journal.append([{ type: 'append', value: 3 }]);
     expect(journal.state).toEqual([1, 3]);
   });
@@ -132,11 +132,11 @@ describe('StoredJournal', () => {
     const database = Database.open(path, migrations, { readable: true });
     opened.push(database);
     const journal = createJournal(database);
-    const release = await lockedBy(path);
+    const unlock = await lockedBy(path);
     await expect(database.unlocked(0)).rejects.toMatchObject({ code: 'unavailable' });
     // The lock can be released only if the wait does not block this process's event loop.
     const step = journal.fresh().then(() => journal.append([{ type: 'append', value: 1 }]));
-    await release();
+    await unlock();
     await step;
     expect([journal.state, failures]).toEqual([[1], []]);
   });

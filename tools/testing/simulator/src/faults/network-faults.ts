@@ -74,7 +74,7 @@ export class NetworkFaults implements Conditions {
   }
 
   /** Returns a function that reports whether a service has sent a message of this type since the call. */
-  watch(message: string): () => boolean {
+  detectMessage(message: string): () => boolean {
     const before = this.sent[message];
     return () => this.sent[message] !== before;
   }

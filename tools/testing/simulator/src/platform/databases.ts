@@ -14,7 +14,7 @@ const COMMITS = /^\s*commit/i;
 const WRITES = /^\s*(insert|update|delete|replace|create)/i;
 
 /** Marks a coordinator database as a backup, in the same way as `secagg backup`. */
-export function markAsBackup(directory: string, madeAtMs: number): void {
+export function flagAsBackup(directory: string, madeAtMs: number): void {
   const database = new Libsql(join(directory, 'coordinator.db'));
   database.prepare('INSERT INTO backup_mark (id, made_at_ms) VALUES (1, ?)').run([madeAtMs]);
   database.close();

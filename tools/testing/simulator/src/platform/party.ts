@@ -43,10 +43,10 @@ export class Party {
     return value;
   }
 
-  /** Runs `release` when the party exits or the returned function is called, whichever happens first. */
-  hold(release: () => void): () => void {
-    this.onDeath.add(release);
-    return () => void (this.onDeath.delete(release) && release());
+  /** Runs `cleanUp` when the party exits or the returned function is called, whichever happens first. */
+  hold(cleanUp: () => void): () => void {
+    this.onDeath.add(cleanUp);
+    return () => void (this.onDeath.delete(cleanUp) && cleanUp());
   }
 
   die(): void {

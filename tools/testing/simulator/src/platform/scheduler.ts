@@ -19,7 +19,7 @@ const MAX_STEPS_PER_INSTANT = 200_000;
 const SHORT = 256;
 
 /** Yields to the real event loop. Simulated services use the simulated `setImmediate` instead. */
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const yieldToEventLoop = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export class Scheduler {
   nowMs = 0;
@@ -70,7 +70,7 @@ export class Scheduler {
       this.nowMs = Math.max(this.nowMs, entry.atMs);
       this.current = entry.owner;
       entry.act();
-      await turn();
+      await yieldToEventLoop();
       this.current = undefined;
     }
   }
@@ -79,7 +79,7 @@ export class Scheduler {
   async finish(): Promise<void> {
     for (let entry = this.queue.pop(); entry && entry.atMs <= this.nowMs; entry = this.queue.pop()) entry.act?.();
     this.queue = [];
-    await turn();
+    await yieldToEventLoop();
   }
 
   private purge(): void {

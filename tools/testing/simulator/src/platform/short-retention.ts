@@ -13,7 +13,7 @@ export const SHORT_LIMITS: Readonly<Record<string, Readonly<Record<string, numbe
     MIN_RECORD_RETENTION_MS: DAY_MS,
     TRUST_MS: 20_000,
     MAX_TOLERANCE_MS: 600_000,
-    RETAINED_RELEASES: 30,
+    RETAINED_OBSOLETE_ENTRIES: 30,
   },
   'libs/features/node-regressions/src/retention-limits.ts': { MAX_SUMMARIES: 30 },
   'libs/features/node-routing/src/retention-limits.ts': { HOUR_MS: DAY_MS / 24, MAX_PARTS: 30 },

@@ -3,7 +3,7 @@ import { type Part } from '@secagg/host';
 import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { type RuntimeState } from '../runtime-state';
-import { retention, RetentionClock } from './release-rounds';
+import { createRetentionTask, RetentionClock } from './retention';
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
@@ -55,7 +55,7 @@ describe('RetentionClock', () => {
   });
 });
 
-it('retains a round that a late vote decides just before release', async () => {
+it('retains a round that a late vote decides just before its removal', async () => {
   const nowMs = Date.UTC(2026, 0, 1);
   const { view } = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random: randomBytes, nowMs });
   const journal = memoryJournal(emptyCoordinator(view));
@@ -73,7 +73,7 @@ it('retains a round that a late vote decides just before release', async () => {
     pruneRecords: async () => 0,
   };
   const runtime = { journal, store, now: () => nowMs } as unknown as RuntimeState;
-  await retention(runtime, times, (error) => {
+  await createRetentionTask(runtime, times, (error) => {
     throw error;
   }).applyRetention();
   expect([...rounds.keys()]).toEqual(['a/2']);
@@ -91,7 +91,7 @@ it.each<[string, (part: Part) => unknown]>([
   };
   const journal = { state: { rounds: new Map() }, recordIfDue: jest.fn() };
   const runtime = { journal, store: { pruneTranscripts: prune, pruneRecords: prune }, now: Date.now };
-  const part = retention(runtime as unknown as RuntimeState, times, jest.fn());
+  const part = createRetentionTask(runtime as unknown as RuntimeState, times, jest.fn());
   await part.applyRetention();
   expect(decisions).toEqual([false, true]);
 });

@@ -7,7 +7,7 @@ import type Libsql from 'libsql';
  * The connections that could not release their exclusive lock because the disk was not writable. The key identifies the
  * file instead of its path, so that an old connection never touches a file that has been restored from a backup.
  */
-const unreleased = new Map<string, Libsql.Database>();
+const lockedConnections = new Map<string, Libsql.Database>();
 
 function identifyFile(path: string): string | undefined {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false });
@@ -17,9 +17,9 @@ function identifyFile(path: string): string | undefined {
 /**
  * Releases the lock before closing, because the driver holds the file open while any statement is still in memory.
  * @param exclusivePath The file's path, if the connection locks it exclusively. Releasing that lock requires a write,
- * so after a disk error the connection stays open for {@link retryRelease}.
+ * so after a disk error the connection stays open for {@link retryClose}.
  */
-export function release(db: Libsql.Database, exclusivePath?: string): void {
+export function closeConnection(db: Libsql.Database, exclusivePath?: string): void {
   try {
     db.pragma('busy_timeout=500');
     foldLog(db);
@@ -27,7 +27,7 @@ export function release(db: Libsql.Database, exclusivePath?: string): void {
     db.pragma('user_version');
   } catch (error) {
     const file = exclusivePath && toHostFault(error).exitCode === exitCodes.ioError && identifyFile(exclusivePath);
-    if (file) unreleased.set(file, db);
+    if (file) lockedConnections.set(file, db);
     else db.close();
     throw error;
   }
@@ -35,18 +35,18 @@ export function release(db: Libsql.Database, exclusivePath?: string): void {
 }
 
 /** Releases a lock that this process has held since a disk error. Throws if the disk is still not writable. */
-export function retryRelease(path: string): void {
-  if (unreleased.size === 0) return;
+export function retryClose(path: string): void {
+  if (lockedConnections.size === 0) return;
   const file = identifyFile(path) ?? '';
-  const db = unreleased.get(file);
-  unreleased.delete(file);
-  if (db) release(db, path);
+  const db = lockedConnections.get(file);
+  lockedConnections.delete(file);
+  if (db) closeConnection(db, path);
 }
 
 /** Closes the database after a failure, without masking the original error. Never writes to a corrupt file. */
 export function closeAfterFailure(db: Libsql.Database, mayWrite: boolean, exclusivePath?: string): void {
   try {
-    if (mayWrite) release(db, exclusivePath);
+    if (mayWrite) closeConnection(db, exclusivePath);
     else db.close();
   } catch {
     // The caller reports the original error.

@@ -9,7 +9,7 @@ import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
 import { isFinal } from './live-rounds';
 
-/** Pruning resumes in the next run after this long, so that a backlog does not delay the release of rounds. */
+/** Pruning resumes in the next run after this long, so that a backlog does not delay the removal of rounds. */
 const MAX_PRUNE_MS = 30_000;
 
 type Retention = Pick<Config, 'finishedRoundRetentionMs' | 'transcriptRetentionMs' | 'recordRetentionMs'>;
@@ -43,7 +43,7 @@ export class RetentionClock {
   }
 }
 
-async function releaseFinishedRounds(
+async function deleteExpiredData(
   runtime: RuntimeState,
   retention: Retention,
   clock: RetentionClock,
@@ -69,7 +69,7 @@ async function releaseFinishedRounds(
 }
 
 /** Deletes expired data once a minute, or more often if finished rounds are retained for less than a minute. */
-export function retention(
+export function createRetentionTask(
   runtime: RuntimeState,
   times: Retention,
   onError: (error: unknown) => void,
@@ -77,7 +77,7 @@ export function retention(
   const everyMs = Math.min(60_000, Math.max(1000, times.finishedRoundRetentionMs));
   const clock = new RetentionClock(runtime.now);
   let isStopped = false;
-  const applyRetention = () => releaseFinishedRounds(runtime, times, clock, () => isStopped).catch(onError);
+  const applyRetention = () => deleteExpiredData(runtime, times, clock, () => isStopped).catch(onError);
   const timer = every(everyMs, applyRetention);
   return {
     ...timer,
