@@ -8,7 +8,7 @@ import { connect, type Socket } from 'node:net';
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { Pool, request } from 'undici';
-import { WaitingRouters } from '../src/fleet/routers';
+import { WaitingRouters } from '../src/fleet/waiting-routers';
 import { JournalContributionStore } from '../src/rounds/contributions';
 import { CoordinatorFleet } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';

@@ -8,7 +8,7 @@ import { createClusterHash } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
-import { WaitingRouters } from '../src/fleet/routers';
+import { WaitingRouters } from '../src/fleet/waiting-routers';
 import { CoordinatorFleet, type CoordinatorFleetOptions } from './support/fleet';
 import { InProcessCoordinator } from './support/in-process';
 import { type Caller, checkAccess, DAY_MS, getKeys, inviteRouter, signWith, stranger } from './support/readers';

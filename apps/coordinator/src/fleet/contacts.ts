@@ -6,7 +6,9 @@ import { type PartyId } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
 import { type MemberLiveness } from './member-liveness';
-import { ACTIVE_WINDOW_MS, listRosterRouters, type RouterActivity, type WaitingRouters } from './routers';
+import { ACTIVE_WINDOW_MS, type RouterActivity } from './router-activity';
+import { listRosterRouters } from './routers';
+import { type WaitingRouters } from './waiting-routers';
 
 const SYNC_INTERVAL_MS = 60_000;
 

@@ -1,5 +1,5 @@
 import { SecaggError } from '@secagg/schema';
-import { ACTIVE_WINDOW_MS, RouterActivity } from './routers';
+import { ACTIVE_WINDOW_MS, RouterActivity } from './router-activity';
 
 it("records a router's last poll, version and rejections", () => {
   const activity = new RouterActivity();

@@ -1,4 +1,4 @@
-import { ACTIVE_WINDOW_MS, RouterActivity } from './routers';
+import { ACTIVE_WINDOW_MS, RouterActivity } from './router-activity';
 
 function poll(activity: RouterActivity, origin: 'signed' | 'unsigned', markMs: number, atMs: number): RouterActivity {
   if (origin === 'signed') activity.recordSignature('a', atMs);

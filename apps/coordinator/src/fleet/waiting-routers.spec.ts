@@ -1,4 +1,4 @@
-import { WaitingRouters } from './routers';
+import { WaitingRouters } from './waiting-routers';
 
 describe('WaitingRouters', () => {
   it('counts a router once per cluster until its last poll ends', () => {

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { LocalFleet, pastRounds } from '@secagg/protocol';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
-import { RouterActivity } from '../fleet/routers';
+import { RouterActivity } from '../fleet/router-activity';
 import { checkAdvancingMarks } from './advancing-marks';
 
 const HOUR_MS = 3_600_000;

@@ -6,7 +6,7 @@ import { type Condition } from '@secagg/conditions';
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type ClusterPlan } from '../cluster-config';
 import { nodesRetainTooLittle } from '../conditions/router-conditions';
-import { type RouterActivity } from '../fleet/routers';
+import { type RouterActivity } from '../fleet/router-activity';
 import { findNextPeriod, listExpectedRouters, withPeriodMinimum } from './periods';
 
 /** @param withNames Whether the caller may see the names of the nodes. */

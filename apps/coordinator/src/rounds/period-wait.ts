@@ -1,7 +1,8 @@
 /** Delays a due round for absent routers, which would lose their period (docs/reference/rounds.md, "Periods"). */
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type ClusterPlan } from '../cluster-config';
-import { ACTIVE_WINDOW_MS, type WaitingRouters } from '../fleet/routers';
+import { ACTIVE_WINDOW_MS } from '../fleet/router-activity';
+import { type WaitingRouters } from '../fleet/waiting-routers';
 import { findNextPeriod, hasPeriods, type Marks, type NextPeriod } from './periods';
 
 /** The time that the remaining nodes get to reconnect once an overdue round has enough nodes. */

@@ -5,7 +5,7 @@ import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
-import { type WaitingRouters } from '../fleet/routers';
+import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type UsedNonce } from '../store/journal-log';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withCost } from './budget';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { coordinatorRole, LocalFleet, pastRounds, roundKey, runCommittee } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { cluster } from '../cluster-config';
-import { WaitingRouters } from '../fleet/routers';
+import { WaitingRouters } from '../fleet/waiting-routers';
 import { type RuntimeState } from '../runtime-state';
 import { scheduleWarnings } from './plan-problems';
 import { RoundTriggers } from './start-rounds';

@@ -31,7 +31,7 @@ import {
 } from '@secagg/schema';
 import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { predatesRoundVersion } from '../fleet/routers';
+import { predatesRoundVersion } from '../fleet/user-agent';
 import { type RuntimeState } from '../runtime-state';
 import { type RouteParts } from './route';
 

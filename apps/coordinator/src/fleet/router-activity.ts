@@ -1,0 +1,164 @@
+/**
+ * Records in memory what each router on the roster has done since this process started: its last poll, its mark and its
+ * rejected contributions. The operator's reports use all of this, and the schedule uses the marks.
+ *
+ * A poll names its router, but older nodes do not sign their polls, so an attacker can forge such a poll. Unsigned polls
+ * and rejections are therefore only hints. Once a router signs a poll, unsigned polls in its name are ignored for
+ * `ACTIVE_WINDOW_MS`. The route applies this rule to its own polls (routes/rounds.ts), and `merge` applies it to the
+ * polls that other replicas have served.
+ */
+import { problems, type SecaggError } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
+import { extendSeries, type MarkSeries, type PolledMark, selectMark } from './polled-marks';
+import { parseUserAgent, type UserAgent } from './user-agent';
+
+/** A node counts as active for this long after a poll. Must exceed the longest long poll. */
+export const ACTIVE_WINDOW_MS = 2 * MINUTE_MS;
+
+interface Activity {
+  /** The time of the last poll. */
+  readonly lastMs?: number;
+  /** The time of the last poll that the router's certified key signed. */
+  readonly signedMs?: number;
+  /** The cluster that the node last polled. */
+  readonly cluster?: string;
+  /** The node's software version. A poll that states no version leaves it unchanged. */
+  readonly version?: string;
+  /** The highest round version that the node supports. Nodes that predate version 4 do not report it. */
+  readonly roundVersion?: number | undefined;
+  /** The name of the local limit check that made the node decline the last round. */
+  readonly declines?: string | undefined;
+  /** The earliest start of a period that the node accepts (polled-marks.ts). */
+  readonly mark?: PolledMark | undefined;
+  readonly markSeries?: MarkSeries;
+  /** The number of rejected contributions. */
+  readonly refusals: number;
+  readonly lastRejection?: { readonly code: string; readonly detail: string; readonly atMs: number };
+}
+
+/**
+ * The JSON array in which replicas exchange a router's activity. Replicas of different releases can share a database, so
+ * add new elements only at the end. JSON converts undefined elements to null.
+ */
+type SerializedActivity = [
+  router: string,
+  lastMs: number,
+  cluster: string,
+  version?: string | null,
+  declines?: string | null,
+  mark?: PolledMark | null,
+  roundVersion?: number | null,
+  signedMs?: number | null,
+];
+
+export class RouterActivity {
+  private readonly byRouter = new Map<string, Activity>();
+
+  get(router: string): Activity {
+    return this.byRouter.get(router) ?? { refusals: 0 };
+  }
+
+  recordPoll(router: string, cluster: string, userAgent: UserAgent, nowMs: number, declines?: string): void {
+    const { version, roundVersion } = parseUserAgent(userAgent);
+    this.update(router, {
+      lastMs: nowMs,
+      cluster,
+      declines,
+      roundVersion,
+      ...(version !== undefined && { version }),
+    });
+  }
+
+  /**
+   * Records that a router signed a poll. If the router was not signing until now, its stored mark and poll time may be
+   * forged, so they are discarded. Call this before recording the poll itself.
+   */
+  recordSignature(router: string, nowMs: number): void {
+    if (this.isSigning(router, nowMs)) this.update(router, { signedMs: nowMs });
+    else this.update(router, { signedMs: nowMs, mark: undefined, lastMs: undefined });
+  }
+
+  /** Returns whether unsigned polls in a router's name are ignored. This expires, so that a node can be downgraded. */
+  isSigning(router: string, nowMs: number): boolean {
+    const { signedMs } = this.get(router);
+    return signedMs !== undefined && Math.abs(nowMs - signedMs) <= ACTIVE_WINDOW_MS;
+  }
+
+  recordMark(router: string, polled: PolledMark): void {
+    const { mark, markSeries } = this.get(router);
+    this.update(router, { mark: selectMark(mark, polled), markSeries: extendSeries(markSeries, polled) });
+  }
+
+  /** Records a rejected contribution. Overload and server errors are ignored, because the node retries those. */
+  recordRejection(router: string, { code, message }: SecaggError, nowMs: number): void {
+    const { status } = problems[code];
+    if (status >= 500 || status === 429) return;
+    const lastRejection = { code, detail: message, atMs: nowMs };
+    this.update(router, { refusals: this.get(router).refusals + 1, lastRejection });
+  }
+
+  /** Returns a cluster's active routers, each with its mark if it has reported one. */
+  listMarks(cluster: string, nowMs: number): Map<string, number | undefined> {
+    const marks = new Map<string, number | undefined>();
+    for (const [router, { mark }] of this.listActive(nowMs, cluster)) marks.set(router, mark?.markMs);
+    return marks;
+  }
+
+  /** Returns the local limits that cause active nodes to decline a cluster's rounds. */
+  declined(cluster: string, nowMs: number): Set<string> {
+    const limits = new Set<string>();
+    for (const [, { declines }] of this.listActive(nowMs, cluster)) if (declines) limits.add(declines);
+    return limits;
+  }
+
+  /** Counts the active routers in a cluster, or in all clusters if none is given. */
+  countActive(nowMs: number, cluster?: string): number {
+    return this.listActive(nowMs, cluster).length;
+  }
+
+  /** Serialises the active routers for other replicas, each as a {@link SerializedActivity}. */
+  serialize(nowMs: number): string[] {
+    return this.listActive(nowMs).map(([router, activity]) => {
+      const { lastMs, cluster, version, declines, mark, roundVersion, signedMs } = activity;
+      return JSON.stringify([router, lastMs, cluster, version, declines, mark, roundVersion, signedMs]);
+    });
+  }
+
+  /** Merges the activity that another replica has serialised. */
+  merge(entries: readonly string[]): void {
+    for (const entry of entries) this.mergeEntry(JSON.parse(entry) as SerializedActivity);
+  }
+
+  /** Adopts the entry's signature, mark and poll, each only if it is newer than the stored one. */
+  private mergeEntry(entry: SerializedActivity): void {
+    const [router, lastMs, cluster, version, declines, mark, roundVersion, signedMs] = entry;
+    // The other replica records only signed polls during the window that follows a signature.
+    const isSigned = typeof signedMs === 'number' && lastMs - signedMs <= ACTIVE_WINDOW_MS;
+    if (!isSigned && this.isSigning(router, lastMs)) return;
+
+    // Each comparison reads the activity again, because `recordSignature` can discard the mark and the poll time.
+    if (isSigned && signedMs > (this.get(router).signedMs ?? 0)) this.recordSignature(router, signedMs);
+    if (mark && mark.atMs > (this.get(router).mark?.atMs ?? 0)) this.recordMark(router, mark);
+    if (lastMs > (this.get(router).lastMs ?? 0)) {
+      this.update(router, {
+        lastMs,
+        cluster,
+        declines: declines ?? undefined,
+        roundVersion: roundVersion ?? undefined,
+        ...(version ? { version } : {}),
+      });
+    }
+  }
+
+  private update(router: string, changes: Partial<Activity>): void {
+    this.byRouter.set(router, { ...this.get(router), ...changes });
+  }
+
+  /** Returns the routers that have polled within `ACTIVE_WINDOW_MS`, optionally only those of one cluster. */
+  private listActive(nowMs: number, cluster?: string): [router: string, activity: Activity][] {
+    return [...this.byRouter].filter(([, activity]) => {
+      if (cluster !== undefined && activity.cluster !== cluster) return false;
+      return activity.lastMs !== undefined && nowMs - activity.lastMs <= ACTIVE_WINDOW_MS;
+    });
+  }
+}
