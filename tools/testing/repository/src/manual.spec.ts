@@ -1,4 +1,4 @@
-/** Keeps the README and the guide short, the design pages indexed, and the released documentation paths working. */
+/** Keeps the README and the manual short, the design pages indexed, and the released documentation paths working. */
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
@@ -14,6 +14,12 @@ describe('the README', () => {
 
   it('has one image', () => {
     expect(readText('README.md').match(/!\[|<img/g)).toHaveLength(1);
+  });
+});
+
+describe('the manual', () => {
+  it('has at most 126,000 words', () => {
+    expect(countWords(trackedFiles('docs/*.md'))).toBeLessThanOrEqual(126_000);
   });
 });
 
