@@ -34,12 +34,12 @@ it('loses no login when commands change the file concurrently', async () => {
   const file = join(folder, 'logins');
   const names = () => readLogins('--file', file).map(({ name }) => name);
   await json('login', 'add', 'alice', '--file', file);
-  const release = await lockedBy(join(folder, '.lock'));
+  const unlock = await lockedBy(join(folder, '.lock'));
   const removed = json('login', 'remove', 'alice', '--file', file);
   const added = json('login', 'add', 'bob', '--file', file);
   await new Promise((later) => setTimeout(later, 100));
   expect(names()).toEqual(['alice']);
-  await release();
+  await unlock();
   await Promise.all([removed, added]);
   expect(names()).toEqual(['bob']);
 });
@@ -64,7 +64,7 @@ describe('when a path is of the wrong kind', () => {
     ['login add bob --file ./dir', 74, '/dir is a directory'],
     ['audit ./dir --authority ./dir', 74, '/dir is a directory'],
     ['audit ./file', 74, '/file is not a directory'],
-    ['fleet init trial --cluster eu --dir ./file', 74, '/file is not a directory'],
+    ['fleet init acme --cluster eu --dir ./file', 74, '/file is not a directory'],
     ['restore ./file ./file/data', 74, '/file/data is a file instead of a directory'],
   ])('explains the failure of %s', async (line, status, text) => {
     const result = await run(line);
@@ -73,7 +73,7 @@ describe('when a path is of the wrong kind', () => {
   });
 
   it("does not rotate the authority's key", async () => {
-    await run('fleet init trial --owners one --models m --nodes a,b,c --dir ./fleet');
+    await run('fleet init acme --owners one --models m --nodes a,b,c --dir ./fleet');
     const before = readFileSync(join(folder, 'fleet/authority.pub'));
     expect((await run('fleet hand-over --dir ./fleet --out ./dir')).status).toBe(74);
     expect(readFileSync(join(folder, 'fleet/authority.pub'))).toEqual(before);

@@ -30,7 +30,7 @@ describe('on the command line', () => {
   const dir = () => ['--dir', join(folder, 'fleet')];
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'secagg-typed-'));
-    await json('fleet', 'init', 'trial', '--cluster', 'eu', ...dir());
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir());
   });
   afterEach(() => rmSync(folder, { recursive: true }));
   const clusters = () => Object.keys(new FleetDirectory(join(folder, 'fleet')).record().clusters);
@@ -65,7 +65,7 @@ describe('on the command line', () => {
   it('uses the fleet directory in SECAGG_FLEET_DIR for every command', async () => {
     process.env.SECAGG_FLEET_DIR = join(folder, 'fleet');
     try {
-      expect(await json('fleet', 'show', '--json')).toMatchObject({ fleet: 'trial' });
+      expect(await json('fleet', 'show', '--json')).toMatchObject({ fleet: 'acme' });
       expect(await json('fleet', 'roster')).toMatchObject({ version: 1 });
       expect(await json('fleet', 'freshness', 'show')).toMatchObject({ statement: { roster: 1 } });
     } finally {

@@ -1,6 +1,6 @@
 /** Tracks one call to one model: its timing, its timeouts and its outcome. */
 import { type Candidate } from './options';
-import { type Plan } from './planner';
+import { type CallPlan } from './planner';
 import { type CallOptions, type GenerateResult } from './sdk-types';
 
 export type Outcome =
@@ -25,7 +25,7 @@ export class Attempt {
 
   /** @param onOutcome receives any number of `pending` outcomes, and then one final outcome */
   constructor(
-    readonly plan: Plan,
+    readonly plan: CallPlan,
     readonly candidate: Candidate,
     readonly isStream: boolean,
     private readonly onOutcome: (attempt: Attempt, outcome: Outcome) => void,

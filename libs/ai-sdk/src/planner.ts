@@ -7,7 +7,7 @@ import { listPrices } from './prices';
 import { type Ranker, type Ranking } from './ranker';
 import { type CallOptions } from './sdk-types';
 
-export interface Plan {
+export interface CallPlan {
   /** Links the reports of the call's attempts. */
   readonly requestId: string;
   readonly call: CallOptions;
@@ -33,7 +33,7 @@ export class Planner {
     private readonly ranker: Ranker,
   ) {}
 
-  async plan(call: CallOptions): Promise<Plan> {
+  async plan(call: CallOptions): Promise<CallPlan> {
     const options = readCallOptions(call);
     const needs = measureNeeds(call);
     // No other model can continue a stored response.

@@ -1,5 +1,5 @@
 import { type Candidate, listCandidates, type RoutedModelOptions, type WrappableModel } from './options';
-import { Router } from './router';
+import { CallRunner } from './call-runner';
 import { type CallOptions, type SupportedUrls } from './sdk-types';
 
 /** The methods that a routed model has in addition to those of a language model. */
@@ -50,7 +50,7 @@ export function createRoutedModel<Model extends WrappableModel>(
   options: RoutedModelOptions<Model>,
 ): RoutedModel<Model> {
   const candidates = listCandidates(options);
-  const router = new Router(candidates, options);
+  const runner = new CallRunner(candidates, options);
   return {
     specificationVersion: candidates[0].model.specificationVersion as Model['specificationVersion'],
     provider: 'secagg',
@@ -58,10 +58,10 @@ export function createRoutedModel<Model extends WrappableModel>(
     get supportedUrls() {
       return intersectSupportedUrls(candidates);
     },
-    doGenerate: (call: CallOptions) => router.generate(call),
-    doStream: (call: CallOptions) => router.stream(call),
-    score: (id, quality) => router.score(id, quality),
-    flush: (timeoutMs = DEFAULT_FLUSH_TIMEOUT_MS) => router.flush(timeoutMs),
+    doGenerate: (call: CallOptions) => runner.generate(call),
+    doStream: (call: CallOptions) => runner.stream(call),
+    score: (id, quality) => runner.score(id, quality),
+    flush: (timeoutMs = DEFAULT_FLUSH_TIMEOUT_MS) => runner.flush(timeoutMs),
   };
 }
 

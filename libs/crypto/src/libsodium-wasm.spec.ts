@@ -35,7 +35,7 @@ function loadWithout(...hidden: string[]) {
   return { store, loadWasmCipher, requested, expectReleasedBlobsToOpen };
 }
 const getWrappers = () => jest.requireActual<Wrappers>('libsodium-wrappers');
-const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
+const yieldToEventLoop = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('if native libsodium loads', () => {
   it('does not load libsodium-wrappers', () => {
@@ -52,7 +52,7 @@ describe('without native libsodium', () => {
     const early = store.seal(secret, 'row');
     expectReleasedBlobsToOpen();
     await getWrappers().ready;
-    await nextTurn();
+    await yieldToEventLoop();
     const decrypt = jest.spyOn(getWrappers().libsodium, '_crypto_aead_xchacha20poly1305_ietf_decrypt');
     expect(hex(store.open(early, 'row'))).toBe(hex(secret));
     expect(decrypt).toHaveBeenCalled();
@@ -62,7 +62,7 @@ describe('without native libsodium', () => {
   it('keeps working if libsodium-wrappers does not load either', async () => {
     const { expectReleasedBlobsToOpen } = loadWithout('sodium-native', 'libsodium-wrappers');
     expectReleasedBlobsToOpen();
-    await nextTurn();
+    await yieldToEventLoop();
     expectReleasedBlobsToOpen();
   });
 });

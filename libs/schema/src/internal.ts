@@ -111,7 +111,7 @@ export {
   type DisplayedValue,
   formatRange,
   isPercentile,
-  LIMITED_MARK,
+  LIMITED_SUFFIX,
   LIMITED_NOTE,
   listClosedModels,
   LOWER_BOUND_NOTE,

@@ -45,10 +45,10 @@ export function checkAssumed(service: Kind['service'], { units, rounds }: Restor
 }
 
 /**
- * The mark tells a restored service that it may have lost state: a node's answers and spending, or the round and epoch
- * numbers that a coordinator has signed. Databases from earlier releases lack this table.
+ * A row in this table notifies a restored service that it may have lost state: a node's answers and spending, or the
+ * round and epoch numbers that a coordinator has signed. Databases from earlier releases lack the table.
  */
-export const MARK_TABLE =
+export const CREATE_BACKUP_MARK_TABLE =
   'CREATE TABLE IF NOT EXISTS backup_mark (id bigint PRIMARY KEY, made_at_ms bigint, assumed_numbers bigint)';
 
 /**
@@ -79,7 +79,7 @@ export function makeBackup(dataDir: string, file: string) {
     // Never write or checkpoint here: before SQLite 3.51.3, a second connection that does so can corrupt the database.
     withDatabase(join(dataDir, name), (source) => source.prepare('VACUUM INTO ?').run([draft]));
     updateDurably(draft, (backup) => {
-      backup.exec(MARK_TABLE);
+      backup.exec(CREATE_BACKUP_MARK_TABLE);
       backup.exec(
         `INSERT INTO backup_mark (id, made_at_ms) VALUES (1, ${madeAtMs}) ` +
           'ON CONFLICT (id) DO UPDATE SET made_at_ms = excluded.made_at_ms',
@@ -131,7 +131,7 @@ function recordAssumptions(
     return;
   }
   // Coordinator backups from earlier releases have no mark, so their creation time is unknown.
-  database.exec(MARK_TABLE);
+  database.exec(CREATE_BACKUP_MARK_TABLE);
   database.exec('INSERT INTO backup_mark (id) VALUES (1) ON CONFLICT (id) DO NOTHING');
   if (rounds !== undefined) database.exec(`UPDATE backup_mark SET assumed_numbers = ${rounds}`);
 }

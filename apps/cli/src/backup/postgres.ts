@@ -6,7 +6,7 @@ import { getErrorMessage, shellQuote } from '@secagg/host';
 import { makeDurably } from '../files';
 import { CommandError } from '../output';
 import { cliSettings } from '../settings';
-import { type RestoreAssumptions, checkAssumed, detectBackupFormat, MARK_TABLE } from './data-directory';
+import { type RestoreAssumptions, checkAssumed, detectBackupFormat, CREATE_BACKUP_MARK_TABLE } from './data-directory';
 import { type PostgresUrl, postgresUrl } from './postgres-url';
 
 const getConfiguredDatabase = (): PostgresUrl =>
@@ -66,8 +66,10 @@ export async function restorePostgres(backup: string, assumed: RestoreAssumption
   const args = ['--single-transaction', ...COMMON_ARGS, '--dbname=postgresql://', '--', backup];
   runPostgres('pg_restore', args, database, options);
   const values = `1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'}`;
-  const mark = `${MARK_TABLE}; INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})`;
-  await withConnection(database, (client) => client.query(`BEGIN; SET LOCAL synchronous_commit = on; ${mark}; COMMIT`));
+  const statements = `${CREATE_BACKUP_MARK_TABLE}; INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})`;
+  await withConnection(database, (client) =>
+    client.query(`BEGIN; SET LOCAL synchronous_commit = on; ${statements}; COMMIT`),
+  );
   return { service: 'coordinator', store: 'postgres', tables: tables.size };
 }
 

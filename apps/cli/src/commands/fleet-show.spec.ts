@@ -21,7 +21,7 @@ const read = (...names: string[]): Signed => signedMessage.decode(new Uint8Array
 const iso = (ms: number) => new Date(ms).toISOString();
 
 async function fleet(): Promise<void> {
-  await json('fleet', 'init', 'trial', '--cluster', 'eu', '--committee', '1', '--threshold', '1', '--dir', folder);
+  await json('fleet', 'init', 'acme', '--cluster', 'eu', '--committee', '1', '--threshold', '1', '--dir', folder);
   await json('fleet', 'issue', 'router-0', '--roles', 'router,committee', '--dir', folder);
   await json('fleet', 'issue', 'old', '--roles', 'router', '--days', '3', '--dir', folder);
   await json('fleet', 'issue', 'gone', '--roles', 'router', '--dir', folder);
@@ -38,7 +38,7 @@ describe('secagg fleet show', () => {
     const freshness = freshnessMessage.decode(proof.statement.body);
     const shown = await json('fleet', 'show', '--json', '--dir', folder);
     expect(shown).toMatchObject({
-      fleet: 'trial',
+      fleet: 'acme',
       authority: readFileSync(at('authority.pub'), 'utf8').trim(),
       policy: {
         version: 1,
@@ -76,7 +76,7 @@ describe('secagg fleet show', () => {
     const day = '\\d{4}-\\d\\d-\\d\\dT\\S+Z';
     const of = (what: string, state: string) =>
       expect.stringMatching(new RegExp(`^${what} .*${day} to ${day}  ${state}$`)) as string;
-    expect(lines[0]).toMatch(/^fleet trial, authority [0-9a-f]{64}$/);
+    expect(lines[0]).toMatch(/^fleet acme, authority [0-9a-f]{64}$/);
     expect(lines.slice(1)).toEqual([
       of('policy +version 1', 'valid'),
       'cluster      eu: every router of the roster',
@@ -91,7 +91,7 @@ describe('secagg fleet show', () => {
   });
 
   it('handles a new fleet and reports a missing one', async () => {
-    await json('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', folder);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', folder);
     expect(await json('fleet', 'show', '--json', '--dir', folder)).toMatchObject({
       roster: null,
       certificates: [],
@@ -107,7 +107,7 @@ describe('secagg fleet show', () => {
 
 it("reports the committee's tolerance in a dry run without signing", async () => {
   const committee = ['--committee', '7', '--threshold', '3', '--dir', folder];
-  const init = ['fleet', 'init', 'trial', '--cluster', 'eu', ...committee];
+  const init = ['fleet', 'init', 'acme', '--cluster', 'eu', ...committee];
   const tried = await json(...init, '--dry-run');
   expect(tried.committee).toMatch(/^A 3-of-7 committee: 2 members can collude/);
   expect(readdirSync(folder)).toEqual([]);

@@ -6,7 +6,7 @@ import { accumulate, decodeSums, DEFAULT_ROUND_PLAN, defaultFields, type RoundLa
 import { getChangedRequestFactor, TRIAL_SAMPLING_PPM } from '@secagg/schema/internal';
 import { json, secagg } from '../../test/support/secagg';
 
-interface Plan {
+interface PrivacyPlan {
   epsilon: number;
   request_epsilon: number;
   protects: string;
@@ -14,7 +14,7 @@ interface Plan {
   budget?: { epsilon: number | null; rounds: number; epsilon_after_all_rounds: number };
   warnings: string[];
 }
-const plan = async (...args: string[]) => (await json('privacy', 'plan', ...args)) as unknown as Plan;
+const plan = async (...args: string[]) => (await json('privacy', 'plan', ...args)) as unknown as PrivacyPlan;
 
 describe('the documented bounds for a changed request', () => {
   const readPage = (path: string): string => readFileSync(join(__dirname, '../../../..', path), 'utf8');

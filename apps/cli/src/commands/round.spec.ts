@@ -16,7 +16,7 @@ describe('round start', () => {
   it("signs the --force flag and reports the coordinator's rejection", async () => {
     const folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
     const inFolder = ['--dir', join(folder, 'fleet')];
-    const { cluster } = (await json('fleet', 'init', 'trial', '--cluster', 'eu', ...inFolder)) as { cluster: string };
+    const { cluster } = (await json('fleet', 'init', 'acme', '--cluster', 'eu', ...inFolder)) as { cluster: string };
     await json('fleet', 'issue', 'alice', '--roles', 'operator', ...inFolder);
     const asked: unknown[] = [];
     const server = createServer((request, response) => {
@@ -59,7 +59,7 @@ describe('round start', () => {
 it('puts the login request in the URL fragment and omits passwords', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
   const dir = ['--dir', join(folder, 'fleet')];
-  await json('fleet', 'init', 'trial', '--cluster', 'eu', ...dir);
+  await json('fleet', 'init', 'acme', '--cluster', 'eu', ...dir);
   await json('fleet', 'issue', 'alice', '--roles', 'operator', ...dir);
   const operator = join(folder, 'fleet/parties/alice');
   const url = 'https://gate:secret@x.example/fleet/';
@@ -68,7 +68,7 @@ it('puts the login request in the URL fragment and omits passwords', async () =>
   const [page, signed] = link.split('#login=');
   expect(page).toBe('https://x.example/fleet/dashboard/');
   const { body } = signedMessage.decode(new Uint8Array(Buffer.from(signed, 'base64url')));
-  expect(operatorRequestMessage.decode(body)).toMatchObject({ action: 'log-in', operator: 'alice', fleet: 'trial' });
+  expect(operatorRequestMessage.decode(body)).toMatchObject({ action: 'log-in', operator: 'alice', fleet: 'acme' });
 });
 
 describe('round status', () => {
@@ -118,7 +118,7 @@ describe('with --wait-s and a round that has not started', () => {
   let url: string;
   beforeAll(async () => {
     url = await listen(server);
-    await json('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', directory);
+    await json('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', directory);
   });
   afterAll(() => {
     server.close();

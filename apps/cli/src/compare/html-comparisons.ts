@@ -47,9 +47,9 @@ function renderComparison(example: Example, baseline: string, maxLength: number,
       `With ${isChallengerFirst ? challenger : baseline} as answer A, the judge ${choice}. ${reason}`,
     );
   });
-  const lastTurn = formatRequest({ messages: prompt.request.messages.slice(-1) }).slice(0, 100);
+  const lastMessage = formatRequest({ messages: prompt.request.messages.slice(-1) }).slice(0, 100);
   return `<details class="${outcome}"${isOpen ? ' open' : ''}>
-<summary>${element('strong', OUTCOME_LABELS[outcome])} · ${escapeHtml(lastTurn)}</summary>
+<summary>${element('strong', OUTCOME_LABELS[outcome])} · ${escapeHtml(lastMessage)}</summary>
 ${renderText('Prompt', formatRequest(prompt.request), maxLength)}
 <div class="columns">${renderText(baseline, example.baselineText, maxLength)}
 ${renderText(challenger, example.challengerText, maxLength)}</div>

@@ -42,8 +42,11 @@ describe('a prompt file', () => {
         fc.constantFrom(',', ';', '\t', ', '),
         titles,
         encodings,
-        async (texts, mark, title, encode) => {
-          const rows = [`id${mark}"Prompt"${mark}note`, ...texts.map((text) => ['', quote(text), 'x'].join(mark))];
+        async (texts, delimiter, title, encode) => {
+          const rows = [
+            `id${delimiter}"Prompt"${delimiter}note`,
+            ...texts.map((text) => ['', quote(text), 'x'].join(delimiter)),
+          ];
           expect((await listTexts(encode(title + rows.join('\n')))).sort()).toEqual([...texts].sort());
         },
       ),

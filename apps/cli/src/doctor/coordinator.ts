@@ -142,12 +142,13 @@ function checkMembership(identity: Identity, context: Context): Finding[] {
     return [
       reportDocuments(dates ? { ...problem, detail: `${problem.detail}; it is valid ${dates}` } : problem, context),
     ];
-  const standing = ok('certificate', `${identity.id} is on the roster with this key, ${dates}`);
-  if (cluster === undefined) return [standing];
+  const certificateFinding = ok('certificate', `${identity.id} is on the roster with this key, ${dates}`);
+  if (cluster === undefined) return [certificateFinding];
   const policy = view.policy.clusters.find((each) => each.cluster === cluster);
-  if (!policy) return [standing, reportDocuments(clusterUnknown(view, cluster, settingName('cluster')), context)];
+  if (!policy)
+    return [certificateFinding, reportDocuments(clusterUnknown(view, cluster, settingName('cluster')), context)];
   return [
-    standing,
+    certificateFinding,
     ok('cluster', 'is listed in the policy'),
     ...nameProblems(view, policy, Date.now()).map((problem) => reportDocuments(problem, context)),
   ];

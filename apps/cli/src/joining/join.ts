@@ -17,7 +17,7 @@ import { isCertified } from '../authority/membership/approve';
 import { listGatewayLines, locateGatewayLines, saveGatewayLines } from './gateway-lines';
 import { getInvitedId } from '../invitation-format/invitation-file';
 import { chooseDirectory, hasUsed, type JoinSource } from './join-source';
-import { markLostLedger } from './lost-ledger';
+import { recordLostLedger } from './lost-ledger';
 import { chooseMonitorToken, createMonitorToken } from './monitor-token';
 import {
   describeCeiling,
@@ -128,7 +128,7 @@ function updateMember(url: string, directory: string, options: JoinOptions) {
     config,
     signals: describeSignalTerms(settings),
     ...addWarnings({}, [
-      ...markLostLedger(directory, options.assumeSpentRho),
+      ...recordLostLedger(directory, options.assumeSpentRho),
       ...(needsFleet(directory, options) ? [warning] : []),
     ]),
   };
@@ -180,7 +180,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
           predecessor: token.predecessor,
         }
       : undefined;
-    const warnings = markLostLedger(directory, options.assumeSpentRho, replacement);
+    const warnings = recordLostLedger(directory, options.assumeSpentRho, replacement);
     // The coordinator verifies the invitation, so the configuration must not change until it has accepted the request.
     if (!isAdmitted) await client.enrol(request);
     standaloneKey?.reseal();

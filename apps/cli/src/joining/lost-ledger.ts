@@ -29,7 +29,11 @@ interface Replacement {
  * Writes the marker from which the node learns that an earlier ledger may be missing, and returns warnings. The node
  * applies the marker only if it has no ledger. Neither a configuration nor a database file proves that it has one.
  */
-export function markLostLedger(directory: string, assumedRho: number | undefined, replacement?: Replacement): string[] {
+export function recordLostLedger(
+  directory: string,
+  assumedRho: number | undefined,
+  replacement?: Replacement,
+): string[] {
   if (!replacement && assumedRho === undefined) return [];
   const predecessor = replacement?.predecessor;
   const setUp = readNodeSettings(directory) && readLocalSetUp(directory);

@@ -3,7 +3,7 @@ import { serveSignal } from '@secagg/client/internal';
 import { accumulate, defaultFields, type RewardSignal, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { formatResultCsv } from './result-csv';
-import { formatResultTable, markNoisyValues } from './result-output';
+import { formatResultTable, annotateNoisyValues } from './result-output';
 
 const formatTable = (result: PublishedSignal): string =>
   formatResultTable(serveSignal(result), { fields: defaultFields(), max_requests_per_router: 10_000 });
@@ -45,7 +45,7 @@ it('suggests pooling only if a value is withheld', () => {
 });
 
 it('adds nothing to the JSON of an accurate result', () => {
-  expect(markNoisyValues(createResult())).toEqual(createResult());
+  expect(annotateNoisyValues(createResult())).toEqual(createResult());
 });
 
 describe.each([
@@ -60,8 +60,8 @@ describe.each([
   });
 
   it('marks the value in the JSON, and changes no released field', () => {
-    const marks = [{ key: 'm:chat', measure, reason: 'noise' }];
-    expect(markNoisyValues(result)).toEqual({ ...result, withheld_by_services: marks });
+    const withheld = [{ key: 'm:chat', measure, reason: 'noise' }];
+    expect(annotateNoisyValues(result)).toEqual({ ...result, withheld_by_services: withheld });
   });
 });
 

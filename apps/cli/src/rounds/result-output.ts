@@ -9,7 +9,7 @@ import {
   findHistogram,
   formatRange,
   isPercentile,
-  LIMITED_MARK,
+  LIMITED_SUFFIX,
   LIMITED_NOTE,
   LOWER_BOUND_NOTE,
   ROWS_PER_NODE,
@@ -27,7 +27,7 @@ const MAX_DECIMALS = 4;
 const SUGGESTED_ROUNDS = 28;
 
 /** Lists the values that the services withhold as noise. The released fields stay equal to those of `signal.json`. */
-export function markNoisyValues(result: Result): Result & { readonly withheld_by_services?: readonly Withheld[] } {
+export function annotateNoisyValues(result: Result): Result & { readonly withheld_by_services?: readonly Withheld[] } {
   const known = new Set(result.withheld);
   const added = withholdNoisyValues(result).withheld.filter((entry) => !known.has(entry));
   return added.length === 0 ? result : { ...result, withheld_by_services: added };
@@ -76,7 +76,10 @@ function formatPairs(served: PublishedSignal, layout: Layout): string[] {
   const cells = keys.map((key) => columns.map((column) => readCell(served, key, column)));
   const lines = alignColumns([
     ['model:task', ...columns.map(({ heading }) => heading)],
-    ...keys.map((key, i) => [key, ...cells[i].map((cell) => formatCell(cell) + (cell?.unlimited ? LIMITED_MARK : ''))]),
+    ...keys.map((key, i) => [
+      key,
+      ...cells[i].map((cell) => formatCell(cell) + (cell?.unlimited ? LIMITED_SUFFIX : '')),
+    ]),
   ]);
   lines.push('Margins and ranges are 95% intervals.', ...describeLimits(layout));
   if (served.latency_of === 'successes') lines.push('Latency covers only successful requests.');

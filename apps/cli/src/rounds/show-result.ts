@@ -3,7 +3,7 @@ import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { CommandResult, UsageError } from '../output';
 import { describeInvalidInput } from './invalid-inputs';
 import { formatResultCsv } from './result-csv';
-import { formatResultTable, markNoisyValues } from './result-output';
+import { formatResultTable, annotateNoisyValues } from './result-output';
 import { fetchResult, fetchResults, type ResultSource, serveResult } from './verified-results';
 
 interface ResultFormat {
@@ -36,7 +36,7 @@ export async function showResult(
   if (csv) for (const note of notes) source.warn(note);
   if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
   const served = serveResult(latest, rounds === undefined ? undefined : results);
-  const json = served.pooled ? served : markNoisyValues(latest.result);
+  const json = served.pooled ? served : annotateNoisyValues(latest.result);
   const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>
     invalidInputs.map((input) => ({ round, ...input })),
   );

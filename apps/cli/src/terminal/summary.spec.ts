@@ -26,7 +26,7 @@ it.each([
   ['settings', /^SECAGG_FLEET_DIR/m],
   ['privacy rho-to-epsilon --rho 0.5 --delta 1e-6', /^rho +0.5$/m],
   ['privacy plan --epsilon 1', /^standard errors +requests +\d/m],
-  ['fleet init trial --cluster eu --salt 0123456789abcdef --dry-run', /^This is a dry run/],
+  ['fleet init acme --cluster eu --salt 0123456789abcdef --dry-run', /^This is a dry run/],
 ])('summarises %s only on a terminal without --json', async (line, summary) => {
   const args = line.split(' ');
   expect((await onTerminal(...args)).out).toMatch(summary);
@@ -51,12 +51,12 @@ it('prints only the error of a failed calculation', async () => {
 
 it('quotes the fleet directory in the next step', async () => {
   const path = join(directory, 'my fleet');
-  const { out } = await onTerminal('fleet', 'init', 'trial', '--cluster', 'eu', '--dir', path);
+  const { out } = await onTerminal('fleet', 'init', 'acme', '--cluster', 'eu', '--dir', path);
   expect(out).toContain(`\n  ${formatWithVariable('SECAGG_FLEET_DIR', path, '')}`);
 });
 
 it('retains the advice that a new fleet is too small', async () => {
-  const init = 'fleet init trial --owners several --models m,n --nodes a,b,c,d,e,f --dir'.split(' ');
+  const init = 'fleet init acme --owners several --models m,n --nodes a,b,c,d,e,f --dir'.split(' ');
   expect((await onTerminal(...init, join(directory, 'small'))).out).toContain('This fleet is too small');
 });
 
@@ -87,7 +87,7 @@ it.each([
 });
 
 it('uses the singular for one colluder', async () => {
-  const { colluders } = await json(...'fleet up trial --local --models m --dry-run'.split(' '));
+  const { colluders } = await json(...'fleet up acme --local --models m --dry-run'.split(' '));
   expect(colluders).toContain('(1 corrupt committee member and 1 other router)');
 });
 

@@ -4,7 +4,14 @@ import { useState } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { formatRounds } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { combineEstimates, listSeries, markLatency, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
+import {
+  combineEstimates,
+  listSeries,
+  qualifyLatency,
+  MEASURE_LABELS,
+  readEstimate,
+  splitPair,
+} from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
@@ -62,5 +69,5 @@ const listCells = (trends: Trends, latest: PublishedSignal): HeatCell[] =>
     const estimate = combineEstimates(series.filter((point) => point !== null));
     if (!estimate) return [];
     const isLatency = trends.measure === 'avg_latency';
-    return [{ model, task, estimate: isLatency ? markLatency(estimate, latest, `${model}:${task}`) : estimate }];
+    return [{ model, task, estimate: isLatency ? qualifyLatency(estimate, latest, `${model}:${task}`) : estimate }];
   });

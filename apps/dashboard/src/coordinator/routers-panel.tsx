@@ -6,7 +6,7 @@ import { Command, Empty, Loaded, Panel, Status } from '../parts/panel';
 import { formatDate, formatPercent, formatRelativeTime } from '../parts/format';
 import { Table } from '../parts/table';
 
-type Router = ClusterRouters['routers'][number];
+type RouterRow = ClusterRouters['routers'][number];
 type Score = SuspicionReport['routers'][number];
 
 interface Props {
@@ -55,7 +55,7 @@ const Approvals = ({ enrolments, now }: { enrolments: WaitingEnrolments; now: nu
   );
 
 interface Row {
-  readonly router: Router;
+  readonly router: RouterRow;
   readonly score: Score | undefined;
 }
 
@@ -63,7 +63,7 @@ interface Row {
 const urgency = ({ router, score }: Row): number =>
   router.invalid_input || (score && score.named_in_round !== null) ? 3 : router.is_due ? 2 : router.in_contact ? 0 : 1;
 
-const List = ({ routers, scores, now }: { routers: Router[]; scores: Map<string, Score>; now: number }) => (
+const List = ({ routers, scores, now }: { routers: RouterRow[]; scores: Map<string, Score>; now: number }) => (
   <Table
     panel="routers"
     rows={routers

@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import { UNTIL_CHANGED, usePolled } from '../api/request';
 import { Chart } from '../parts/chart';
 import { formatEstimate, formatNumber, isKnown } from '../parts/format';
-import { getBounds, listSeries, markLatency, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
+import { getBounds, listSeries, qualifyLatency, MEASURE_LABELS, readEstimate, splitPair } from '../parts/measures';
 import { Empty, Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 import { formatTick, TIME_STEPS } from '../parts/time-axis';
@@ -70,7 +70,7 @@ function Lines({ trends, task, signal }: { trends: Trends; task: string | undefi
     const key = `${model}:${task}`;
     let last = series.findLast((point) => point !== null);
     if (last && measure === 'avg_latency') {
-      const latest = (signal && readEstimate(signal, key, measure)) ?? markLatency(last, signal, key);
+      const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyLatency(last, signal, key);
       // The legend also stands for the earlier points of the line.
       last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
     }

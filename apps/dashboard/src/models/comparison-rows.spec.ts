@@ -26,8 +26,8 @@ it('marks a lower success rate as worse, and a lower latency as better', () =>
       avg_latency: { value: -3, low: -3.28, high: -2.72, is_clear: true },
     }),
   ).toMatchObject([
-    { own: { text: '90' }, difference: { text: '−6 (−9 to −3)' }, mark: { isWorse: true } },
-    { others: { text: '5.0 ± 0.2' }, difference: { text: '−3.0 (−3.3 to −2.7)' }, mark: { isWorse: false } },
+    { own: { text: '90' }, difference: { text: '−6 (−9 to −3)' }, badge: { isWorse: true } },
+    { others: { text: '5.0 ± 0.2' }, difference: { text: '−3.0 (−3.3 to −2.7)' }, badge: { isWorse: false } },
   ]));
 
 it("shows the gateway's perfect success rate as measured", () => {
@@ -44,5 +44,5 @@ it("shows the gateway's perfect success rate as measured", () => {
 it('shows only the known bound of a difference', () =>
   expect(listRows({ avg_latency: { value: -3, low: null, high: 1, is_clear: false } })[1]).toMatchObject({
     difference: { text: 'at most +1' },
-    mark: undefined,
+    badge: undefined,
   }));

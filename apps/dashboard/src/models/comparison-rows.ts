@@ -8,7 +8,7 @@ export interface ComparisonRow {
   readonly others: Cell | undefined;
   readonly difference: Cell | undefined;
   /** Present if the difference is clear. */
-  readonly mark: { readonly text: string; readonly isWorse: boolean } | undefined;
+  readonly badge: { readonly text: string; readonly isWorse: boolean } | undefined;
 }
 
 /** Shows only the decimals that the nearer end of the interval justifies. */
@@ -29,7 +29,7 @@ function formatDifference(column: ColumnName, { value, low, high }: OwnDifferenc
   return toCell(high === null ? `at least ${format(low)}` : `${format(value)} (${format(low)} to ${format(high)})`);
 }
 
-function describeMark(column: ColumnName, { value }: OwnDifference): ComparisonRow['mark'] {
+function describeBadge(column: ColumnName, { value }: OwnDifference): ComparisonRow['badge'] {
   const isWorse = value > 0 === (COLUMNS[column].isLowerBetter === true);
   return { text: `yours is clearly ${value > 0 ? 'higher' : 'lower'}`, isWorse };
 }
@@ -46,7 +46,7 @@ export function listComparisonRows({ own, others, differences }: OwnComparison):
       own: ownRow.cells[column],
       others: othersRow?.cells[column],
       difference: difference && formatDifference(column, difference),
-      mark: difference?.is_clear ? describeMark(column, difference) : undefined,
+      badge: difference?.is_clear ? describeBadge(column, difference) : undefined,
     };
   });
 }

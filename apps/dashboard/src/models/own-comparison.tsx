@@ -46,10 +46,10 @@ function Comparison({ comparison }: { comparison: OwnComparison }): JSX.Element 
           {
             title: 'Measure',
             kind: 'head',
-            cell: ({ title, mark }) => (
+            cell: ({ title, badge }) => (
               <>
                 {title}
-                {mark ? <small class={mark.isWorse ? 'worse' : 'better'}>{mark.text}</small> : null}
+                {badge ? <small class={badge.isWorse ? 'worse' : 'better'}>{badge.text}</small> : null}
               </>
             ),
           },

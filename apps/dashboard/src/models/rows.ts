@@ -5,7 +5,7 @@ import {
   type DisplayedValue,
   formatRange,
   isPercentile,
-  LIMITED_MARK,
+  LIMITED_SUFFIX,
   type ModelProfile,
   readDisplayedValue,
   readPercentile,
@@ -59,12 +59,12 @@ export interface Order {
 function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
   if (!shown || shown.isWithheld) return undefined;
   const { value, error, low, high } = shown;
-  const mark = shown.unlimited ? LIMITED_MARK : '';
-  if (high === Infinity) return { text: formatRange(shown) + mark, sortValue: low };
+  const suffix = shown.unlimited ? LIMITED_SUFFIX : '';
+  if (high === Infinity) return { text: formatRange(shown) + suffix, sortValue: low };
   if (error === undefined) return { text: formatRange(shown), sortValue: value };
   const { factor = 1, max } = COLUMNS[column];
   const text = formatEstimate({ value: factor * value, error: factor * error }, Infinity, max);
-  return { text: text + mark, sortValue: value };
+  return { text: text + suffix, sortValue: value };
 }
 
 function readProfile(profile: ModelProfile, quantity: DisplayedQuantity): DisplayedValue | undefined {
@@ -96,7 +96,7 @@ export const toOwnRow = (profile: ModelProfile): Row =>
     if (!shown) return undefined;
     const value = (COLUMNS[column].factor ?? 1) * shown.value;
     const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
-    return { text: text + (shown.unlimited ? LIMITED_MARK : ''), sortValue: shown.value };
+    return { text: text + (shown.unlimited ? LIMITED_SUFFIX : ''), sortValue: shown.value };
   });
 
 /** Never rounds a rate with failures to 100%. */

@@ -1,5 +1,5 @@
 /** Shared formatting of numbers and times, so that all pages display them consistently. */
-import { DAY_MS, formatRange, HOUR_MS, LIMITED_MARK, MINUTE_MS } from '@secagg/schema/internal';
+import { DAY_MS, formatRange, HOUR_MS, LIMITED_SUFFIX, MINUTE_MS } from '@secagg/schema/internal';
 
 export const formatCount = (value: number): string => Math.round(value).toLocaleString('en');
 
@@ -48,9 +48,9 @@ export const isKnown = ({ error }: Estimate, limit: number): boolean => 2 * erro
  */
 export function formatEstimate(estimate: Estimate, limit: number, max = Infinity): string {
   const { value, atLeast, isLimited } = estimate;
-  const mark = isLimited ? LIMITED_MARK : '';
-  if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity }) + mark;
-  return isKnown(estimate, limit) ? formatMargin(estimate, max) + mark : 'not known yet';
+  const suffix = isLimited ? LIMITED_SUFFIX : '';
+  if (atLeast !== undefined) return formatRange({ value, low: atLeast, high: Infinity }) + suffix;
+  return isKnown(estimate, limit) ? formatMargin(estimate, max) + suffix : 'not known yet';
 }
 
 function formatMargin({ value, error }: Estimate, max: number): string {

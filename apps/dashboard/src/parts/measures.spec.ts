@@ -1,7 +1,14 @@
 import { type PublishedSignal, type Trends } from '@secagg/client';
 import { rateError } from '@secagg/schema/internal';
 import { formatEstimate } from './format';
-import { combineEstimates, estimateSuccess, listSeries, markLatency, readEstimate, SUCCESS_BOUNDS } from './measures';
+import {
+  combineEstimates,
+  estimateSuccess,
+  listSeries,
+  qualifyLatency,
+  readEstimate,
+  SUCCESS_BOUNDS,
+} from './measures';
 
 describe('combineEstimates', () => {
   it('halves the error with four rounds that agree', () => {
@@ -113,7 +120,7 @@ describe('when the mean latency is limited', () => {
 
   it.each([
     ['a result', () => readEstimate(published, 'm:t', 'avg_latency')],
-    ['a prior', () => markLatency({ value: 3, error: 0.1 }, published, 'm:t')],
+    ['a prior', () => qualifyLatency({ value: 3, error: 0.1 }, published, 'm:t')],
     ['a trend', () => listSeries(trends)[0].series[0]],
   ])('marks the estimate of %s', (_, read) => {
     const estimate = read();

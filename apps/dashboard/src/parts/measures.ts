@@ -43,9 +43,9 @@ export function estimateSuccess({ alpha, beta }: Prior['success']): Estimate {
 /** Lists each model–task pair with its estimate in every round, or null if the round has none. */
 export const listSeries = ({ measure, keys, requests, limited }: Trends) =>
   Object.entries(keys).map(([key, points]) => {
-    const mark = limited?.includes(key) && { isLimited: true };
+    const limitFlag = limited?.includes(key) && { isLimited: true };
     const series = points.map(
-      (point, i): Estimate | null => point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...mark },
+      (point, i): Estimate | null => point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...limitFlag },
     );
     return { ...splitPair(key), series };
   });
@@ -61,7 +61,7 @@ export function toEstimate(
   return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
 }
 
-const markLimit = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited'> =>
+const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited'> =>
   shown?.unlimited === undefined ? {} : { isLimited: true };
 
 /**
@@ -71,19 +71,19 @@ const markLimit = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited
 export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
   const shown = readDisplayedValue(published, key, measure);
   if (!shown) return undefined;
-  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...markLimit(shown) };
+  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...getLimitFlag(shown) };
   return shown.high === Infinity ? { ...estimate, atLeast: shown.low } : estimate;
 }
 
 /**
  * Reduces a mean latency that was derived from single rounds, such as a prior, to its lower bound, unless the pair's
- * latency has an upper bound in the latest round. Also marks it if that round's mean is limited.
+ * latency has an upper bound in the latest round. Also sets `isLimited` if that round's mean is limited.
  */
-export function markLatency(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
+export function qualifyLatency(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
   const shown = latest && readDisplayedValue(latest, key, 'avg_latency');
-  const marked = { ...latency, ...markLimit(shown) };
-  if (shown && shown.high < Infinity) return marked;
-  return { ...marked, atLeast: Math.max(0, latency.value - 2 * latency.error) };
+  const flagged = { ...latency, ...getLimitFlag(shown) };
+  if (shown && shown.high < Infinity) return flagged;
+  return { ...flagged, atLeast: Math.max(0, latency.value - 2 * latency.error) };
 }
 
 /**
@@ -99,6 +99,6 @@ export function combineEstimates(estimates: readonly Estimate[]): Estimate | und
   const value = estimates.reduce((sum, estimate, i) => sum + (weights[i] / total) * estimate.value, 0);
   const scatter = estimates.reduce((sum, estimate, i) => sum + weights[i] * (estimate.value - value) ** 2, 0);
   const error = Math.sqrt(Math.max(1, scatter / (estimates.length - 1)) / total);
-  const mark = estimates.some(({ isLimited }) => isLimited) && { isLimited: true };
-  return { value, error: error < 1e-9 ? 0 : error, ...mark };
+  const limitFlag = estimates.some(({ isLimited }) => isLimited) && { isLimited: true };
+  return { value, error: error < 1e-9 ? 0 : error, ...limitFlag };
 }

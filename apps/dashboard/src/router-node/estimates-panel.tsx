@@ -4,7 +4,7 @@ import { useRef, useState } from 'preact/hooks';
 import { usePolled } from '../api/request';
 import { type Estimate } from '../parts/format';
 import { type HeatCell, HeatMap } from '../parts/heat-map';
-import { estimateSuccess, markLatency, MEASURE_LABELS, toEstimate } from '../parts/measures';
+import { estimateSuccess, qualifyLatency, MEASURE_LABELS, toEstimate } from '../parts/measures';
 import { Loaded, Panel } from '../parts/panel';
 import { Select } from '../parts/select';
 
@@ -62,7 +62,7 @@ const listCells = (priors: readonly Prior[], measure: TrendMeasure, latest: Prop
     const { model, task } = prior;
     const isOwn = prior.own_measures?.includes(PRIOR_MEASURES[measure]) === true;
     const isFleetLatency = measure === 'avg_latency' && !isOwn && prior.rounds > prior.rounds_withheld;
-    const shown = isFleetLatency ? markLatency(estimate, latest, `${model}:${task}`) : estimate;
+    const shown = isFleetLatency ? qualifyLatency(estimate, latest, `${model}:${task}`) : estimate;
     return [{ model, task, estimate: shown, isOwn }];
   });
 

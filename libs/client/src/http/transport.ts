@@ -232,7 +232,7 @@ export class Transport {
     );
     // Connections are dead after a system sleep, so abort the request instead of waiting for its full timeout.
     const aheadMs = Date.now() - performance.now();
-    const watch = setInterval(() => {
+    const sleepCheck = setInterval(() => {
       if (Date.now() - performance.now() - aheadMs < SLEEP_THRESHOLD_MS) return;
       limit.abort(new Error('request interrupted by system sleep'));
     }, SLEEP_CHECK_MS);
@@ -255,7 +255,7 @@ export class Transport {
       });
     } finally {
       clearTimeout(timer);
-      clearInterval(watch);
+      clearInterval(sleepCheck);
       call.signal?.removeEventListener('abort', cancel);
     }
   }

@@ -10,7 +10,7 @@ import { CONTINUOUS_MEASURES } from '@secagg/schema/internal';
 import { ceilSqrt } from './ceil-sqrt';
 import { OVERSHOOT } from './circuit';
 import { MODULUS } from './field';
-import { findRangesProblem, getCoordinateExcess, getCoordinateReach } from './pair-ranges';
+import { findRangesProblem, getCoordinateExcess, getMaxCoordinateMagnitude } from './pair-ranges';
 
 /** The parts of an announcement that determine the statement. */
 export interface InputTerms {
@@ -82,7 +82,7 @@ export function offsetBounds(terms: InputTerms): VectorBounds {
 
 /** Returns an upper bound on the magnitude of every coordinate of a valid contribution. */
 function getLargestCoordinate(terms: InputTerms): bigint {
-  if (hasSignedPairs(terms)) return BigInt(getCoordinateReach(terms.layout, noiseBounds(terms).coordinate));
+  if (hasSignedPairs(terms)) return BigInt(getMaxCoordinateMagnitude(terms.layout, noiseBounds(terms).coordinate));
   const { fields, max_requests_per_router } = terms.layout;
   const requests = BigInt(max_requests_per_router) * BigInt(Math.max(...fields.map(fieldMagnitude)));
   return requests + BigInt(offsetBounds(terms).coordinate + OVERSHOOT);

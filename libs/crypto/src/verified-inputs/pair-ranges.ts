@@ -122,18 +122,21 @@ export function listRanges(layout: PairLayout, tail: number): (readonly Range[])
   return layout.keys.map((key) => (kinds[isWatchKey(key) ? 'watched' : 'signed'] ??= listKeyRanges(layout, key, tail)));
 }
 
-/** Returns an upper bound on the magnitude that a malicious router can encode in the digits of a range. */
-const getReach = ({ low, high }: Range): number => Math.max(-low, high + OVERSHOOT);
+/**
+ * Returns an upper bound on the magnitude that a malicious router can encode in the digits of a range. This is `reach`
+ * in docs/design/verified-inputs.md.
+ */
+const getMaxMagnitude = ({ low, high }: Range): number => Math.max(-low, high + OVERSHOOT);
 
 /** Returns an upper bound on the magnitude of every coordinate of a valid contribution. */
-export function getCoordinateReach(layout: PairLayout, tail: number): number {
+export function getMaxCoordinateMagnitude(layout: PairLayout, tail: number): number {
   const kinds = [...new Set(listRanges(layout, tail))];
-  return Math.max(0, ...kinds.flatMap((ranges) => ranges.slice(0, layout.fields.length).map(getReach)));
+  return Math.max(0, ...kinds.flatMap((ranges) => ranges.slice(0, layout.fields.length).map(getMaxMagnitude)));
 }
 
 /** Returns how far a valid contribution can exceed the bound of one coordinate: by noise, rounding and overshoot. */
 export const getCoordinateExcess = (tail: number): number =>
-  getReach(widen({ terms: [[0, 1]], low: 0, high: 0 }, tail));
+  getMaxMagnitude(widen({ terms: [[0, 1]], low: 0, high: 0 }, tail));
 
 /** Describes why the ranges of a layout cannot be proven, or returns undefined if they can. */
 export function findRangesProblem(layout: PairLayout, tail: number): string | undefined {
@@ -148,8 +151,11 @@ export function findRangesProblem(layout: PairLayout, tail: number): string | un
     return `proofs support up to ${MAX_KEYS} pairs including watched pairs, got ${keys.length}; watch fewer pairs`;
   for (const ranges of new Set(listRanges(layout, tail)))
     for (const range of ranges.slice(fields.length)) {
-      const reach = range.terms.reduce((sum, [f, a]) => sum + Math.abs(a) * getReach(ranges[f]), getReach(range));
-      if (reach >= MAX_MAGNITUDE)
+      const magnitude = range.terms.reduce(
+        (sum, [f, a]) => sum + Math.abs(a) * getMaxMagnitude(ranges[f]),
+        getMaxMagnitude(range),
+      );
+      if (magnitude >= MAX_MAGNITUDE)
         return 'a constraint of the proof can reach 2^47; lower the requests per pair, or raise epsilon';
     }
   return undefined;

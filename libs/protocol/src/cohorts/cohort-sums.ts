@@ -25,11 +25,11 @@ import { compare } from '../core/collections';
  * would defeat.
  */
 export function sumsOfRound(opened: OpenedSums): CohortSums {
-  return markClosedPairs(omitWatchedSums(extractSums(opened)));
+  return recordClosedPairs(omitWatchedSums(extractSums(opened)));
 }
 
 /** A closed pair adds no noise to a total, but the sums of several rounds do not show which of them closed it. */
-function markClosedPairs(part: CohortSums): CohortSums {
+function recordClosedPairs(part: CohortSums): CohortSums {
   const closed = new Uint8Array(Math.ceil(part.keys.length / 8));
   for (const k of part.keys.keys()) if (isClosed(part, part.sums, k)) closed[k >> 3] |= 1 << (k & 7);
   return closed.some(Boolean) ? { ...part, rounds: part.rounds.map((round) => ({ ...round, closed })) } : part;

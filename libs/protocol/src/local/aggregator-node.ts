@@ -105,7 +105,7 @@ export class SecureRewardAggregatorNode {
       throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
-    this.showBudget();
+    this.updateBudgetMetrics();
   }
 
   /**
@@ -197,7 +197,7 @@ export class SecureRewardAggregatorNode {
     }
   }
 
-  private showBudget(): void {
+  private updateBudgetMetrics(): void {
     this.metrics?.privacyBudget?.(describeBudget(this.keys.party, this.keys.clock()));
   }
 
@@ -310,7 +310,7 @@ export class SecureRewardAggregatorNode {
         previousEndMs: previous?.endMs,
         previousSequence: previous?.sequence,
       };
-    this.showBudget();
+    this.updateBudgetMetrics();
     return bytes;
   }
 
@@ -351,7 +351,7 @@ export class SecureRewardAggregatorNode {
     if (key !== (expectedKey ?? key)) throw new SecaggError('wrong_config', 'the transcript is for a different round');
     const { party, clock } = this.keys;
     const settled = party.settleBy(transcript, key, clock());
-    this.showBudget();
+    this.updateBudgetMetrics();
     const decision = voteBodyMessage.decode(transcript.decision.body);
     if (decision.kind === 'abort') this.metrics?.roundFailed(getAbortCode(decision.reason));
     const result = settled?.audited.kind === 'opened' ? screenResult(settled.audited, party.catalogue) : undefined;

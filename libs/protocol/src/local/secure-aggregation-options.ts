@@ -75,7 +75,7 @@ export interface SecureAggregationOptions {
   readonly privacy?: { readonly epsilon?: number; readonly deltaInverse?: number; readonly rounds?: number };
   /**
    * Disables noise, so that the only protection is that individual contributions are hidden in the sum. Use only for
-   * trials and tests.
+   * experiments and tests.
    */
   readonly unsafeNoNoise?: boolean;
   /** The source of randomness. Defaults to the operating system's CSPRNG. */

@@ -48,7 +48,7 @@ describe('reported standard errors', () => {
     // errors.
     const sigma = 2.5 * requestNorm(layout);
     const errors = new Map<Measure, number[]>(MEASURES.map((measure) => [measure, []]));
-    for (let trial = 0; trial < 1000; trial++) {
+    for (let repetition = 0; repetition < 1000; repetition++) {
       const sums = vector.map((sum) => Math.round(sum + sigma * gaussian()));
       const { details } = decodeSums(layout, sums, { noiseVariance: sigma ** 2, header });
       for (const [key, { standard_errors: standardErrors, unclamped }] of Object.entries(details)) {

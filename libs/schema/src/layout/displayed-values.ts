@@ -29,8 +29,8 @@ type Percentiles = Pick<KeyDetails, Percentile | 'latency_intervals' | 'speed_in
 
 export const COST_NOTE = 'Cost is a mean over requests, not the bill divided by the tokens.';
 export const LOWER_BOUND_NOTE = '"At least" means that slower requests may be hidden.';
-export const LIMITED_MARK = '*';
-export const LIMITED_NOTE = `${LIMITED_MARK} marks a mean that counts slower requests as eight times the median.`;
+export const LIMITED_SUFFIX = '*';
+export const LIMITED_NOTE = `${LIMITED_SUFFIX} marks a mean that counts slower requests as eight times the median.`;
 export const SPEED_NOTE =
   'Speed is the median of output tokens per second of the whole call, for answers of at least 100 tokens.';
 
@@ -75,8 +75,8 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const symmetric = { value, error, low, high, isWithheld: published === undefined };
   if (!isLatency || decoded.highest_knots?.avg_latency === undefined) return symmetric;
   const interval = decoded.latency_intervals?.mean;
-  const mark = decoded.latency_limit_s !== undefined && { unlimited: decoded.unclamped.avg_latency };
-  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity, ...mark };
+  const unlimitedMean = decoded.latency_limit_s !== undefined && { unlimited: decoded.unclamped.avg_latency };
+  return { ...symmetric, low: interval?.low ?? low, high: interval?.high ?? Infinity, ...unlimitedMean };
 }
 
 /**

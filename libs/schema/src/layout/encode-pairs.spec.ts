@@ -50,7 +50,7 @@ it.each([2, LIMIT, LIMIT + 1, LIMIT + 2, 60])("bounds the effect of each of a si
     encodeRequestTotals(layout, sumRequestSignal(createSignal(others, rows)), unsafeSeededRandom('offsets'));
   const norm = requestNorm(layout);
   const bound = count <= LIMIT ? norm : (2 * norm * LIMIT) / count + 2 * Math.sqrt(fields.length);
-  for (let trial = 0; trial < 10; trial++) {
+  for (let repetition = 0; repetition < 10; repetition++) {
     const rows = createRequests('b', count);
     const all = encode(rows);
     for (const removed of rows) {

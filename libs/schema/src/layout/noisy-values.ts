@@ -51,8 +51,8 @@ const findPlaceholder = ({ signal, bounds }: ScreenedResult<DecodedSums>): numbe
     bounds?.latency_s ?? LATENCY.bound.default,
   );
 
-/** Marks a placeholder in the same way as the decoder. */
-const markPlaceholder = (details: KeyDetails, placeholder: number): KeyDetails => ({
+/** Records a placeholder in the same way as the decoder. */
+const applyPlaceholder = (details: KeyDetails, placeholder: number): KeyDetails => ({
   ...details,
   standard_errors: { ...details.standard_errors, avg_latency: placeholder },
   unclamped: { ...details.unclamped, avg_latency: placeholder },
@@ -86,7 +86,7 @@ export function withholdNoisyValues<Result extends DecodedSums & { readonly priv
     }
     if (isNoisy(LATENCY) && !isPlaceholder(keyDetails, LATENCY.mean)) {
       entries[key] = { ...entry, avg_latency: placeholder };
-      details[key] = markPlaceholder(keyDetails, placeholder);
+      details[key] = applyPlaceholder(keyDetails, placeholder);
       added.push({ key, measure: LATENCY.mean, reason: 'noise' });
     }
     for (const { mean: measure } of OPTIONAL_MEASURES.filter(isNoisy)) {

@@ -23,7 +23,7 @@ function sortByPlace(rows: readonly DrawnRow[]): DrawnRow[] {
 
 it('retains the first places, for every total', () => {
   const random = new UnsafeDraw('places');
-  for (let trial = 0; trial < 50; trial++) {
+  for (let repetition = 0; repetition < 50; repetition++) {
     const rows = createRows(random);
     const sorted = sortByPlace(rows);
     for (let total = 0; total <= rows.length; total++)
@@ -37,7 +37,7 @@ it.each([
 ])('changes up to %i rows with the requester limit %s', (expected, requestsPerRequester) => {
   const random = new UnsafeDraw('neighbours');
   let maxChanges = 0;
-  for (let trial = 0; trial < 300; trial++) {
+  for (let repetition = 0; repetition < 300; repetition++) {
     const rows = createRows(random);
     const layout = limitPairs(1 + random.below(6));
     const limits = { maxRequests: 1 + random.below(20), requestsPerRequester };

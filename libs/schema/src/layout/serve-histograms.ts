@@ -6,7 +6,7 @@ import { computeLatencyIntervals, computeSpeedInterval } from './histogram-inter
 import { estimateLimitedMean } from './limited-mean';
 import { type NoisySums, type PoolableRound, readKnotTotals } from './pool-rounds';
 
-const markLimit = (details: KeyDetails, { standardError, highestKnot }: HistogramEstimate): KeyDetails => ({
+const applyLatencyLimit = (details: KeyDetails, { standardError, highestKnot }: HistogramEstimate): KeyDetails => ({
   ...details,
   standard_errors: { ...details.standard_errors, avg_latency: standardError },
   clamped: [...details.clamped, 'avg_latency'],
@@ -34,7 +34,7 @@ export function serveHistograms<Result extends DecodedSums>(
     const latencyIntervals = latency && computeLatencyIntervals(latency, limited);
     const speedInterval = speed && computeSpeedInterval(speed);
     const served: KeyDetails = {
-      ...(limited ? markLimit(decoded, limited) : decoded),
+      ...(limited ? applyLatencyLimit(decoded, limited) : decoded),
       ...(latencyIntervals && { latency_intervals: latencyIntervals }),
       ...(speedInterval && { speed_interval: speedInterval }),
     };

@@ -107,7 +107,7 @@ const clusterPolicySchema = z
     budget_protects: z.enum(['window', 'event']).optional(),
     /** The smallest `delta_inverse` at which a round may report epsilon, which is an upper bound on delta. */
     min_delta_inverse: integer(2, Number.MAX_SAFE_INTEGER),
-    /** Allows rounds without noise. Use it only for trials on data that needs no protection. */
+    /** Allows rounds without noise. Use it only for experiments on data that needs no protection. */
     unsafe_no_noise: z.boolean(),
     /** The number of rounds for which a coordinator excludes a suspected router. If absent, there is no quarantine. */
     quarantine_rounds: integer(1, 10000).optional(),

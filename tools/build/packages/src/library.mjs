@@ -16,7 +16,7 @@ import { declare, root } from '../../declarations.mjs';
 import { NODE_BUNDLE } from '../../node-bundle.mjs';
 import { libraries } from '../../published-libraries.mjs';
 import { listNamedExports } from '../../site/public-api.cjs';
-import { markInternal } from './mark-internal.cjs';
+import { deprecateInternal } from './deprecate-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
 import portableLibraries from './portable-libraries.cjs';
 import { asPackages, createTypeBundler } from './types.mjs';
@@ -80,7 +80,7 @@ function writeTypes(name, bundleTypes, file) {
   bundleTypes(name, file);
   if (!MOSTLY_INTERNAL.includes(name)) return;
   const documented = listNamedExports(join(root, 'libs', name, 'src/index.ts'));
-  writeFileSync(file, markInternal(readFileSync(file, 'utf8'), documented));
+  writeFileSync(file, deprecateInternal(readFileSync(file, 'utf8'), documented));
 }
 
 /** Writes the package directory, ready for `npm pack`. Without `bundleTypes`, it has no types, which is much faster. */

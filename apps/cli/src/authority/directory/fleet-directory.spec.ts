@@ -39,12 +39,12 @@ it.each([
 ])('makes %s wait while another command holds the lock', async (name, args) => {
   const own = args.map((each) => (each.endsWith('.json') ? join(folder, each) : each));
   const before = files();
-  const release = await lockedBy(at('.lock'));
+  const unlock = await lockedBy(at('.lock'));
   let isOver = false;
   const done = fleet(...own).finally(() => (isOver = true));
   await new Promise((later) => setTimeout(later, 200));
   expect({ name, isOver, files: files() }).toEqual({ name, isOver: false, files: before });
-  await release();
+  await unlock();
   await done;
   expect(files()).not.toEqual(before);
 });

@@ -13,7 +13,7 @@ const START_MS = Date.now();
 let hour = 0;
 const directory = new FleetDirectory(join(root, 'fleet'), () => START_MS + hour * HOUR_MS);
 const INIT =
-  'fleet init trial --coordinator https://secagg.example --owners several ' +
+  'fleet init acme --coordinator https://secagg.example --owners several ' +
   '--nodes a,b,c,d,e,f --candidates a,b,c,g --models small';
 beforeAll(() => json(...INIT.split(' '), '--dir', directory.path));
 afterAll(() => rmSync(root, { recursive: true }));

@@ -17,7 +17,7 @@ import { readStatement } from './renewals';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
 const original = join(root, 'fleet');
-const INIT = 'fleet init trial --dev --owners several --nodes a,b,c,d,e,f,g,h --models small,large';
+const INIT = 'fleet init acme --dev --owners several --nodes a,b,c,d,e,f,g,h --models small,large';
 beforeAll(() => json(...INIT.split(' '), '--dir', original));
 afterAll(() => rmSync(root, { recursive: true }));
 

@@ -136,7 +136,7 @@ export function issueAll(directory: FleetDirectory, waiting: readonly PendingEnr
     const { organisation } = terms;
     const roles = invitation && isPromoted(directory, invitation) ? (['committee', 'router'] as const) : terms.roles;
     certify(directory, authority, { id, roles, organisation, publicKey: enrolment.public_key }, days);
-    if (invitation) markInvitationUsed(directory, invitation, enrolment.public_key);
+    if (invitation) recordUsedInvitation(directory, invitation, enrolment.public_key);
   }
 }
 
@@ -163,7 +163,7 @@ function joinClusters(directory: FleetDirectory, authority: Authority, waiting: 
   if (isChanged) changePolicy(directory, authority, { clusters });
 }
 
-function markInvitationUsed(directory: FleetDirectory, { public_key }: Invitation, certified: Uint8Array): void {
+function recordUsedInvitation(directory: FleetDirectory, { public_key }: Invitation, certified: Uint8Array): void {
   const record = directory.record();
   const used = { ...record.used_invitations, [hex(public_key)]: hex(certified) };
   directory.writeRecord({ ...record, used_invitations: used });

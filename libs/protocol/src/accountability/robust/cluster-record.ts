@@ -60,24 +60,24 @@ export function recordRound(before: ClusterRecord, event: SuspicionEvent, terms:
   const compared = event.groups.length > 1 ? evolveSuspicion(kept, event) : kept;
   const routers = filter(compared.routers, (_, router) => terms.isMember(router));
   const named = new Set(suspects({ rounds: compared.rounds, routers }, terms).map(({ router }) => router));
-  const marked = Object.entries(routers).map(([router, record]): [string, KeptRecord] => {
+  const updated = Object.entries(routers).map(([router, record]): [string, KeptRecord] => {
     const earlier: KeptRecord = recordOf(kept.routers, router) ?? record;
-    if (!named.has(router) && earlier.quarantinedAfter === undefined) return [router, withoutMarks(record)];
+    if (!named.has(router) && earlier.quarantinedAfter === undefined) return [router, omitSuspectStatus(record)];
     const quarantinedAfter = earlier.quarantinedAfter ?? (terms.quarantineRounds > 0 ? latestRound : undefined);
-    const marks = {
+    const suspectStatus = {
       namedInRound: earlier.namedInRound ?? event.round,
       ...(quarantinedAfter === undefined ? {} : { quarantinedAfter }),
     };
-    return [router, { ...withoutMarks(record), ...marks }];
+    return [router, { ...omitSuspectStatus(record), ...suspectStatus }];
   });
-  return { rounds: compared.rounds, latestRound, routers: Object.fromEntries(marked) };
+  return { rounds: compared.rounds, latestRound, routers: Object.fromEntries(updated) };
 }
 
 /**
- * Strips the suspect and quarantine marks. Returns the same object if it has none, so that unchanged records are not
- * rewritten.
+ * Removes the rounds in which the router was named as a suspect and quarantined. Returns the same object if it has
+ * neither, so that unchanged records are not rewritten.
  */
-function withoutMarks(record: KeptRecord): RouterRecord {
+function omitSuspectStatus(record: KeptRecord): RouterRecord {
   if (record.namedInRound === undefined && record.quarantinedAfter === undefined) return record;
   const { rounds, flagged, expected } = record;
   return { rounds, flagged, expected };

@@ -7,7 +7,7 @@ const random = uniform(6);
 const gaussian = gaussianFrom(random);
 const measures: readonly Measure[] = ['total_samples', 'success_rate', 'avg_latency'];
 
-interface Trial {
+interface Scenario {
   readonly groups: number;
   readonly keys: number;
   /**
@@ -21,7 +21,7 @@ interface Trial {
 }
 
 /** Generates groups of 2 to 9 participants with values around 10. A single participant has noise 1. */
-function makeStatistics({ groups, keys, common = 0, own = 0, lie = () => 0 }: Trial): GroupStatistic[] {
+function makeStatistics({ groups, keys, common = 0, own = 0, lie = () => 0 }: Scenario): GroupStatistic[] {
   const sizes = Array.from({ length: groups }, () => 2 + Math.floor(8 * random()));
   return measures.flatMap((measure) => {
     const shared = sizes.map(() => common * gaussian());
@@ -41,10 +41,11 @@ function makeStatistics({ groups, keys, common = 0, own = 0, lie = () => 0 }: Tr
   });
 }
 
-const flagged = (trial: Trial): number[] =>
-  judgeGroups(makeStatistics(trial), trial.groups).flatMap((judgement, i) => (judgement.flagged ? [i] : []));
-const rate = (trial: Trial, rounds: number): number =>
-  Array.from({ length: rounds }, () => flagged(trial).length).reduce((a, b) => a + b, 0) / (rounds * trial.groups);
+const flagged = (scenario: Scenario): number[] =>
+  judgeGroups(makeStatistics(scenario), scenario.groups).flatMap((judgement, i) => (judgement.flagged ? [i] : []));
+const rate = (scenario: Scenario, rounds: number): number =>
+  Array.from({ length: rounds }, () => flagged(scenario).length).reduce((a, b) => a + b, 0) /
+  (rounds * scenario.groups);
 
 describe('the false alarm rate', () => {
   it.each([
@@ -57,8 +58,8 @@ describe('the false alarm rate', () => {
     ['large variation between routers', { groups: 11, keys: 12, common: 3 }, 2 * FALSE_ALARM_RATE],
     ['large variation and one key', { groups: 11, keys: 1, common: 3 }, 4 * FALSE_ALARM_RATE],
     ['large variation and 7 groups', { groups: 7, keys: 12, common: 3 }, 4 * FALSE_ALARM_RATE],
-  ])('stays within the documented bound with %s', (_name, trial: Trial, maxRate) => {
-    expect(rate(trial, 50)).toBeLessThanOrEqual(maxRate);
+  ])('stays within the documented bound with %s', (_name, scenario: Scenario, maxRate) => {
+    expect(rate(scenario, 50)).toBeLessThanOrEqual(maxRate);
   });
 });
 

@@ -15,8 +15,8 @@ it('computes the median of unsorted values', () => {
 it.each([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 20, 64, 65, 101])(
   'estimates the spread and its uncertainty without bias for %d values',
   (n) => {
-    const trials = n > 30 ? 600 : 6000;
-    const estimates = Array.from({ length: trials }, () => spread(sample(n)));
+    const repetitions = n > 30 ? 600 : 6000;
+    const estimates = Array.from({ length: repetitions }, () => spread(sample(n)));
     const values = estimates.map(({ value }) => value);
     const average = mean(values);
     expect(Math.abs(average - 1)).toBeLessThan(0.04);

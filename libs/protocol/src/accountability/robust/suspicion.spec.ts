@@ -48,7 +48,8 @@ const names = (state: SuspicionState): string[] =>
 
 it('identifies exactly the persistently malicious routers within 30 rounds', () => {
   const liars = new Map([3, 14, 25, 36, 47].map((i) => [name(i), 1]));
-  for (let trial = 0; trial < 20; trial++) expect(names(after(30, liars, 0.03))).toEqual([...liars.keys()].sort());
+  for (let repetition = 0; repetition < 20; repetition++)
+    expect(names(after(30, liars, 0.03))).toEqual([...liars.keys()].sort());
 });
 
 it('eventually identifies a router that cheats in half of the rounds', () => {
@@ -58,7 +59,7 @@ it('eventually identifies a router that cheats in half of the rounds', () => {
 
 it('rarely suspects an honest router even when evaluated after every round', () => {
   let named = 0;
-  for (let trial = 0; trial < 150; trial++) {
+  for (let repetition = 0; repetition < 150; repetition++) {
     let ever = false;
     const liars = new Map([
       [name(1), 1],

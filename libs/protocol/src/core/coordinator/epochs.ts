@@ -54,12 +54,12 @@ export function startEpoch(
  */
 function selectCandidates(state: CoordinatorState): readonly PartyId[] {
   const { size, candidates } = state.view.policy.committee;
-  const standing = candidates.filter((candidate) => !isExcluded(state, candidate));
+  const unexcluded = candidates.filter((candidate) => !isExcluded(state, candidate));
   const silences = countUnsignedSeats(state);
-  for (const maxSilences of [...new Set(standing.map((candidate) => silences.get(candidate) ?? 0))].sort(
+  for (const maxSilences of [...new Set(unexcluded.map((candidate) => silences.get(candidate) ?? 0))].sort(
     (a, b) => a - b,
   )) {
-    const promising = standing.filter((candidate) => (silences.get(candidate) ?? 0) <= maxSilences);
+    const promising = unexcluded.filter((candidate) => (silences.get(candidate) ?? 0) <= maxSilences);
     if (serveTogether(state.view, promising).length >= size) return promising;
   }
   return candidates;

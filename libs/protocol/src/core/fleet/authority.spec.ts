@@ -14,7 +14,7 @@ import { certificateOf, verifyFleet } from './fleet-view';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const now = 1_800_000_000_000;
-const authority = createAuthority('trial', random);
+const authority = createAuthority('acme', random);
 const certify = (
   by: Authority,
   id: string,
@@ -66,7 +66,7 @@ describe('fleet authority', () => {
     expect([...view.certificates.keys()]).toEqual(['router-0', 'router-1', 'router-2']);
     expect(view.policy.committee.candidates).toEqual(['router-0', 'router-1', 'router-2']);
     expect(certificateOf(view, 'router-1', 'committee', now).serial).toBe(5);
-    expect(codeOf(() => verifyFleet(createAuthority('trial', random).publicKey, documents))).toBe('bad_signature');
+    expect(codeOf(() => verifyFleet(createAuthority('acme', random).publicKey, documents))).toBe('bad_signature');
   });
 
   it('revokes certificates by serial number', () => {
@@ -91,7 +91,7 @@ describe('fleet authority', () => {
   it.each([
     [
       'a certificate from another authority',
-      () => roster([certify(createAuthority('trial', random), 'a', 1)]),
+      () => roster([certify(createAuthority('acme', random), 'a', 1)]),
       'bad_certificate',
     ],
     [

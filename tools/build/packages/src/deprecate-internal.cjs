@@ -19,7 +19,7 @@ function addTag(statement) {
  * @param {readonly string[]} documented the names of the documented exports
  * @returns {string}
  */
-function markInternal(declarations, documented) {
+function deprecateInternal(declarations, documented) {
   const { statements } = ts.createSourceFile('index.d.ts', declarations, ts.ScriptTarget.Latest, true);
   // API Extractor renames a declaration if its name is taken, and exports it in a separate statement.
   const specifiers = statements.filter(ts.isExportDeclaration).flatMap(({ exportClause }) => exportClause.elements);
@@ -35,4 +35,4 @@ function markInternal(declarations, documented) {
   return `${first.join('')}\n\n// The documented API ends here.\n${last.join('')}\n`;
 }
 
-module.exports = { markInternal };
+module.exports = { deprecateInternal };

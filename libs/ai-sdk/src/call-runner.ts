@@ -17,7 +17,7 @@ const DEFAULT_TIMEOUT_MS = 50;
 const MAX_ATTEMPTS = 3;
 const MAX_SCORE_ID_LENGTH = 1024;
 
-export class Router {
+export class CallRunner {
   private readonly node: NodeConnection;
   private readonly planner: Planner;
   private readonly reports: ReportQueue;

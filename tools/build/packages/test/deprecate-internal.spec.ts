@@ -1,7 +1,7 @@
 import ts from 'typescript';
 
-const { markInternal } = jest.requireActual<{ markInternal: (text: string, documented: string[]) => string }>(
-  '../src/mark-internal.cjs',
+const { deprecateInternal } = jest.requireActual<{ deprecateInternal: (text: string, documented: string[]) => string }>(
+  '../src/deprecate-internal.cjs',
 );
 
 const DECLARATIONS = `/** Adds. */
@@ -11,14 +11,14 @@ declare const close_2: number;
 export { close_2 as close }
 export declare class Documented {}
 export { }`;
-const marked = markInternal(DECLARATIONS, ['Documented']);
+const rewritten = deprecateInternal(DECLARATIONS, ['Documented']);
 
 it('moves the documented declarations to the top, and retains comments', () => {
-  expect(marked).toMatch(/^\s*export declare class Documented.*Adds\./s);
+  expect(rewritten).toMatch(/^\s*export declare class Documented.*Adds\./s);
 });
 
 it('makes an editor suggest the documented names first', () => {
-  const files: Record<string, string> = { '/library.d.ts': marked, '/main.ts': "import {  } from './library';" };
+  const files: Record<string, string> = { '/library.d.ts': rewritten, '/main.ts': "import {  } from './library';" };
   const service = ts.createLanguageService({
     getCompilationSettings: () => ({ noLib: true }),
     getScriptFileNames: () => Object.keys(files),
