@@ -2,6 +2,7 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { json, secagg } from '../test/support/secagg';
 import { FleetDirectory } from './authority/directory/fleet-directory';
 import { publicKey, time, parseText } from './parse';
@@ -77,7 +78,7 @@ describe('on the command line', () => {
   it('uses the URL set by fleet coordinator', async () => {
     const invite = () => secagg('routers', 'list', ...dir());
     expect((await invite()).err).toContain('no coordinator is configured');
-    await json('fleet', 'coordinator', 'http://127.0.0.1:9', ...dir());
+    await json('fleet', 'coordinator', await claimUnreachableUrl(), ...dir());
     expect((await invite()).err).toContain('unavailable');
   });
 });

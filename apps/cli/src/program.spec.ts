@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expectMode, needsPosix } from '@secagg/test-support/platform';
 import { signDocument, verifyFleet } from '@secagg/protocol';
 import { policyMessage, signedMessage } from '@secagg/schema';
-import { listen, getPort } from '@secagg/test-support/ports';
+import { claimUnreachableUrl, listen, getPort } from '@secagg/test-support/ports';
 import { json, secagg } from '../test/support/secagg';
 import { FleetDirectory } from './authority/directory/fleet-directory';
 
@@ -191,7 +191,7 @@ describe('fleet', () => {
     const clusters = terms.clusters.map((cluster) => ({ ...cluster, min_assumed_colluders: 1 }));
     const old = signDocument(policyMessage, terms.fleet, { ...terms, clusters }, authority.secretKey);
     writeFileSync(at('policy.cbor'), signedMessage.encode(old));
-    const { status, err } = await secagg('fleet', 'publish', 'http://127.0.0.1:9', ...dir());
+    const { status, err } = await secagg('fleet', 'publish', await claimUnreachableUrl(), ...dir());
     expect(status).toBe(1);
     expect(err).toContain('2 corrupt committee candidates may be among its routers');
   });
@@ -382,8 +382,8 @@ describe('command line', () => {
     [['round', 'status', 'ftp://x', '--cluster', 'ab'], 2],
     [['backup', 'only-one-path'], 2],
     [['identity', 'create', 'x', '--id', 'y'], 2],
-    [['decision', 'http://127.0.0.1:1', '--authority', '/nowhere'], 66],
-    [['audit', 'http://127.0.0.1:1'], 2],
+    [['decision', 'https://coordinator.example', '--authority', '/nowhere'], 66],
+    [['audit', 'https://coordinator.example'], 2],
     [['no-such-command'], 2],
     [['--no-such-option'], 2],
     [[], 2],

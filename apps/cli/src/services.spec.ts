@@ -2,6 +2,7 @@ import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { createSocketDirectory, needsPosix } from '@secagg/test-support/platform';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { runCli } from './program';
 
 needsPosix(describe, 'Unix sockets')('with a node on a Unix socket', () => {
@@ -54,7 +55,7 @@ needsPosix(describe, 'Unix sockets')('with a node on a Unix socket', () => {
     expect(await secagg('fleet', 'publish', node, '--token-file', token, ...fleet)).toMatchObject({ status: 0 });
     expect(seen).toEqual(['/v1/fleet', '/v1/freshness'].map((path) => `${path} Bearer correct-horse-battery`));
     seen.length = 0;
-    const both = await secagg('fleet', 'publish', node, 'http://127.0.0.1:9', '--token-file', token, ...fleet);
+    const both = await secagg('fleet', 'publish', node, await claimUnreachableUrl(), '--token-file', token, ...fleet);
     expect(both).toMatchObject({ status: 2, text: expect.stringContaining('a single URL') as string });
     expect(seen).toEqual([]);
   });

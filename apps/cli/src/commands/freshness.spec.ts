@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { expectMode } from '@secagg/test-support/platform';
 import { freshnessOf, takeFreshness, type VerifiedFreshness, verifyFleet, verifyFreshness } from '@secagg/protocol';
 import { freshnessProofMessage, signedMessage } from '@secagg/schema';
-import { listen } from '@secagg/test-support/ports';
+import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../test/support/secagg';
 import { runCli } from '../program';
@@ -140,10 +140,10 @@ describe('publishing', () => {
     await json('fleet', 'roster', ...dir());
     expect(await json('fleet', 'publish', url, ...dir())).toMatchObject({ published: { [url]: 'taken' }, policy: 1 });
     expect(taken.filter((each) => each.startsWith('PUT'))).toEqual(['PUT /v1/fleet', 'PUT /v1/freshness']);
-    const away = 'http://127.0.0.1:1';
-    const { status, out, err } = await secagg('fleet', 'publish', away, url, ...dir());
+    const unreachable = await claimUnreachableUrl();
+    const { status, out, err } = await secagg('fleet', 'publish', unreachable, url, ...dir());
     expect(status).toBe(1);
-    expect(err).toContain(`${away}: unavailable`);
+    expect(err).toContain(`${unreachable}: unavailable`);
     expect((JSON.parse(out) as { published: Record<string, string> }).published[url]).toBe('taken');
   });
 

@@ -2,24 +2,28 @@ import { chownSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listen } from '@secagg/test-support/ports';
+import { claimUnreachableUrl, listen } from '@secagg/test-support/ports';
 import { secagg } from '../../test/support/secagg';
 import { authorityFile, coordinatorUrl, onlyCluster } from '../authority/directory/fleet-lookup';
 import { findLocalNode } from './local-node';
 
 const CLUSTER = 'ab'.repeat(32);
 const { env } = process;
+let nodeCoordinatorUrl: string;
 let root: string;
 let cwd: jest.SpiedFunction<typeof process.cwd>;
 
 function addNode(directory: string, settings: object = {}): string {
   const file = join(root, directory, 'router-node.json');
-  const member = { id: directory, cluster: CLUSTER, coordinatorUrl: 'http://127.0.0.1:9', authorityKeyFile: 'a.pub' };
+  const member = { id: directory, cluster: CLUSTER, coordinatorUrl: nodeCoordinatorUrl, authorityKeyFile: 'a.pub' };
   mkdirSync(join(root, directory));
   writeFileSync(file, JSON.stringify({ ...member, ...settings }), { mode: 0o600 });
   return file;
 }
 
+beforeAll(async () => {
+  nodeCoordinatorUrl = await claimUnreachableUrl();
+});
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'secagg-member-'));
   process.env = { ...env, SECAGG_FLEET_DIR: join(root, 'fleet') };
@@ -37,16 +41,17 @@ describe('where one node has joined', () => {
   it.each(['.', 'berlin'])("uses the node's URL, cluster and key in %s", (directory) => {
     cwd.mockReturnValue(join(root, directory));
     expect([coordinatorUrl(undefined), onlyCluster(), authorityFile(undefined)]).toEqual([
-      'http://127.0.0.1:9',
+      nodeCoordinatorUrl,
       CLUSTER,
       join(root, 'berlin/a.pub'),
     ]);
   });
 
   it('prefers the fleet directory', async () => {
-    await secagg('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--coordinator', 'http://127.0.0.1:7');
+    const fleetCoordinatorUrl = await claimUnreachableUrl();
+    await secagg('fleet', 'init', 'acme', '--cluster', 'eu', '--models', 'm', '--coordinator', fleetCoordinatorUrl);
     expect([coordinatorUrl(undefined), authorityFile(undefined)]).toEqual([
-      'http://127.0.0.1:7',
+      fleetCoordinatorUrl,
       join(root, 'fleet/authority.pub'),
     ]);
     expect(onlyCluster()).not.toBe(CLUSTER);

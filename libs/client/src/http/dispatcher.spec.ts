@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage, request as forward, type Server } f
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createSocketDirectory, needsPosix } from '@secagg/test-support/platform';
-import { getPort } from '@secagg/test-support/ports';
+import { freePort, getPort } from '@secagg/test-support/ports';
 import { type Dispatcher } from 'undici';
 import { parseServiceUrl } from './service-url';
 import { createDispatcher, Transport } from './transport';
@@ -100,8 +100,9 @@ it.each(['127.0.0.1', 'localhost'])('bypasses the proxy for %s', async (host) =>
 it('bypasses the proxy for hosts in NO_PROXY', async () => {
   const proxyPort = await proxy();
   const environment = { HTTP_PROXY: `http://127.0.0.1:${proxyPort}` };
+  const url = `http://coordinator.invalid:${await freePort()}`;
   for (const NO_PROXY of ['*', 'other.invalid, coordinator.invalid', '.invalid'])
-    await expect(fetchText('http://coordinator.invalid:1', { ...environment, NO_PROXY })).rejects.toThrow();
+    await expect(fetchText(url, { ...environment, NO_PROXY })).rejects.toThrow();
   expect(proxyRequests).toEqual([]);
 });
 
