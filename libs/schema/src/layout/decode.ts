@@ -1,3 +1,4 @@
+import { clamp } from '../clamp';
 import { SecaggError } from '../problems';
 import { MEASURES } from '../signal/measures';
 import { type FederatedRewardSignal, type RewardSignal } from '../signal/signal';
@@ -155,7 +156,7 @@ export class EntryBuilder {
 
   /** Adds a field's mean, clamping the entry's value to the field's range. */
   add(measure: Mean, { bound_units, scale }: FieldSpec, value: number, standardError: number): void {
-    const held = Math.min(Math.max(value, 0), bound_units / scale);
+    const held = clamp(value, 0, bound_units / scale);
     if (held !== value) this.clamped.push(measure);
     this.entry[measure] = held;
     this.unclamped[measure] = value;

@@ -1,4 +1,5 @@
 /** Encodes and decodes latency, cost and speed as histograms on fixed knots (docs/design/protocol.md, "Signed layouts"). */
+import { clamp } from '../clamp';
 import { HISTOGRAM_MEASURES, toRecord } from '../signal/measures';
 
 /** The values at which a histogram counts requests, in seconds, in USD per token and in tokens per second. */
@@ -132,7 +133,7 @@ export function estimateQuantile(knots: readonly number[], shares: readonly numb
   const interpolated = index - 0.5 + (fraction - below) / shares[index];
   // Splitting adds 1/6 to the variance of the index, and interpolating adds 1/12. Remove both.
   const narrowing = Math.sqrt(Math.max(0, variance - 1 / 6) / (variance + 1 / 12));
-  const position = Math.min(Math.max(centre + (interpolated - centre) * narrowing, 0), knots.length - 1);
+  const position = clamp(centre + (interpolated - centre) * narrowing, 0, knots.length - 1);
   const lower = Math.min(Math.floor(position), knots.length - 2);
   return knots[lower] + (position - lower) * (knots[lower + 1] - knots[lower]);
 }

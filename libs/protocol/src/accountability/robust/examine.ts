@@ -1,5 +1,6 @@
 /** Checks whether the sums of each group can be trusted. */
 import { type Measure, type RoundConfig } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
 import { type GroupStatistic, groupStatistics } from './group-statistics';
 import { type GroupSums, type Implausibility, implausibility } from './plausibility';
 import {
@@ -167,7 +168,7 @@ function judgeAgainst(believed: readonly boolean[], statistics: readonly GroupSt
   return deviations.map((groupDeviations, position) => judgement(groupDeviations, parts[position]));
 }
 
-const clampDeviation = (z: number): number => Math.min(Math.max(z, -MAX_DEVIATION), MAX_DEVIATION);
+const clampDeviation = (z: number): number => clamp(z, -MAX_DEVIATION, MAX_DEVIATION);
 
 interface Parts {
   /**
