@@ -1,6 +1,7 @@
 /** Changes one cluster's catalogue, measures, vector or schedule. */
 import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, type ClusterHash } from '@secagg/schema';
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName, onlyCluster } from '../directory/fleet-lookup';
 import { CommandError, type Output, UsageError } from '../../output';
 import { type CatalogueNames, publishNames } from '../policy/owners/signed-names';
@@ -83,31 +84,42 @@ export async function changeNames(
 /** The fields that only a cluster with a catalogue has. */
 const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'];
 
+/** Removes the settings that do not apply to a cluster that sums vectors. */
+const omitCatalogue = (entry: ConfiguredCluster): ConfiguredCluster => ({
+  ...omit(entry, CATALOGUE_FIELDS),
+  cluster: entry.cluster,
+  privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
+});
+
 export async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<object> {
-  const { dir: directory } = options;
-  const convert = (entry: ConfiguredCluster): ConfiguredCluster => ({
-    ...omit(entry, CATALOGUE_FIELDS),
-    cluster: entry.cluster,
-    privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
-  });
   const changed = await changeCluster(options, output, (entry) => ({
-    ...(entry.vector ? entry : convert(entry)),
+    ...(entry.vector ? entry : omitCatalogue(entry)),
     ...createVectorSettings(options, entry.vector),
   }));
-  const { cluster, vector, durationMs, trigger, maxRounds, privacy } = changed;
-  const everyMs = privacy?.allocation?.kind === 'decay' ? undefined : trigger?.everyMs;
-  const signed = directory.document('policy') && directory.policy().clusters.find((entry) => entry.cluster === cluster);
-  const warnings = [
-    ...(vector ? warnAboutDuration({ vector, durationMs }) : []),
-    ...(signed && vector ? warnAboutSuites(directory.policy(), vector.length) : []),
-    ...(signed ? [...warnAboutSchedule(signed, everyMs && everyMs / 1000, maxRounds), ...warnAboutRefill(signed)] : []),
-  ];
+  const warnings = warnAboutVector(options.dir, changed);
   return {
-    cluster: clusterName(cluster, directory),
-    vector,
+    cluster: clusterName(changed.cluster, options.dir),
+    vector: changed.vector,
     schedule: describeSchedule(changed),
     ...(warnings.length > 0 && { warnings }),
   };
+}
+
+function warnAboutVector(directory: FleetDirectory, entry: ConfiguredCluster): string[] {
+  const { vector, durationMs, trigger, maxRounds, privacy } = entry;
+  const warnings = vector ? warnAboutDuration({ vector, durationMs }) : [];
+  if (!directory.document('policy')) return warnings;
+  const policy = directory.policy();
+  const signed = policy.clusters.find(({ cluster }) => cluster === entry.cluster);
+  if (!signed) return warnings;
+  // With decay, the budget pays for any number of rounds, so their interval needs no warning.
+  const intervalMs = privacy?.allocation?.kind === 'decay' ? undefined : trigger?.everyMs;
+  return [
+    ...warnings,
+    ...(vector ? warnAboutSuites(policy, vector.length) : []),
+    ...warnAboutSchedule(signed, intervalMs && intervalMs / 1000, maxRounds),
+    ...warnAboutRefill(signed),
+  ];
 }
 
 export async function stopSchedule(options: ChangeOptions, output: Output): Promise<object> {

@@ -101,13 +101,16 @@ async function changeAndReload(
   reload: () => Promise<unknown>,
 ): Promise<readonly ConfiguredCluster[]> {
   const beforePath = `${path}.before`;
-  const found = readClusters(path);
-  const unsure = existsSync(beforePath) ? readClusters(beforePath).clusters : undefined;
-  const isRepeated = unsure !== undefined && leadsTo(change, unsure, found.clusters);
-  const clusters = isRepeated ? found.clusters : change(found.clusters);
-  const before = isRepeated ? jsonText({ ...found, clusters: unsure }) : new Uint8Array(readFileSync(path));
+  const configuration = readClusters(path);
+  // The file exists only if the outcome of an earlier command is unknown.
+  const earlierClusters = existsSync(beforePath) ? readClusters(beforePath).clusters : undefined;
+  const isRepeated = earlierClusters !== undefined && leadsTo(change, earlierClusters, configuration.clusters);
+  const clusters = isRepeated ? configuration.clusters : change(configuration.clusters);
+  const before = isRepeated
+    ? jsonText({ ...configuration, clusters: earlierClusters })
+    : new Uint8Array(readFileSync(path));
   replaceKeyFile(beforePath, before, path);
-  replaceKeyFile(path, jsonText({ ...found, clusters }));
+  replaceKeyFile(path, jsonText({ ...configuration, clusters }));
   await reload().catch((error: unknown) => {
     if (!isRejection(error)) throw unknownOutcome(path, error);
     replaceKeyFile(path, before);

@@ -63,19 +63,28 @@ export function recordPolicy(path: string, current: Signed | undefined, signed: 
   if (current && sameDocument(current, signed)) return;
   const next = policyMessage.decode(signed.body);
   const stored = readHistory(path);
-  if (!stored && !next.clusters.some(({ layout }) => layout?.pairs)) return;
+  const hasSignedPairs = next.clusters.some(({ layout }) => layout?.pairs);
+  if (!stored && !hasSignedPairs) return;
   const history = stored ?? { started_at_ms: nowMs, policy_version: 0, superseded: [], admitted: [] };
-  if (!current && next.version === 1) return writeHistory(path, { ...history, policy_version: 1 });
-  const before = current ? policyMessage.decode(current.body) : next;
+  const isFirstPolicy = !current && next.version === 1;
+  if (isFirstPolicy) return writeHistory(path, { ...history, policy_version: 1 });
+
+  const previous = current ? policyMessage.decode(current.body) : next;
+  const terms = getTerms(previous);
   // Versions from before an upgrade, or from another copy of the directory, may have had no periods.
-  const hasGap = history.policy_version < before.version || next.version !== before.version + 1;
-  const terms = { ...getTerms(before), ...(hasGap && { min_period_ms: 0 }) };
-  const same = history.superseded.find((entry) => isDeepStrictEqual({ ...entry.terms }, terms));
-  const superseded = [
-    ...history.superseded.filter((entry) => entry !== same),
-    { terms, until_ms: Math.max(same?.until_ms ?? 0, findLastUse(path, before, nowMs)) },
-  ];
+  const hasUnknownVersions = history.policy_version < previous.version || next.version !== previous.version + 1;
+  const superseded = addSuperseded(history.superseded, {
+    terms: hasUnknownVersions ? { ...terms, min_period_ms: 0 } : terms,
+    until_ms: findLastUse(path, previous, nowMs),
+  });
   writeHistory(path, { ...history, policy_version: next.version, superseded });
+}
+
+/** Appends an entry. It replaces an entry with equal terms, and retains the later of their two end times. */
+function addSuperseded(entries: readonly Superseded[], added: Superseded): Superseded[] {
+  const replaced = entries.find((entry) => isDeepStrictEqual({ ...entry.terms }, added.terms));
+  const untilMs = Math.max(replaced?.until_ms ?? 0, added.until_ms);
+  return [...entries.filter((entry) => entry !== replaced), { terms: added.terms, until_ms: untilMs }];
 }
 
 /** Call this before the roster in the directory at `path` is replaced. */
@@ -83,18 +92,29 @@ export function recordRoster(path: string, current: Signed | undefined, signed: 
   const history = readHistory(path);
   if (!history) return;
   const { version, certificates } = rosterMessage.decode(signed.body);
+  const currentVersion = current ? rosterMessage.decode(current.body).version : 0;
+  const isComplete = version === currentVersion + 1 && history.superseded.every(({ terms }) => limitsSpending(terms));
   // A name that is new to an incomplete history may have been on an unknown roster.
-  const isComplete =
-    version === (current ? rosterMessage.decode(current.body).version : 0) + 1 &&
-    history.superseded.every(({ terms }) => limitsSpending(terms));
+  const newNameMs = isComplete ? Infinity : history.started_at_ms;
   const admitted = new Map(history.admitted);
   for (const { body } of certificates) {
-    const { id, not_before_ms: fromMs } = certificateMessage.decode(body);
-    const knownMs = admitted.get(id) ?? (isComplete ? Infinity : history.started_at_ms);
-    admitted.set(id, Math.min(knownMs, fromMs + BACKDATED_MS));
+    const certificate = certificateMessage.decode(body);
+    const issuedAtMs = certificate.not_before_ms + BACKDATED_MS;
+    admitted.set(certificate.id, Math.min(admitted.get(certificate.id) ?? newNameMs, issuedAtMs));
   }
   writeHistory(path, { ...history, admitted: [...admitted] });
 }
+
+/** Returns the latest date that a charge under superseded terms can have. */
+const getLastChargeMs = ({ terms, until_ms }: Superseded): number => getLatestChargeDate(terms, until_ms);
+
+/** Returns the longest budget window of any cluster. A window of 0 days never ends. */
+const getWindowDays = ({ clusters }: FleetPolicy): number =>
+  Math.max(...clusters.map(({ budget_window_days: days }) => (days === 0 ? Infinity : days)));
+
+/** Returns true if `terms` are at least as loose as `other` in every field. */
+const covers = (terms: SpendingTerms, other: SpendingTerms): boolean =>
+  isDeepStrictEqual(findLoosest([terms, other]), terms);
 
 /** Returns the statement for a node that replaces the revoked `id`, or undefined if the history gives no bound. */
 export function describePredecessor(
@@ -106,21 +126,20 @@ export function describePredecessor(
   const history = readHistory(path);
   if (!history || history.policy_version < policy.version) return undefined;
   const admittedMs = new Map(history.admitted).get(id) ?? history.started_at_ms;
-  const earlier = history.superseded.filter(({ until_ms: untilMs }) => untilMs >= admittedMs);
-  const windowDays = Math.max(...policy.clusters.map(({ budget_window_days: days }) => days || Infinity));
-  const getLastDate = (entry: Superseded): number => getLatestChargeDate(entry.terms, entry.until_ms);
-  const recent = earlier.filter(
-    (entry) => limitsSpending(entry.terms) && getLastDate(entry) >= nowMs - (windowDays + 1) * DAY_MS,
+  const sinceAdmission = history.superseded.filter((entry) => entry.until_ms >= admittedMs);
+
+  // The stated terms cover the active policy, and each earlier one whose charges can still be in the budget window.
+  const windowStartMs = nowMs - (getWindowDays(policy) + 1) * DAY_MS;
+  const inWindow = sinceAdmission.filter(
+    (entry) => limitsSpending(entry.terms) && getLastChargeMs(entry) >= windowStartMs,
   );
-  const terms = findLoosest([getTerms(policy), ...recent.map((entry) => entry.terms)]);
-  // Looser terms that have left the window cost a whole budget in the past, rather than a higher rate forever.
-  const unbounded = earlier.filter((entry) => !isDeepStrictEqual(findLoosest([terms, entry.terms]), terms));
-  const sinceMs = Math.max(admittedMs, ...unbounded.map((entry) => entry.until_ms));
+  const terms = findLoosest([getTerms(policy), ...inWindow.map((entry) => entry.terms)]);
+
+  // Any looser terms cost a whole budget in the past, rather than a higher rate forever.
+  const uncovered = sinceAdmission.filter((entry) => !covers(terms, entry.terms));
+  const sinceMs = Math.max(admittedMs, ...uncovered.map((entry) => entry.until_ms));
   if (!limitsSpending(terms) || sinceMs > nowMs) return undefined;
-  return {
-    terms,
-    since_ms: sinceMs,
-    stated_at_ms: nowMs,
-    ...(unbounded.length > 0 && { unbounded_until_ms: Math.max(...unbounded.map(getLastDate)) }),
-  };
+  const predecessor = { terms, since_ms: sinceMs, stated_at_ms: nowMs };
+  if (uncovered.length === 0) return predecessor;
+  return { ...predecessor, unbounded_until_ms: Math.max(...uncovered.map(getLastChargeMs)) };
 }

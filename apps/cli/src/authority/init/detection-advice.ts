@@ -13,20 +13,46 @@ import { type SignalSettings } from '../policy/vector-options';
 import { FIRST_FIELDS, MAX_PARTICIPANTS, planSignalCost, type RoundCost } from '../policy/first-plan';
 import { UsageError } from '../../output';
 
-function estimate(policy: ClusterPolicy, content: SignalSettings, rho: number, routers: number) {
+/** Returns the variance of the noise in a sum of `routers` contributions, for a round that costs `rho`. */
+function computeNoiseVariance(policy: ClusterPolicy, sensitivity: number, rho: number, routers: number): number {
+  if (policy.unsafe_no_noise) return 0;
+  const minimum = Math.max(policy.min_participants_per_group, getAdaptiveMinimum(routers));
+  const honest = minimum - policy.min_assumed_colluders;
+  // The Gaussian mechanism needs a variance of sensitivity^2 / (2 rho) (Bun and Steinke, 2016, Proposition 1.6). The
+  // honest routers of the smallest allowed round must supply all of it, and every router adds the same share.
+  return (routers * sensitivity ** 2) / (2 * rho * honest);
+}
+
+function estimateForFleet(policy: ClusterPolicy, content: SignalSettings, rho: number, routers: number) {
   const fields = policy.layout ? buildSignedFields(policy.layout) : defaultFields(FIRST_FIELDS);
-  // Every router adds as much noise as the honest routers of the smallest allowed round would need.
-  const honest =
-    Math.max(policy.min_participants_per_group, getAdaptiveMinimum(routers)) - policy.min_assumed_colluders;
   return estimateDetection({
     routers,
     watchedModels: content.watch?.models.length ?? 0,
     models: content.models.length,
     tasks: (content.tasks ?? DEFAULT_TASKS).length,
     fields,
-    noiseVariance: policy.unsafe_no_noise ? 0 : (routers * requestNorm({ fields }) ** 2) / (2 * rho * honest),
+    noiseVariance: computeNoiseVariance(policy, requestNorm({ fields }), rho, routers),
     intervalMs: content.trigger?.everyMs ?? DEFAULT_ROUND_PLAN.intervalMs,
   });
+}
+
+/** Returns the size for which to estimate. By default, the fleet has one router more than a round needs. */
+function chooseFleetSize(policy: ClusterPolicy, expected: number | undefined): number {
+  const minimum = policy.min_participants_per_group;
+  if (expected === undefined) return minimum + 1;
+  const maximum = Math.max(MAX_PARTICIPANTS, minimum);
+  if (expected > maximum)
+    throw new UsageError(`--routers must be at most ${maximum}, the capacity of a new fleet's round, got ${expected}`);
+  if (expected < minimum)
+    throw new UsageError(`--routers must be at least ${minimum}, the minimum of a round, got ${expected}`);
+  return expected;
+}
+
+/** Names the smallest larger fleet that beats one gateway, or other remedies if no size does. */
+function suggestRemedy(policy: ClusterPolicy, content: SignalSettings, rho: number, routers: number): string {
+  for (let size = routers + 1; size <= MAX_PARTICIPANTS; size++)
+    if (estimateForFleet(policy, content, rho, size).beatsOneGateway) return `It needs about ${size} gateways`;
+  return 'Use daily rounds or a higher epsilon';
 }
 
 const formatLoss = (points: number | null): string => (points === null ? 'no loss' : `a loss of ${points} points`);
@@ -38,31 +64,17 @@ export function describeDetectableLoss(
   cost: RoundCost,
   expected?: number,
 ): string[] {
-  const minimum = policy.min_participants_per_group;
-  const routers = expected ?? minimum + 1;
-  const maximum = Math.max(MAX_PARTICIPANTS, minimum);
-  if (expected !== undefined && expected > maximum)
-    throw new UsageError(`--routers must be at most ${maximum}, the capacity of a new fleet's round, got ${expected}`);
-  if (routers < minimum)
-    throw new UsageError(`--routers must be at least ${minimum}, the minimum of a round, got ${routers}`);
+  const routers = chooseFleetSize(policy, expected);
   const { rho } = planSignalCost(policy, cost);
-  const { measure, points, singleGatewayPoints, beatsOneGateway, assumptions } = estimate(
-    policy,
-    content,
-    rho,
-    routers,
-  );
-  const subject = measure === 'comparison' ? "a watched model's correct answers" : "a model's success rate";
+  const estimate = estimateForFleet(policy, content, rho, routers);
+  const subject = estimate.measure === 'comparison' ? "a watched model's correct answers" : "a model's success rate";
   const lines = [
-    `Estimate: within a week, ${routers} gateways (--routers) detect ${formatLoss(points)} in ${subject}. ` +
-      `One gateway alone detects ${formatLoss(singleGatewayPoints)}.`,
-    assumptions,
-    ...(measure === 'success' && routers <= MAX_SMALL_FLEET ? [SMALL_FLEET_ADVICE] : []),
+    `Estimate: within a week, ${routers} gateways (--routers) detect ${formatLoss(estimate.points)} in ${subject}. ` +
+      `One gateway alone detects ${formatLoss(estimate.singleGatewayPoints)}.`,
+    estimate.assumptions,
   ];
-  if (beatsOneGateway) return lines;
-  let needed = routers + 1;
-  while (needed <= MAX_PARTICIPANTS && !estimate(policy, content, rho, needed).beatsOneGateway) needed++;
-  const remedy =
-    needed > MAX_PARTICIPANTS ? 'Use daily rounds or a higher epsilon' : `It needs about ${needed} gateways`;
-  return [...lines, `This fleet is too small to beat one gateway clearly. ${remedy}.`];
+  if (estimate.measure === 'success' && routers <= MAX_SMALL_FLEET) lines.push(SMALL_FLEET_ADVICE);
+  if (!estimate.beatsOneGateway)
+    lines.push(`This fleet is too small to beat one gateway clearly. ${suggestRemedy(policy, content, rho, routers)}.`);
+  return lines;
 }

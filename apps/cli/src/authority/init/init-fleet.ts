@@ -1,8 +1,8 @@
 /** Creates a fleet directory. */
 import { systemRandom } from '@secagg/host';
-import { createAuthority, type PolicyTerms } from '@secagg/protocol';
-import { type PartyId, partyId, DEFAULT_ROUND_PLAN } from '@secagg/schema';
-import { SAMPLED_ROUND_INTERVAL_MS, findConflict } from '@secagg/schema/internal';
+import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol';
+import { type ClusterPolicy, type PartyId, partyId, DEFAULT_ROUND_PLAN } from '@secagg/schema';
+import { findConflict, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { addCoordinator } from './first-coordinator';
 import { type RoundCost, warnAboutInterval, MAX_PARTICIPANTS, warnAboutEpsilon } from '../policy/first-plan';
 import { issueInvitations, locateInvitations } from '../membership/invitations';
@@ -19,12 +19,13 @@ import {
 } from '../policy/owners/capacity';
 import { chooseDefaultMinimum, chooseOwnerDefaults } from './owner-defaults';
 import { OWNERS_HINT } from '../policy/owners/options';
+import { type PolicyOptions } from '../policy/policy-options';
 import { checkPlanFits } from '../policy/signed-terms/configured-terms';
 import { type SignedTermOptions } from '../policy/signed-terms/options';
 import { describeDetectableLoss } from './detection-advice';
 import { chooseFirstWatch, describeWatch, listWatchKeys } from '../policy/fleet-watch';
 import { checkDecay, describeDecay } from '../policy/decay-option';
-import { describePolicy, preparePolicy, savePolicy } from '../policy/next-policy';
+import { describePolicy, type NextPolicy, preparePolicy, savePolicy } from '../policy/next-policy';
 import {
   checkMaxParticipants,
   chooseFirstContent,
@@ -41,59 +42,103 @@ export interface InitialisedFleet extends WithWarnings {
   readonly recommendation?: string;
 }
 
+type Content = SignalSettings | VectorSettings;
+type FirstPolicyOptions = PolicyOptions & SignedTermOptions;
+
 /** @param isMaintained whether to apply {@link LOCAL_DEFAULTS} and to write the invitation file */
 export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<InitialisedFleet> {
-  if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
-  if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
-  if (isMaintained && (given.models ?? given.watch ?? given.vectorLength) === undefined)
-    throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
+  checkGivenOptions(given, isMaintained);
   const stated = isMaintained ? { ...LOCAL_DEFAULTS, ...given } : given;
-  const implied = { ...stated, ...chooseOwnerDefaults(given) };
-  const options = { ...implied, ...(given.nodes && chooseNodeDefaults(given.nodes, implied)) };
-  const { coordinator: url, dir: directory, decay, nodes } = options;
+  const options = addImpliedOptions(given, stated);
+  const { coordinator: url, dir: directory, nodes } = options;
   checkDecay(options);
   const content = chooseFirstContent(options, chooseFirstWatch(options));
-  const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
   const authority = createAuthority(name, systemRandom);
-  // Validate the policy first, so that nothing is written if it is rejected.
-  const fleet = { clusters: {}, routers: nodes ?? [], privacy: decay ? { allocation: {} } : undefined };
-  const policyOptions = {
+
+  // Validate the policy and the plan first, so that nothing is written if either is rejected.
+  const { policy, warnings } = prepareFirstPolicy(authority, given, buildPolicyOptions(options, content, isMaintained));
+  const { terms } = policy;
+  const [cluster] = terms.clusters;
+  if ('models' in content) checkPlanFits(cluster, content);
+  checkMaxParticipants(options, cluster.min_participants_per_group);
+  const plan = { ...content, ...(options.local && planLocalRounds(options, terms)) };
+  const cost = chooseRoundCost(options);
+  const capacity = 'models' in content ? estimateFirstCapacity(terms, content, nodes) : undefined;
+
+  const description = describeFleet(policy, content, capacity, options);
+  const advised = addAdvice(description, terms, content, cost, options);
+  const sizeWarnings = nodes ? warnAboutSize(nodes, terms) : [];
+  const summary = addWarnings(advised, [...warnings, ...sizeWarnings]);
+  if (options.dryRun) return summary;
+
+  makeDirectory(directory.path);
+  return directory.withLock(() => {
+    directory.create(authority, isMaintained ? listGivenOptions(stated) : undefined);
+    const saved = { ...savePolicy(directory, policy), ...summary };
+    if (url === undefined) return saved;
+    const coordinator = addCoordinator(directory, authority, terms, url, plan, cost, capacity);
+    if (!isMaintained) return { ...saved, coordinator };
+    return { ...saved, coordinator, ...inviteNodes(directory, terms, nodes) };
+  });
+}
+
+function checkGivenOptions(given: InitOptions, isMaintained: boolean): void {
+  if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
+  if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
+  const hasContent = (given.models ?? given.watch ?? given.vectorLength) !== undefined;
+  if (isMaintained && !hasContent) throw new UsageError('a new fleet needs --models, or --vector-length for vectors');
+}
+
+/** Adds the options that `--owners` implies, and then those that `--nodes` implies. */
+function addImpliedOptions(given: InitOptions, stated: InitOptions): InitOptions {
+  const options = { ...stated, ...chooseOwnerDefaults(given) };
+  return given.nodes ? { ...options, ...chooseNodeDefaults(given.nodes, options) } : options;
+}
+
+/** Completes the options with the privacy unit, the models and the interval that the policy must allow. */
+function buildPolicyOptions(options: InitOptions, content: Content, isMaintained: boolean): FirstPolicyOptions {
+  const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
+  const defaultIntervalMs = options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs;
+  const intervalMs = content.trigger?.everyMs ?? defaultIntervalMs;
+  return {
     ...(isMaintained && chooseSignedDefaults({ ...options, unit })),
     ...options,
     ...('models' in content && { models: content.models }),
     unit,
-    everyS:
-      (content.trigger?.everyMs ?? (options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs)) /
-      1000,
+    everyS: intervalMs / 1000,
   };
-  const draft = preparePolicy(authority, fleet, undefined, policyOptions);
+}
+
+/** The default minimum of routers per pair depends on the other terms, so it is derived from a draft without it. */
+function prepareFirstPolicy(
+  authority: Authority,
+  given: InitOptions,
+  options: FirstPolicyOptions,
+): { policy: NextPolicy; warnings: string[] } {
+  const fleet = { clusters: {}, routers: given.nodes ?? [], privacy: given.decay ? { allocation: {} } : undefined };
+  const draft = preparePolicy(authority, fleet, undefined, options);
   const { routers: minRoutersPerPair, warnings } = chooseDefaultMinimum(given, draft);
-  const next = minRoutersPerPair
-    ? preparePolicy(authority, fleet, undefined, { ...policyOptions, minRoutersPerPair })
-    : draft;
-  if ('models' in content) checkPlanFits(next.terms.clusters[0], content);
-  checkMaxParticipants(options, next.terms.clusters[0].min_participants_per_group);
-  const plan = { ...content, ...(options.local && planLocalRounds(options, next.terms)) };
-  // With --rounds, the policy's limit per round applies, and it never exceeds the budget.
-  const cost = { epsilon: (options.rounds === undefined ? options.epsilon : (options.budgetEpsilon ?? 8)) ?? 1, decay };
-  const capacity = 'models' in content ? estimateFirstCapacity(next.terms, content, nodes) : undefined;
-  const description = {
-    ...describePolicy(next),
+  if (!minRoutersPerPair) return { policy: draft, warnings };
+  return { policy: preparePolicy(authority, fleet, undefined, { ...options, minRoutersPerPair }), warnings };
+}
+
+/** With `--rounds`, a round requests the whole budget, and the policy's limit per round then reduces that cost. */
+function chooseRoundCost({ rounds, epsilon = 1, budgetEpsilon = 8, decay }: InitOptions): RoundCost {
+  return { epsilon: rounds === undefined ? epsilon : budgetEpsilon, decay };
+}
+
+function describeFleet(
+  policy: NextPolicy,
+  content: Content,
+  capacity: Capacity | undefined,
+  options: InitOptions,
+): object {
+  return {
+    ...describePolicy(policy),
     ...(options.local && { periods: 'none, so that you can start a round at any time' }),
     ...(capacity && { disk: describeDisk(capacity, chooseRetentionDays(capacity)) }),
     ...('models' in content && !options.owners && { recommendation: OWNERS_HINT }),
   };
-  const advice = addAdvice(description, next.terms, content, cost, options);
-  const summary = addWarnings(advice, [...warnings, ...(nodes ? warnAboutSize(nodes, next.terms) : [])]);
-  if (options.dryRun) return summary;
-  makeDirectory(directory.path);
-  return directory.withLock(() => {
-    directory.create(authority, isMaintained ? listGivenOptions(stated) : undefined);
-    const saved = { ...savePolicy(directory, next), ...summary };
-    if (url === undefined) return saved;
-    const coordinator = addCoordinator(directory, authority, next.terms, url, plan, cost, capacity);
-    return { ...saved, coordinator, ...(isMaintained && inviteNodes(directory, next.terms, nodes)) };
-  });
 }
 
 /** A local fleet's round starts on request, and closes as soon as every node has contributed. */
@@ -129,37 +174,41 @@ function chooseSignedDefaults({
 function addAdvice(
   summary: object,
   terms: PolicyTerms,
-  content: SignalSettings | VectorSettings,
+  content: Content,
   cost: RoundCost,
   options: InitOptions,
 ): object {
-  const [policy] = terms.clusters;
-  const { epsilon, decay } = cost;
-  const hasEstimate =
-    'models' in content &&
-    options.coordinator !== undefined &&
-    !options.sampled &&
-    policy.privacy_units.includes('request');
-  if (!hasEstimate && options.routers !== undefined)
-    throw new UsageError('--routers requires --coordinator, and ordinary rounds with --unit request');
-  const expected =
-    options.nodes && Math.max(Math.min(options.nodes.length, MAX_PARTICIPANTS), policy.min_participants_per_group);
-  const detection = hasEstimate && {
-    ...(content.watch && { routing: undefined, watch: describeWatch(content.watch) }),
-    detection: describeDetectableLoss(policy, content, cost, options.routers ?? expected),
-  };
+  const [cluster] = terms.clusters;
   const description = {
     ...summary,
-    ...detection,
-    ...(decay && { decay: describeDecay(policy, decay, options.delta) }),
+    ...describeDetection(cluster, content, cost, options),
+    ...(cost.decay && { decay: describeDecay(cluster, cost.decay, options.delta) }),
   };
   if ('vector' in content) return addVectorPlan(description as WithWarnings, terms, content, options);
-  if (decay || options.coordinator === undefined) return description;
-  const everyMs = content.trigger?.everyMs ?? (options.owners && DEFAULT_ROUND_PLAN.intervalMs);
-  return addWarnings(description, [
-    ...(everyMs ? warnAboutInterval(policy, epsilon, everyMs / 1000) : []),
-    ...(options.owners || options.epsilon ? warnAboutEpsilon(policy, epsilon) : []),
-  ]);
+  if (cost.decay || options.coordinator === undefined) return description;
+
+  const warnings: string[] = [];
+  const intervalMs = content.trigger?.everyMs ?? (options.owners ? DEFAULT_ROUND_PLAN.intervalMs : undefined);
+  if (intervalMs) warnings.push(...warnAboutInterval(cluster, cost.epsilon, intervalMs / 1000));
+  if (options.owners || options.epsilon) warnings.push(...warnAboutEpsilon(cluster, cost.epsilon));
+  return addWarnings(description, warnings);
+}
+
+/** Returns the summary's fields about the detectable loss, or no fields if the estimate does not apply to the fleet. */
+function describeDetection(cluster: ClusterPolicy, content: Content, cost: RoundCost, options: InitOptions): object {
+  const { coordinator, sampled, nodes, routers } = options;
+  const hasEstimate =
+    'models' in content && coordinator !== undefined && !sampled && cluster.privacy_units.includes('request');
+  if (!hasEstimate) {
+    if (routers === undefined) return {};
+    throw new UsageError('--routers requires --coordinator, and ordinary rounds with --unit request');
+  }
+  // If the minimum exceeds `MAX_PARTICIPANTS`, the minimum applies.
+  const namedRouters = nodes && Math.max(Math.min(nodes.length, MAX_PARTICIPANTS), cluster.min_participants_per_group);
+  return {
+    ...(content.watch && { routing: undefined, watch: describeWatch(content.watch) }),
+    detection: describeDetectableLoss(cluster, content, cost, routers ?? namedRouters),
+  };
 }
 
 /** This step comes last, because recording the invitations marks the directory as initialised. */

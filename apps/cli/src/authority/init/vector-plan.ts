@@ -25,36 +25,86 @@ interface PlanOptions {
 
 const shorten = (value: number): number => Number(value.toPrecision(3));
 
+interface RoundPrediction {
+  readonly participants: number;
+  /** The cost for which the round's noise is calibrated. */
+  readonly rho: number;
+  /** The final cost if all participants contribute. */
+  readonly spentRho: number;
+  /** The standard error of each element of the sum. */
+  readonly sumError: number;
+}
+
 /** Predicts a round whose noise is calibrated for `minimum` nodes. With `--decay`, this is the first round. */
-function predictRound(policy: ClusterPolicy, settings: VectorSettings, { decay = 1 }: PlanOptions, minimum: number) {
-  const { maxParticipants: participants = minimum } = settings;
+function predictRound(
+  policy: ClusterPolicy,
+  settings: VectorSettings,
+  { decay = 1 }: PlanOptions,
+  minimum: number,
+): RoundPrediction {
+  const participants = settings.maxParticipants ?? minimum;
+  const colluders = policy.min_assumed_colluders;
+  const honest = minimum - colluders;
   const rho = predictDecayedRho(policy, decay, 1);
-  const honest = minimum - policy.min_assumed_colluders;
-  const error = policy.unsafe_no_noise ? 0 : settings.vector.l2Bound * Math.sqrt(participants / (2 * rho * honest));
+  // The Gaussian mechanism needs a variance of l2Bound^2 / (2 rho) (Bun and Steinke, 2016, Proposition 1.6). Each
+  // participant adds 1 / honest of that variance.
+  const sumError = policy.unsafe_no_noise ? 0 : settings.vector.l2Bound * Math.sqrt(participants / (2 * rho * honest));
   // Every node above the minimum adds surplus noise, which lowers the final cost.
-  return { participants, rho, error, spentRho: (rho * honest) / (participants - policy.min_assumed_colluders) };
+  const spentRho = (rho * honest) / (participants - colluders);
+  return { participants, rho, spentRho, sumError };
 }
 
 function warnAboutNoise(policy: ClusterPolicy, settings: VectorSettings, options: PlanOptions): string[] {
   if (policy.unsafe_no_noise) return [];
-  const { length, l2Bound, maxExamples } = settings.vector;
-  const { min_participants_per_group: minimum } = policy;
-  const { participants, rho, error } = predictRound(policy, settings, options, minimum);
-  const noiseNorm = (error * Math.sqrt(length)) / (participants * (maxExamples ?? 1));
+  const minimum = policy.min_participants_per_group;
+  const { participants, rho, sumError } = predictRound(policy, settings, options, minimum);
+  const warnings: string[] = [];
+
   const suggested = getAdaptiveMinimum(participants);
-  return [
-    options.minParticipants === undefined &&
-      suggested > minimum &&
+  if (options.minParticipants === undefined && suggested > minimum) {
+    const lowerError = predictRound(policy, settings, options, suggested).sumError;
+    warnings.push(
       `the noise is calibrated for ${minimum} nodes, not ${participants}; --min-participants ${suggested} lowers the ` +
-        `standard error of the sum from ${shorten(error)} to ` +
-        `${shorten(predictRound(policy, settings, options, suggested).error)} within the same budget, and ` +
+        `standard error of the sum from ${shorten(sumError)} to ${shorten(lowerError)} within the same budget, and ` +
         `tolerates ${pluralise(participants - suggested, 'absent node')}`,
-    noiseNorm > l2Bound &&
-      `the noise in the mean has an L2 norm of ${shorten(noiseNorm)}, which exceeds any possible mean ` +
+    );
+  }
+
+  const { length, l2Bound, maxExamples } = settings.vector;
+  const meanNoiseNorm = (sumError * Math.sqrt(length)) / (participants * (maxExamples ?? 1));
+  if (meanNoiseNorm > l2Bound)
+    warnings.push(
+      `the noise in the mean has an L2 norm of ${shorten(meanNoiseNorm)}, which exceeds any possible mean ` +
         `(${l2Bound}); use ${maxExamples ? 'more examples' : '--unit example'}, more nodes or a larger epsilon`,
-    rho > NODE_MAX_ROUND_RHO &&
-      `a round costs rho ${shorten(rho)}, so each node must raise maxRoundRho from ${NODE_MAX_ROUND_RHO}`,
-  ].filter((warning) => typeof warning === 'string');
+    );
+
+  if (rho > NODE_MAX_ROUND_RHO)
+    warnings.push(`a round costs rho ${shorten(rho)}, so each node must raise maxRoundRho from ${NODE_MAX_ROUND_RHO}`);
+  return warnings;
+}
+
+function describePlan(policy: ClusterPolicy, settings: VectorSettings, options: PlanOptions): object {
+  const { min_participants_per_group: minimum, budget_window_days: days } = policy;
+  const { participants, rho, spentRho, sumError } = predictRound(policy, settings, options, minimum);
+  const toEpsilon = (cost: number): number => shorten(rhoToEpsilon(cost, options.delta ?? 1e-6));
+  const hasFixedCost = options.decay === undefined;
+  const rounds = settings.maxRounds ?? countRounds(policy);
+  const totalRho = rounds * spentRho;
+  const budgetRho = unitsToRho(policy.budget_rho_units);
+  const spending = { epsilon: toEpsilon(totalRho), share_of_budget: shorten(totalRho / budgetRho) };
+  const budgetWindow = days === 0 ? 'in total; it never refills' : `in any ${pluralise(days, 'day')}`;
+  return {
+    ...(hasFixedCost && { rounds }),
+    round_epsilon: toEpsilon(rho),
+    participants,
+    standard_error: { sum: shorten(sumError), mean: shorten(sumError / participants) },
+    ...(!policy.unsafe_no_noise && {
+      calibrated_for: { participants: minimum, colluders: policy.min_assumed_colluders },
+      budget: `epsilon ${toEpsilon(budgetRho)} ${budgetWindow}`,
+      ...(hasFixedCost && { expected_spending: spending }),
+    }),
+    schedule: describeSchedule(settings),
+  };
 }
 
 /** Adds the plan and its warnings to the description of the fleet's policy. */
@@ -65,34 +115,13 @@ export function addVectorPlan(
   options: PlanOptions,
 ): object {
   const [policy] = terms.clusters;
-  const { min_participants_per_group: minimum, budget_window_days: days } = policy;
-  const { participants, rho, error, spentRho } = predictRound(policy, settings, options, minimum);
-  const { maxRounds: rounds = countRounds(policy) } = settings;
-  const { decay, everyS, delta = 1e-6 } = options;
-  const toEpsilon = (cost: number): number => shorten(rhoToEpsilon(cost, delta));
-  const budgetRho = unitsToRho(policy.budget_rho_units);
-  const spending = { epsilon: toEpsilon(rounds * spentRho), share_of_budget: shorten((rounds * spentRho) / budgetRho) };
+  const plan = describePlan(policy, settings, options);
   const warnings = [
     ...(description.warnings ?? []),
     ...warnAboutDuration(settings),
     ...warnAboutSuites(terms, settings.vector.length),
-    ...(decay === undefined ? warnAboutSchedule(policy, everyS, settings.maxRounds) : []),
+    ...(options.decay === undefined ? warnAboutSchedule(policy, options.everyS, settings.maxRounds) : []),
     ...warnAboutNoise(policy, settings, options),
   ];
-  return {
-    ...description,
-    plan: {
-      ...(decay === undefined && { rounds }),
-      round_epsilon: toEpsilon(rho),
-      participants,
-      standard_error: { sum: shorten(error), mean: shorten(error / participants) },
-      ...(!policy.unsafe_no_noise && {
-        calibrated_for: { participants: minimum, colluders: policy.min_assumed_colluders },
-        budget: `epsilon ${toEpsilon(budgetRho)} ${days === 0 ? 'in total; it never refills' : `in any ${pluralise(days, 'day')}`}`,
-        ...(decay === undefined && { expected_spending: spending }),
-      }),
-      schedule: describeSchedule(settings),
-    },
-    warnings: warnings.length > 0 ? warnings : undefined,
-  };
+  return { ...description, plan, warnings: warnings.length > 0 ? warnings : undefined };
 }

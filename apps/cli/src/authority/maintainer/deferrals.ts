@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { type CoordinatorClient } from '@secagg/client';
 import { hex } from '@secagg/protocol';
 import { type ClusterPolicy, type FederatedRewardSignal, type Invitation, SecaggError } from '@secagg/schema';
-import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
+import { clamp, DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { jsonText, readJson, replaceFile } from '../../files';
 import { type FleetDirectory } from '../directory/fleet-directory';
@@ -43,9 +43,11 @@ export async function fetchLatestResults(directory: FleetDirectory, client: Coor
 async function fetchLatestResult(client: CoordinatorClient, cluster: string): Promise<LatestResult | undefined> {
   const usable = (await client.signal(cluster, { attempts: 1 }).catch(ignoreFailure))?.signal;
   const latest = await client.latestRound(cluster, { attempts: 1 }).catch(ignoreFailure);
-  const reason = latest?.next?.put_off?.reason ?? '';
+  if (!latest) return usable;
+  const reason = latest.next?.put_off?.reason ?? '';
   // Without a usable result, only `low_traffic` shows that the period has requests to lose.
-  if (!latest || !(usable ? LONGER_PERIODS.includes(reason) : reason === 'low_traffic')) return usable;
+  const isPeriodExtended = usable ? LONGER_PERIODS.includes(reason) : reason === 'low_traffic';
+  if (!isPeriodExtended) return usable;
   const nextAtMs = latest.next?.at_ms;
   // A round that closed every pair has no usable result, but it has also ended its period.
   if (latest.phase === 'published' && latest.round !== usable?.aggregation_round)
@@ -78,18 +80,21 @@ export function deferAdmissions(
     );
     const result = results.get(policy.cluster);
     const mustWait = result && exceedsRunning(directory, policy, joining, result.participant_count);
-    for (const { id, public_key: publicKey, not_after_ms: expiryMs } of joining) {
-      const key = hex(publicKey);
+    for (const invitation of joining) {
+      const { id } = invitation;
+      const key = hex(invitation.public_key);
       if (mustWait && !(key in deferrals)) {
         deferrals[key] = { since_ms: nowMs, round: result.aggregation_round };
         hasChanged = true;
       }
+      if (!(key in deferrals)) continue;
       // The next round may need a candidate's seat.
-      if (!(key in deferrals) || committee.candidates.includes(id)) continue;
-      const { since_ms: sinceMs, round } = deferrals[key];
-      const extensionMs = Math.min(Math.max(0, (result?.nextAtMs ?? 0) - sinceMs), MAX_EXTENSION_MS);
-      const untilMs = Math.min(sinceMs + extensionMs + policy.periods.min_ms, expiryMs - HOUR_MS);
-      if (nowMs < sinceMs || nowMs >= untilMs || (result && result.aggregation_round > round)) continue;
+      if (committee.candidates.includes(id)) continue;
+      const deferral = deferrals[key];
+      const hasNewResult = result !== undefined && result.aggregation_round > deferral.round;
+      if (hasNewResult) continue;
+      const untilMs = getDeferralEnd(deferral.since_ms, policy.periods.min_ms, invitation, result);
+      if (nowMs < deferral.since_ms || nowMs >= untilMs) continue;
       warnings.set(
         id,
         `deferred the admission of ${id} until the next result, or ${new Date(untilMs).toISOString()} at the latest, ` +
@@ -99,6 +104,17 @@ export function deferAdmissions(
   }
   if (hasChanged) replaceFile(directory.at(FILE), jsonText(deferrals));
   return warnings;
+}
+
+/** A deferral lasts one period plus the coordinator's extension, and ends an hour before the invitation expires. */
+function getDeferralEnd(
+  sinceMs: number,
+  periodMs: number,
+  invitation: Invitation,
+  result: LatestResult | undefined,
+): number {
+  const extensionMs = clamp((result?.nextAtMs ?? 0) - sinceMs, 0, MAX_EXTENSION_MS);
+  return Math.min(sinceMs + extensionMs + periodMs, invitation.not_after_ms - HOUR_MS);
 }
 
 /** Routers that were admitted since the latest result do not count as running, because they may lack the period too. */

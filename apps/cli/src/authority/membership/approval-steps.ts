@@ -51,11 +51,11 @@ export async function approve(options: ApprovalOptions, coordinator: string | un
   // Without the authority's key, write the requests to a file for the authority's machine.
   return directory.withLock(async () => {
     await catchUp(directory, url);
-    const { waiting, found } = choose(directory, requests, options, () => false);
-    const wanted = requests.filter(({ id }) => waiting.some((each) => each.id === id));
+    const { waiting, classified } = chooseRequests(directory, requests, options, () => false);
+    const wanted = requests.filter(({ id }) => waiting.some((request) => request.id === id));
     writeRequests(options.out, wanted);
     return {
-      ...addWarnings(describeApproval(waiting, found), warnAboutForeign(directory, waiting)),
+      ...addWarnings(describeApproval(waiting, classified), warnAboutForeign(directory, waiting)),
       file: options.out,
       next: `secagg fleet sign ${shellQuote(options.out)}`,
     };
@@ -79,14 +79,14 @@ function issueSelected(
   options: ApprovalOptions,
   isUnpublished: (signed: PendingEnrolment) => boolean,
 ): object {
-  const { waiting, found } = choose(directory, requests, options, isUnpublished);
-  const lacking = waiting.filter((each) => !found.signed.includes(each));
-  if (lacking.length > 0) {
-    issueAll(directory, lacking, options.days);
+  const { waiting, classified } = chooseRequests(directory, requests, options, isUnpublished);
+  const uncertified = waiting.filter((request) => !classified.signed.includes(request));
+  if (uncertified.length > 0) {
+    issueAll(directory, uncertified, options.days);
     signNextRoster(directory);
   }
   const warnings = [...warnAboutForeign(directory, waiting), ...warnAboutMembership(directory)];
-  return addWarnings(describeApproval(waiting, found), warnings);
+  return addWarnings(describeApproval(waiting, classified), warnings);
 }
 
 /** Any copy of an operator's key can sign a valid invitation, including a copy on the coordinator's machine. */
@@ -100,34 +100,35 @@ export function warnAboutForeign(directory: FleetDirectory, requests: readonly P
   );
 }
 
-function skipForeign(record: FleetRecord, found: ClassifiedRequests): ClassifiedRequests {
-  const foreign = found.waiting.filter(({ invitation }) => invitation && !getInvitationState(record, invitation));
+function skipForeign(record: FleetRecord, classified: ClassifiedRequests): ClassifiedRequests {
+  const foreign = classified.waiting.filter(({ invitation }) => invitation && !getInvitationState(record, invitation));
   const problem = 'skipped, because this directory did not issue its invitation; if you expect it, approve it by name';
   return {
-    ...found,
-    waiting: found.waiting.filter((request) => !foreign.includes(request)),
-    refused: [...found.refused, ...foreign.map(({ id }) => ({ id, problem }))],
+    ...classified,
+    waiting: classified.waiting.filter((request) => !foreign.includes(request)),
+    refused: [...classified.refused, ...foreign.map(({ id }) => ({ id, problem }))],
   };
 }
 
 /** @param isUnpublished selects the parties that are on the local roster but still need to be published */
-function choose(
+function chooseRequests(
   directory: FleetDirectory,
   requests: readonly RelayedRequest[],
   { names, all, isOffline }: ApprovalOptions,
   isUnpublished: (signed: PendingEnrolment) => boolean,
-): { waiting: readonly PendingEnrolment[]; found: ClassifiedRequests } {
-  if ((all === true) === names.length > 0) throw new UsageError('pass either the names to approve or --all');
-  const classified = classifyRequests(directory, requests);
+): { waiting: readonly PendingEnrolment[]; classified: ClassifiedRequests } {
+  const hasNames = names.length > 0;
+  if (all ? hasNames : !hasNames) throw new UsageError('pass either the names to approve or --all');
+  let classified = classifyRequests(directory, requests);
   const record = directory.record();
-  const found = all && !isOffline && record.owners ? skipForeign(record, classified) : classified;
-  const candidates = [...found.waiting, ...found.signed.filter(isUnpublished)];
-  const waiting = selectRequests({ waiting: candidates, refused: found.refused }, names, all === true);
+  if (all && !isOffline && record.owners) classified = skipForeign(record, classified);
+  const candidates = [...classified.waiting, ...classified.signed.filter(isUnpublished)];
+  const waiting = selectRequests({ waiting: candidates, refused: classified.refused }, names, all === true);
   if (waiting.length === 0)
     throw new CommandError(
-      ['there are no pending certificate requests', ...found.refused.map(formatProblem)].join('\n'),
+      ['there are no pending certificate requests', ...classified.refused.map(formatProblem)].join('\n'),
     );
-  return { waiting, found };
+  return { waiting, classified };
 }
 
 export const formatProblem = ({ id, problem }: ClassifiedRequests['refused'][number]): string => `${id}: ${problem}`;

@@ -2,7 +2,7 @@
 import { shellQuote } from '@secagg/host';
 import { isClusterMember } from '@secagg/protocol';
 import { MIN_HONEST, minCommitteeSize } from '@secagg/protocol/internal';
-import { type Certificate, type FleetPolicy, type Role } from '@secagg/schema';
+import { type Certificate, type ClusterPolicy, type FleetPolicy, type Role } from '@secagg/schema';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
@@ -50,38 +50,61 @@ export function warnAboutMembership(
   ];
   const routers = listIds('router');
   const eligible = [...listIds('committee'), ...routers.filter((id) => promoted.includes(id))];
-  const warnings = warnAboutCommittee(terms.committee, eligible, routers);
-  for (const cluster of terms.clusters) {
-    const count = routers.filter((id) => isClusterMember(cluster, id)).length;
-    const name = clusterName(cluster.cluster, directory);
-    if (cluster.layout && cluster.min_participants_per_group - cluster.min_assumed_colluders < MIN_HONEST)
-      warnings.push(
-        `no round can run in cluster ${name}, because its minimum leaves only one honest router; raise --min-participants, ` +
-          'lower --assumed-colluders, or set SECAGG_MIN_HONEST_PER_GROUP=1 on every node',
-      );
-    // If several clusters admit every router, only the coordinator knows which routers belong to this one.
-    if (cluster.members.length > 0 || terms.clusters.length === 1)
-      warnings.push(...warnAboutRoundLimit(directory, terms, cluster, count));
-    const expected = readExpectedRounds(directory, cluster, routers);
-    for (const warning of expected ? warnAboutClosedPairs(cluster, expected) : [])
-      warnings.push(terms.clusters.length > 1 ? `in cluster ${name}, ${warning}` : warning);
+  return [
+    ...warnAboutCommittee(terms.committee, eligible, routers),
+    ...terms.clusters.flatMap((cluster) => warnAboutCluster(directory, terms, cluster, routers)),
+  ];
+}
+
+/** @param routers the fleet's routers that have a valid certificate or an open invitation */
+function warnAboutCluster(
+  directory: FleetDirectory,
+  terms: Terms,
+  cluster: ClusterPolicy,
+  routers: string[],
+): string[] {
+  const name = clusterName(cluster.cluster, directory);
+  const minimum = cluster.min_participants_per_group;
+  const memberCount = routers.filter((id) => isClusterMember(cluster, id)).length;
+  const isOnlyCluster = terms.clusters.length === 1;
+  const warnings: string[] = [];
+
+  if (cluster.layout && minimum - cluster.min_assumed_colluders < MIN_HONEST)
+    warnings.push(
+      `no round can run in cluster ${name}, because its minimum leaves only one honest router; raise --min-participants, ` +
+        'lower --assumed-colluders, or set SECAGG_MIN_HONEST_PER_GROUP=1 on every node',
+    );
+
+  // If several clusters admit every router, only the coordinator knows which routers belong to this one.
+  if (cluster.members.length > 0 || isOnlyCluster)
+    warnings.push(...warnAboutRoundLimit(directory, terms, cluster, memberCount));
+
+  const expected = readExpectedRounds(directory, cluster, routers);
+  if (expected) {
+    const prefix = isOnlyCluster ? '' : `in cluster ${name}, `;
+    warnings.push(...warnAboutClosedPairs(cluster, expected).map((warning) => prefix + warning));
     // The cap follows an invited router only once that router counts.
-    if (expected)
-      warnings.push(...warnAboutLowCap(directory, cluster, { ...expected, routers: listCountedRouters(directory) }));
-    const expired = cluster.periods ? listCountedRouters(directory).filter((id) => !routers.includes(id)) : [];
-    if (expired.length > 0)
-      warnings.push(
-        `the minimum of a round still counts ${expired.join(', ')}, whose invitations or certificates have expired; run ` +
-          'secagg routers revoke NAME, or secagg routers invite NAME --preapprove',
-      );
-    if (count < cluster.min_participants_per_group)
-      warnings.push(
-        `no round can run in cluster ${name}, which needs ${cluster.min_participants_per_group} routers and has ` +
-          `${count} invited or certified; add routers with secagg routers invite, or lower the minimum with secagg ` +
-          `fleet policy --cluster ${shellQuote(name)} --min-participants N and in the coordinator's configuration`,
-      );
+    warnings.push(...warnAboutLowCap(directory, cluster, { ...expected, routers: listCountedRouters(directory) }));
   }
+
+  if (cluster.periods) warnings.push(...warnAboutExpiredRouters(directory, routers));
+
+  if (memberCount < minimum)
+    warnings.push(
+      `no round can run in cluster ${name}, which needs ${minimum} routers and has ` +
+        `${memberCount} invited or certified; add routers with secagg routers invite, or lower the minimum with secagg ` +
+        `fleet policy --cluster ${shellQuote(name)} --min-participants N and in the coordinator's configuration`,
+    );
   return warnings;
+}
+
+function warnAboutExpiredRouters(directory: FleetDirectory, validRouters: readonly string[]): string[] {
+  const expired = listCountedRouters(directory).filter((id) => !validRouters.includes(id));
+  if (expired.length === 0) return [];
+  return [
+    `the minimum of a round still counts ${expired.join(', ')}, whose invitations or certificates have expired; run ` +
+      'secagg routers revoke NAME, or secagg routers invite NAME --preapprove',
+  ];
 }
 
 function warnAboutCommittee(

@@ -2,83 +2,109 @@
 import { hex, storedFreshness } from '@secagg/protocol';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
 import {
-  type Certificate,
   certificateMessage,
+  type FleetPolicy,
   freshnessKeyMessage,
+  type FreshnessProof,
   freshnessProofMessage,
   policyMessage,
+  type Roster,
   rosterMessage,
+  type Signed,
 } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
 
 /** Documents that expire within this time are flagged. */
 const SOON_MS = 14 * DAY_MS;
 
 type State = 'valid' | 'ends_soon' | 'ended' | 'not_yet_valid' | 'revoked' | 'not_on_roster';
 
-interface Dated {
+interface Validity {
   readonly not_before: string;
   readonly not_after: string;
   readonly state: State;
 }
 
-export function fleetOverview(directory: FleetDirectory, nowMs: number) {
-  const dated = (from: number, until: number): Dated => ({
-    not_before: new Date(from).toISOString(),
-    not_after: new Date(until).toISOString(),
-    state: nowMs < from ? 'not_yet_valid' : nowMs > until ? 'ended' : until - nowMs < SOON_MS ? 'ends_soon' : 'valid',
-  });
-  /** A document is valid from the time it was issued. */
-  const getValidity = (document: { issued_at_ms: number; not_after_ms: number }): Dated =>
-    dated(document.issued_at_ms, document.not_after_ms);
-  /** Freshness statements are short-lived and renewed regularly, so they are never flagged as expiring soon. */
-  const renewed = (found: Dated): Dated => (found.state === 'ends_soon' ? { ...found, state: 'valid' } : found);
-  const record = directory.record();
-  const policySigned = directory.document('policy');
-  const rosterSigned = directory.document('roster');
-  const policy = policySigned && policyMessage.decode(policySigned.body);
-  const roster = rosterSigned && rosterMessage.decode(rosterSigned.body);
-  const proof = directory.freshness();
-  const known = proof && storedFreshness(freshnessProofMessage.encode(proof));
-  const keySigned = directory.document('freshness-key');
-  const key = keySigned && freshnessKeyMessage.decode(keySigned.body);
-  const idOf = new Map(Object.entries(record.clusters).map(([id, { hash }]) => [hash, id]));
+function getTimeState(fromMs: number, untilMs: number, nowMs: number): State {
+  if (nowMs < fromMs) return 'not_yet_valid';
+  if (nowMs > untilMs) return 'ended';
+  return untilMs - nowMs < SOON_MS ? 'ends_soon' : 'valid';
+}
+
+const describeValidity = (fromMs: number, untilMs: number, nowMs: number): Validity => ({
+  not_before: new Date(fromMs).toISOString(),
+  not_after: new Date(untilMs).toISOString(),
+  state: getTimeState(fromMs, untilMs, nowMs),
+});
+
+/** A policy or a roster is valid from the time it was issued. */
+const describeDocument = (document: FleetPolicy | Roster, nowMs: number) => ({
+  version: document.version,
+  ...describeValidity(document.issued_at_ms, document.not_after_ms, nowMs),
+});
+
+function describeClusters(policy: FleetPolicy, record: FleetRecord) {
+  const idsByHash = new Map(Object.entries(record.clusters).map(([id, { hash }]) => [hash, id]));
+  return policy.clusters.map(({ cluster, members, unsafe_no_noise, layout }) => ({
+    id: idsByHash.get(cluster) ?? null,
+    cluster,
+    members: members.length === 0 ? 'every router of the roster' : members,
+    unsafe_no_noise,
+    ...(layout?.pairs && { pairs: layout.pairs }),
+  }));
+}
+
+function describeCertificates(
+  directory: FleetDirectory,
+  roster: Roster | undefined,
+  revoked: ReadonlySet<number>,
+  nowMs: number,
+) {
   const listed = new Set(roster?.certificates.map(({ body }) => certificateMessage.decode(body).serial));
+  return directory.certificates().map(({ certificate }) => {
+    const { id, serial, roles, organisation } = certificate;
+    const validity = describeValidity(certificate.not_before_ms, certificate.not_after_ms, nowMs);
+    let { state } = validity;
+    if (revoked.has(serial)) state = 'revoked';
+    else if (!listed.has(serial)) state = 'not_on_roster';
+    return { id, serial, roles, organisation, ...validity, state };
+  });
+}
+
+function describeFreshness(proof: FreshnessProof, nowMs: number): Validity & { signed_by: string } {
+  const { statement, key } = storedFreshness(freshnessProofMessage.encode(proof));
+  const validity = describeValidity(statement.issued_at_ms, statement.not_after_ms, nowMs);
+  // Freshness statements are short-lived and renewed regularly, so they are never flagged as expiring soon.
+  const state = validity.state === 'ends_soon' ? 'valid' : validity.state;
+  return { signed_by: key ? `online key ${key.serial}` : 'authority', ...validity, state };
+}
+
+function describeOnlineKey(signed: Signed, revoked: ReadonlySet<number>, nowMs: number): Validity & { serial: number } {
+  const { serial, not_before_ms: fromMs, not_after_ms: untilMs } = freshnessKeyMessage.decode(signed.body);
+  const validity = describeValidity(fromMs, untilMs, nowMs);
+  return { serial, ...validity, state: revoked.has(serial) ? 'revoked' : validity.state };
+}
+
+export function fleetOverview(directory: FleetDirectory, nowMs: number) {
+  const record = directory.record();
+  const signedPolicy = directory.document('policy');
+  const signedRoster = directory.document('roster');
+  const policy = signedPolicy && policyMessage.decode(signedPolicy.body);
+  const roster = signedRoster && rosterMessage.decode(signedRoster.body);
+  const proof = directory.freshness();
+  const onlineKey = directory.document('freshness-key');
   const revoked = new Set([...record.revoked_serials, ...(roster?.revoked_serials ?? [])]);
-  const getState = ({ serial }: Certificate, found: Dated): State =>
-    revoked.has(serial) ? 'revoked' : listed.has(serial) ? found.state : 'not_on_roster';
   return {
     fleet: record.fleet,
     authority: hex(directory.publicKey()),
-    policy: policy ? { version: policy.version, ...getValidity(policy) } : null,
-    clusters: (policy?.clusters ?? []).map(({ cluster, members, unsafe_no_noise, layout }) => ({
-      id: idOf.get(cluster) ?? null,
-      cluster,
-      members: members.length === 0 ? 'every router of the roster' : members,
-      unsafe_no_noise,
-      ...(layout?.pairs && { pairs: layout.pairs }),
-    })),
+    policy: policy ? describeDocument(policy, nowMs) : null,
+    clusters: policy ? describeClusters(policy, record) : [],
     ...(policy && allowsSampledRounds({ policy }) && { sampled_rounds: true }),
-    roster: roster ? { version: roster.version, ...getValidity(roster) } : null,
-    certificates: directory.certificates().map(({ certificate }) => {
-      const found = dated(certificate.not_before_ms, certificate.not_after_ms);
-      const { id, serial, roles, organisation } = certificate;
-      return { id, serial, roles, organisation, ...found, state: getState(certificate, found) };
-    }),
-    freshness: known
-      ? {
-          signed_by: known.key ? `online key ${known.key.serial}` : 'authority',
-          ...renewed(getValidity(known.statement)),
-        }
-      : null,
-    freshness_key: key
-      ? {
-          serial: key.serial,
-          ...dated(key.not_before_ms, key.not_after_ms),
-          ...(revoked.has(key.serial) ? { state: 'revoked' as const } : {}),
-        }
-      : null,
+    roster: roster ? describeDocument(roster, nowMs) : null,
+    certificates: describeCertificates(directory, roster, revoked, nowMs),
+    freshness: proof ? describeFreshness(proof, nowMs) : null,
+    freshness_key: onlineKey ? describeOnlineKey(onlineKey, revoked, nowMs) : null,
   };
 }
 
@@ -93,7 +119,7 @@ export const STATE_LABELS: Readonly<Record<State, string>> = {
   not_on_roster: 'not on the roster; run secagg fleet roster',
 };
 
-export const line = (what: string, about: string, { not_before, not_after, state }: Dated): string =>
+export const line = (what: string, about: string, { not_before, not_after, state }: Validity): string =>
   `${what.padEnd(12)} ${about.padEnd(32)} ${not_before} to ${not_after}  ${STATE_LABELS[state]}`;
 
 export const formatCertificate = (certificate: Overview['certificates'][number]): string =>

@@ -10,25 +10,26 @@ import { type FleetDirectory } from '../directory/fleet-directory';
 
 export async function listRouters(directory: FleetDirectory, coordinator?: string): Promise<CommandResult> {
   const url = coordinatorUrl(coordinator, directory);
-  const found = classifyRequests(directory, await fetchRequests(directory, url));
+  const requests = classifyRequests(directory, await fetchRequests(directory, url));
   const overview = await withCoordinator(url, { directory }, (client) => client.overview());
   const contacts = new Map(overview.contacts?.map((contact) => [contact.party, contact]));
-  const [invited, expired] = [listInvited, listExpiredInvitees].map((list) =>
-    list(directory.findRecord(), overview).filter((name) => !found.waiting.some(({ id }) => id === name)),
-  );
+  const record = directory.findRecord();
+  const hasNoRequest = (name: string): boolean => !requests.waiting.some(({ id }) => id === name);
+  const invited = listInvited(record, overview).filter(hasNoRequest);
+  const expired = listExpiredInvitees(record, overview).filter(hasNoRequest);
   const { certificates } = fleetOverview(directory, directory.now());
   const routers = certificates.filter(({ roles }) => roles.includes('router') || roles.includes('committee'));
-  const waiting = found.waiting.map((each) => ({
-    ...describeRequest(each),
-    kind: each.invitation ? 'join' : 'renew',
+  const waiting = requests.waiting.map((request) => ({
+    ...describeRequest(request),
+    kind: request.invitation ? 'join' : 'renew',
   }));
-  const warnings = [...warnAboutForeign(directory, found.waiting), ...expired.map(describeExpiredInvitee)];
+  const warnings = [...warnAboutForeign(directory, requests.waiting), ...expired.map(describeExpiredInvitee)];
   const lines = [
     ...waiting.map(({ id, kind, invited_by, roles, public_key }) => {
       const why = kind === 'renew' ? 'requests a renewal' : `invited by ${invited_by} as ${roles?.join(' and ')}`;
       return `waiting      ${id}: ${why}, key ${public_key}`;
     }),
-    ...found.refused.map((each) => `rejected     ${formatProblem(each)}`),
+    ...requests.refused.map((request) => `rejected     ${formatProblem(request)}`),
     ...warnings.map((warning) => `warning      ${warning}`),
     ...invited.map((id) => `invited      ${id}: has not joined yet`),
     ...routers.map((router) => {
@@ -39,7 +40,7 @@ export async function listRouters(directory: FleetDirectory, coordinator?: strin
   ];
   const json = {
     waiting,
-    refused: found.refused,
+    refused: requests.refused,
     routers,
     invited,
     ...(expired.length > 0 && { expired }),

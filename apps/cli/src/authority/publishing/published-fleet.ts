@@ -29,11 +29,13 @@ export const isBehind = (directory: FleetDirectory, published: FleetView): boole
 
 /** Returns true if the published document has a later version, or the same version with different content. */
 function isSuperseded(directory: FleetDirectory, published: FleetView, name: 'policy' | 'roster'): boolean {
-  const message = { policy: policyMessage, roster: rosterMessage }[name];
-  const mine = directory.documents()[name].body;
-  const theirs = published.documents[name].body;
-  const ahead = message.decode(mine).version - message.decode(theirs).version;
-  return ahead < 0 || (ahead === 0 && !sameBytes(mine, theirs));
+  const message = name === 'policy' ? policyMessage : rosterMessage;
+  const localBody = directory.documents()[name].body;
+  const publishedBody = published.documents[name].body;
+  const localVersion = message.decode(localBody).version;
+  const publishedVersion = message.decode(publishedBody).version;
+  if (localVersion !== publishedVersion) return localVersion < publishedVersion;
+  return !sameBytes(localBody, publishedBody);
 }
 
 /** Lists the parties that would lose a valid certificate if the local roster replaced the published one. */
@@ -52,40 +54,69 @@ export function listDropped(directory: FleetDirectory, { certificates, revoked }
  * @throws CommandError if there is a conflict that the operator must resolve
  */
 export function mergePublished(directory: FleetDirectory, published: FleetView): void {
-  const { authorityKey, certificates, signedCertificates, revoked, documents } = published;
-  if (!sameBytes(authorityKey, directory.publicKey())) {
-    if (existsSync(directory.at('authority.key')))
-      throw new CommandError(
-        `the authority's key was replaced in another copy of ${directory.path}; copy authority.key, ` +
-          'authority*.pub and fleet.json from there',
-      );
-    directory.writeAuthorityKey(authorityKey);
-  }
+  adoptAuthorityKey(directory, published.authorityKey);
   completeSerialMove(directory);
-  const own = directory.documents();
-  if (sameDocument(own.policy, documents.policy) && sameDocument(own.roster, documents.roster)) return;
-  const onRoster = directory.onRoster();
-  const record = directory.record();
-  const holders = new Map([...certificates.values()].map(({ serial, id }) => [serial, id]));
-  directory.writeRecord({
-    ...record,
-    next_serial: Math.max(record.next_serial, 1 + Math.max(0, ...holders.keys(), ...revoked)),
-  });
-  const issued = new Map(directory.certificates().map(({ certificate }) => [certificate.id, certificate]));
-  for (const [id, signed] of signedCertificates) {
-    const known = issued.get(id);
-    const theirs = certificates.get(id) as Certificate;
-    // Do not recreate a party directory that was removed. Signing the next roster reports it as missing.
-    if (known ? theirs.not_before_ms > known.not_before_ms : !onRoster.some((each) => each.id === id))
-      directory.writeParty(id, signed, authorityKey);
-  }
-  const isTaken = ({ serial, id }: Certificate): boolean =>
-    holders.has(serial)
-      ? holders.get(serial) !== id
-      : revoked.has(serial) && !onRoster.some((each) => each.serial === serial);
-  for (const { certificate } of directory.certificates()) if (isTaken(certificate)) reissue(directory, certificate);
-  directory.revoke([...revoked]);
+  const local = directory.documents();
+  const { policy, roster } = published.documents;
+  if (sameDocument(local.policy, policy) && sameDocument(local.roster, roster)) return;
+
+  const localRoster = directory.onRoster();
+  skipPublishedSerials(directory, published);
+  importCertificates(directory, published, localRoster);
+  reissueTakenSerials(directory, published, localRoster);
+  directory.revoke([...published.revoked]);
   mergeDocuments(directory, published);
+}
+
+/** Follows a hand-over. A directory that has the replaced secret key could no longer sign, so it cannot follow. */
+function adoptAuthorityKey(directory: FleetDirectory, authorityKey: Uint8Array): void {
+  if (sameBytes(authorityKey, directory.publicKey())) return;
+  if (existsSync(directory.at('authority.key')))
+    throw new CommandError(
+      `the authority's key was replaced in another copy of ${directory.path}; copy authority.key, ` +
+        'authority*.pub and fleet.json from there',
+    );
+  directory.writeAuthorityKey(authorityKey);
+}
+
+/** Advances the directory's counter beyond every serial number that the published roster lists or revokes. */
+function skipPublishedSerials(directory: FleetDirectory, { certificates, revoked }: FleetView): void {
+  const record = directory.record();
+  const serials = [...certificates.values()].map(({ serial }) => serial);
+  const highestSerial = Math.max(0, ...serials, ...revoked);
+  directory.writeRecord({ ...record, next_serial: Math.max(record.next_serial, highestSerial + 1) });
+}
+
+/** Stores each published certificate whose party is new, or that is more recent than the party's local one. */
+function importCertificates(
+  directory: FleetDirectory,
+  published: FleetView,
+  localRoster: readonly Certificate[],
+): void {
+  const localCertificates = new Map(directory.certificates().map(({ certificate }) => [certificate.id, certificate]));
+  for (const [id, signed] of published.signedCertificates) {
+    const certificate = published.certificates.get(id) as Certificate;
+    const local = localCertificates.get(id);
+    const isMoreRecent = local !== undefined && certificate.not_before_ms > local.not_before_ms;
+    // Do not recreate a party directory that was removed. Signing the next roster reports it as missing.
+    const isNewParty = local === undefined && !localRoster.some((listed) => listed.id === id);
+    if (isMoreRecent || isNewParty) directory.writeParty(id, signed, published.authorityKey);
+  }
+}
+
+/** Reissues each local certificate whose serial number another copy of the directory has used for something else. */
+function reissueTakenSerials(
+  directory: FleetDirectory,
+  published: FleetView,
+  localRoster: readonly Certificate[],
+): void {
+  const holders = new Map([...published.certificates.values()].map(({ serial, id }) => [serial, id]));
+  const isTaken = ({ serial, id }: Certificate): boolean => {
+    if (holders.has(serial)) return holders.get(serial) !== id;
+    // The other copy can have revoked this certificate only if a roster has listed it.
+    return published.revoked.has(serial) && !localRoster.some((listed) => listed.serial === serial);
+  };
+  for (const { certificate } of directory.certificates()) if (isTaken(certificate)) reissue(directory, certificate);
 }
 
 /**

@@ -74,27 +74,11 @@ export function listUnrevoked(directory: FleetDirectory): Certificate[] {
 export function signNextRoster(directory: FleetDirectory, revoke: readonly string[] = [], days = 365) {
   const issued = directory.certificates();
   const before = directory.document('roster');
-  const onRoster = directory.onRoster();
-  const rosterIds = onRoster.map(({ id }) => id);
-  const invited = new Set(Object.values(directory.record().invitations ?? {}).map(({ id }) => id));
-  const revoked = revoke.flatMap((id) => {
-    const found = [...issued.map(({ certificate }) => certificate), ...onRoster].filter((each) => each.id === id);
-    if (found.length === 0 && !invited.has(id))
-      throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
-    return found.map(({ serial }) => serial);
-  });
-  const ended = new Set([...directory.record().revoked_serials, ...revoked]);
+  const certificates = issued.map(({ certificate }) => certificate);
+  const newlyRevoked = findSerials(directory, certificates, revoke);
+  const serials = normaliseSerials([...directory.record().revoked_serials, ...newlyRevoked]);
   const now = directory.now();
-  const missing = onRoster.filter(
-    ({ id, serial, not_after_ms: endMs }) =>
-      !ended.has(serial) && now <= endMs && !issued.some(({ certificate }) => certificate.id === id),
-  );
-  if (missing.length > 0)
-    throw new CommandError(
-      `${missing.map(({ id }) => id).join(', ')}: on the roster but missing from ${directory.at('parties')}; ` +
-        'restore the missing directories, or revoke the parties that are leaving the fleet',
-    );
-  const serials = normaliseSerials([...ended]);
+  checkNoneDropped(directory, certificates, serials, now);
   const version = before ? rosterMessage.decode(before.body).version + 1 : 1;
   const roster = signRoster(directory.authority(), {
     version,
@@ -117,6 +101,43 @@ export function signNextRoster(directory: FleetDirectory, revoke: readonly strin
     revoked: serials.length,
     statement: refreshStatement(directory),
   };
+}
+
+/**
+ * Returns the serial numbers of the parties' certificates, in the directory and on its roster. An invited party may have
+ * none.
+ * @throws CommandError if a party is unknown
+ */
+function findSerials(directory: FleetDirectory, issued: readonly Certificate[], ids: readonly string[]): number[] {
+  const onRoster = directory.onRoster();
+  const rosterIds = onRoster.map(({ id }) => id);
+  const invitedIds = new Set(Object.values(directory.record().invitations ?? {}).map(({ id }) => id));
+  return ids.flatMap((id) => {
+    const certificates = [...issued, ...onRoster].filter((certificate) => certificate.id === id);
+    if (certificates.length === 0 && !invitedIds.has(id))
+      throw new CommandError(`${id} has no certificate${formatSuggestion(id, rosterIds)}`);
+    return certificates.map(({ serial }) => serial);
+  });
+}
+
+/** @throws CommandError if a party has a valid certificate on the current roster, but none in the directory */
+function checkNoneDropped(
+  directory: FleetDirectory,
+  issued: readonly Certificate[],
+  revokedSerials: readonly number[],
+  nowMs: number,
+): void {
+  const revoked = new Set(revokedSerials);
+  const issuedIds = new Set(issued.map(({ id }) => id));
+  const valid = directory
+    .onRoster()
+    .filter(({ serial, not_after_ms: endMs }) => !revoked.has(serial) && nowMs <= endMs);
+  const missingIds = valid.map(({ id }) => id).filter((id) => !issuedIds.has(id));
+  if (missingIds.length > 0)
+    throw new CommandError(
+      `${missingIds.join(', ')}: on the roster but missing from ${directory.at('parties')}; ` +
+        'restore the missing directories, or revoke the parties that are leaving the fleet',
+    );
 }
 
 /** Signs the policy again if the number of routers has changed a cluster's minimum, or outgrown its cap per pair. */
