@@ -18,14 +18,8 @@ import { freePort, listen } from '@secagg/test-support/ports';
 import { pollUntil, until } from '@secagg/test-support/wait';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY } from '@secagg/test-support/mock-gateway';
-import {
-  type BillingProvider,
-  CANDIDATES,
-  JUDGE,
-  OUTAGE,
-  POLICY,
-  startBillingProvider,
-} from '../support/billing-provider';
+import { type Provider, startProvider } from '@secagg/test-support/provider';
+import { CANDIDATES, JUDGE, OUTAGE, POLICY, respondWithUsage } from '../support/billed-models';
 
 type Row = Record<string, unknown> & { response_cost: number };
 
@@ -108,7 +102,8 @@ const RESPONSES = {
 };
 
 (litellmProgram ? describe : describe.skip)('advice through LiteLLM', () => {
-  let provider: BillingProvider;
+  let provider: Provider;
+  let isCacheWarm = true;
   const node = new ComparingNode();
   let litellm: Litellm;
   let gateway: GatewayClient;
@@ -162,7 +157,7 @@ const RESPONSES = {
   }
 
   beforeAll(async () => {
-    provider = await startBillingProvider();
+    provider = await startProvider((call) => respondWithUsage(call, isCacheWarm));
     const port = await freePort();
     const options = `--port ${await freePort()} --gateway http://127.0.0.1:${port} --judge ${JUDGE} --candidates ${CANDIDATES.join()} --traffic all`;
     // Without the check on the judge, a recommendation needs 10 comparisons instead of 50.
@@ -183,7 +178,7 @@ const RESPONSES = {
     beforeAll(async () => {
       before = await Promise.all(TRAFFIC.map(({ model, body }) => sendTraffic(model, body)));
       // Tests are too rare to keep a cache warm.
-      provider.isCacheWarm = false;
+      isCacheWarm = false;
       const isDecided = async () => {
         await pause(500);
         ({ recommendations } = await node.getReport());
@@ -200,7 +195,7 @@ const RESPONSES = {
       };
       await pollUntil(isDecided, 400_000);
       await node.process.kill();
-      provider.isCacheWarm = true;
+      isCacheWarm = true;
     }, 600_000);
 
     it.each(TRAFFIC)('the advice for $kind traffic holds', async (traffic) => {

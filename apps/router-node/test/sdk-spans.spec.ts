@@ -2,13 +2,35 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { type ScriptedResponse, startProvider } from '@secagg/test-support/provider';
 import { ownSums } from './support/own-sums';
 import { useTestNode } from './support/running-node';
 
 const node = useTestNode();
 const application = join(__dirname, 'support/sdk-application.mjs');
 
-/** The model name selects the behaviour of the mock provider. `ignored` means that the call must not count. */
+const tokens = { input: 100, output: 20 };
+const TEXT = { text: 'Hello there', tokens };
+const TOOL_CALL = { name: 'weather', arguments: '{"city":"Oslo"}' };
+
+/** The provider's response for each model. The errors use OpenAI's words, because the AI SDK records only those. */
+const RESPONSES: Readonly<Record<string, ScriptedResponse>> = {
+  text: TEXT,
+  tagged: TEXT,
+  stream: TEXT,
+  'stream-error': { ...TEXT, fault: 'error_event' },
+  'stream-abort': { ...TEXT, fault: 'stall' },
+  empty: { text: '', tokens: { ...tokens, output: 0 } },
+  tool: { text: '', tokens, toolCall: TOOL_CALL },
+  responses: { text: '', tokens, toolCall: TOOL_CALL },
+  'unknown-tool': { text: '', tokens, toolCall: { ...TOOL_CALL, name: 'other' } },
+  'status-400': { status: 400, message: "Invalid value for 'temperature': expected a number from 0 to 2." },
+  'status-429': { status: 429, message: 'Rate limit reached for requests per minute.' },
+  'status-500': { status: 500, message: 'The server had an error while processing your request.' },
+  abort: { fault: 'hang' },
+};
+
+/** The expected outcome for each model. `ignored` means that the call must not count. */
 type Outcomes = Readonly<Record<string, 'success' | 'failure' | 'ignored'>>;
 
 const COMMON: Outcomes = {
@@ -28,7 +50,13 @@ const SDKS_WITH_METADATA = ['vercel', 'langfuse'];
 
 async function run(sdk: string, encoding: string, models: readonly string[]) {
   await node.start();
-  await promisify(execFile)(process.execPath, [application, `${node.url}/v1/traces`, encoding, sdk, ...models]);
+  const provider = await startProvider(({ model }) => {
+    if (model === 'abort') running.child.stdin?.write('abort\n');
+    return RESPONSES[model];
+  });
+  const urls = [`${provider.url}/v1`, `${node.url}/v1/traces`];
+  const running = promisify(execFile)(process.execPath, [application, ...urls, encoding, sdk, ...models]);
+  await running.finally(() => provider.close());
   const status = (await node.call('GET', '/v1/status')).json as { reports: { skipped: object; rejected: object } };
   await node.stop();
   return { reports: status.reports, sums: await ownSums(node.fleet.environment('router-0', 9)) };

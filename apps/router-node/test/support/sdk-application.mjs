@@ -1,24 +1,24 @@
 /**
  * Calls a mock provider through a real SDK, once for each model, and exports the spans with OpenTelemetry's exporter.
+ * Any input on stdin aborts the current call.
  *
- *     node sdk-application.mjs <url of /v1/traces> <protobuf or json> <sdk> <model>...
+ *     node sdk-application.mjs <provider's url> <url of /v1/traces> <protobuf or json> <sdk> <model>...
  */
 import { createRequire } from 'node:module';
 import { metrics } from '@opentelemetry/api';
 import { OTLPTraceExporter as JsonExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { OTLPTraceExporter as ProtobufExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-import { startMockProvider } from './mock-provider.mjs';
 
 // The instrumentations patch `openai` when it is loaded with `require`.
 const require = createRequire(import.meta.url);
-const [url, encoding, sdk, ...models] = process.argv.slice(2);
+const [baseURL, url, encoding, sdk, ...models] = process.argv.slice(2);
 const exporter = new (encoding === 'protobuf' ? ProtobufExporter : JsonExporter)({ url, timeoutMillis: 60_000 });
 const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(exporter)] });
 provider.register();
 
 let controller;
-const { baseURL, stop } = await startMockProvider(() => controller.abort());
+process.stdin.on('data', () => controller.abort());
 const messages = [{ role: 'user', content: 'Write a poem about the sea in autumn.' }];
 const metadataOf = (model) => (model === 'tagged' ? { 'secagg.task': 'support' } : {});
 
@@ -82,5 +82,5 @@ for (const model of models) {
 }
 // Some instrumentations end a stream's span only after the caller has read it, so flush once all other work has
 // finished.
-stop();
+process.stdin.destroy();
 process.once('beforeExit', () => void provider.shutdown());

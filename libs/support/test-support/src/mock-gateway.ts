@@ -1,8 +1,10 @@
-/** An OpenAI-compatible server with models of known quality and a judge. It can act as a gateway or as a provider. */
+/**
+ * Scripts the mock provider with priced models of known quality and a judge, for tests of comparisons. It also serves
+ * LiteLLM's price list, so it can act as a gateway or as the provider behind one.
+ */
 import { randomUUID } from 'node:crypto';
-import { createServer, type IncomingHttpHeaders } from 'node:http';
-import { json } from 'node:stream/consumers';
-import { listen } from './ports';
+import { type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
+import { type RawResponse, startProvider } from './provider';
 
 /** Each model's price per token, and how many of ten questions it answers correctly. */
 export const MOCK_MODELS: Readonly<Record<string, { readonly usd: number; readonly correct: number }>> = {
@@ -13,6 +15,7 @@ export const MOCK_MODELS: Readonly<Record<string, { readonly usd: number; readon
 };
 export const MOCK_KEY = 'sk-mock-gateway-key-0123456789abcdef';
 const USAGE = { prompt_tokens: 400, completion_tokens: 100, total_tokens: 500 };
+const FAILURE = { error: { message: 'failed' } };
 
 export interface MockCall {
   readonly body: { readonly model: string; readonly messages: readonly { content: string }[] } & Record<
@@ -78,32 +81,17 @@ export async function startMockGateway(): Promise<MockGateway> {
     input_cost_per_token: usd,
     output_cost_per_token: usd,
   }));
-  const complete = async (call: MockCall): Promise<Exclude<MockReply, string>> => {
+  async function complete(body: unknown, { url, headers }: IncomingMessage): Promise<RawResponse> {
+    if (url !== '/v1/chat/completions') return { status: 404, body: FAILURE };
+    const call = { body, headers } as MockCall;
     const { model, messages } = call.body;
     gateway.calls.push(call);
     const reply = (await gateway.override?.(call)) ?? answer(model, messages.at(-1)!.content);
-    if (typeof reply !== 'string') return reply;
+    if (typeof reply !== 'string') return { ...reply, body: reply.body === undefined ? FAILURE : reply.body };
     gateway.billedUsd += USAGE.total_tokens * MOCK_MODELS[model].usd;
     return { status: 200, body: createCompletion(model, reply) };
-  };
-  const server = createServer((request, response) => {
-    const send = ({ status, headers, body = { error: { message: 'failed' } } }: Exclude<MockReply, string>) =>
-      void response
-        .writeHead(status, { 'content-type': 'application/json', ...headers })
-        .end(typeof body === 'string' ? body : JSON.stringify(body));
-    if (request.headers.authorization !== `Bearer ${MOCK_KEY}`) return send({ status: 401 });
-    if (request.url === '/model_group/info') return send({ status: 200, body: { data } });
-    if (request.url !== '/v1/chat/completions') return send({ status: 404 });
-    json(request)
-      .then((body) => complete({ body: body as MockCall['body'], headers: request.headers }))
-      .then(send, () => response.destroy());
-  });
-  server.keepAliveTimeout = 600_000;
-  const gateway: MockGateway = {
-    url: await listen(server),
-    calls: [],
-    billedUsd: 0,
-    close: () => server.close().closeAllConnections(),
-  };
+  }
+  const provider = await startProvider(complete, { key: MOCK_KEY, documents: { '/model_group/info': { data } } });
+  const gateway: MockGateway = { url: provider.url, calls: [], billedUsd: 0, close: () => provider.close() };
   return gateway;
 }

@@ -1,4 +1,7 @@
-/** A mock provider that speaks Gemini's `generateContent` and Interactions APIs, and Bedrock's Converse API. */
+/**
+ * Serves the mock provider's behaviours in Gemini's `generateContent` and Interactions APIs, and in Bedrock's Converse
+ * API. These APIs have their own error types and stream framing, and only the recordings of span sources need them.
+ */
 import { randomUUID } from 'node:crypto';
 import { createServer, type ServerResponse } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
