@@ -5,7 +5,7 @@ import { type RewardObservation, roundStatusMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 const noisy = {
@@ -18,8 +18,8 @@ const LATER_MS = 30 * HOUR_MS;
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let node: NodeProcess;
-let member: NodeProcess;
+let node: TestNode;
+let member: TestNode;
 
 async function begin(settings: Record<string, string>): Promise<void> {
   fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
@@ -36,10 +36,10 @@ async function begin(settings: Record<string, string>): Promise<void> {
      globalThis.setTimeout = (run, ms, ...rest) => timer(run, ahead() > 0 && ms > 60000 ? 100 : ms, ...rest);`,
   );
   const { port } = coordinator;
-  member = await NodeProcess.start(
+  member = await TestNode.spawn(
     fleet.environment('router-0', port, { SECAGG_BUDGET_RHO: '100', SECAGG_MAX_ROUND_RHO: '10' }),
   );
-  node = await NodeProcess.start(
+  node = await TestNode.spawn(
     fleet.environment('router-1', port, {
       ...settings,
       NODE_OPTIONS: `--require ${join(fleet.folder, 'clock.cjs')} ${coordinator.clock.environment.NODE_OPTIONS}`,
@@ -96,7 +96,7 @@ async function givenUp(settings: Record<string, string>): Promise<void> {
     node.log.some(({ msg }) => msg.startsWith('no outcome of the round has been provided')),
   );
   await node.stop('SIGTERM');
-  node = await NodeProcess.start(fleet.environment('router-1', coordinator.port, settings));
+  node = await TestNode.spawn(fleet.environment('router-1', coordinator.port, settings));
   expect((await node.client.status()).observations).toEqual({ waiting: 0, taken: 0 });
   await coordinator.publishRound([member, node], noisy);
   await eventually(

@@ -7,8 +7,8 @@ import { type Behaviour, type Provider, startProvider } from '@secagg/test-suppo
 import { eventually } from '@secagg/test-support/wait';
 import { generateText, jsonSchema, type LanguageModel, Output, streamText, tool } from 'ai';
 import { startRouterNode } from '../src/service';
-import { observationProgram } from './support/node-process';
-import { useTestNode } from './support/running-node';
+import { findWorkerScript } from './support/test-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 let provider: Provider;
@@ -180,7 +180,7 @@ it('uses the default model and queues the report if the node is down', async () 
 it('ranks, reports and scores through an embedded node', async () => {
   await node.stop();
   const environment = node.fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent' });
-  const embedded = await startRouterNode({}, { environment, workerScript: await observationProgram() });
+  const embedded = await startRouterNode({}, { environment, workerScript: findWorkerScript() });
   try {
     const model = createModel({ node: embedded });
     const metadata = (await generateText({ model, ...request })).providerMetadata?.secagg as RoutingMetadata;

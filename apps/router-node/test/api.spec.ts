@@ -9,7 +9,7 @@ import { startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
 import { TestFleet } from './support/fleet';
 import { lockedBy } from '@secagg/test-support/lock';
-import { observationProgram } from './support/node-process';
+import { findWorkerScript } from './support/test-node';
 
 let fleet: TestFleet;
 let node: RouterNode | undefined;
@@ -25,8 +25,8 @@ afterEach(async () => {
 
 const environment = (overrides: Record<string, string> = {}) =>
   fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', ...overrides });
-const boot = async (overrides?: Record<string, string>) =>
-  startRouterNode({}, { environment: environment(overrides), workerScript: await observationProgram() });
+const boot = (overrides?: Record<string, string>) =>
+  startRouterNode({}, { environment: environment(overrides), workerScript: findWorkerScript() });
 const start = async (overrides?: Record<string, string>): Promise<void> => {
   node = await boot(overrides);
 };

@@ -9,12 +9,11 @@ import { eventually } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-const running: AnyNode[] = [];
+const running: TestNode[] = [];
 
 beforeEach(async () => {
   fleet = new TestFleet({
@@ -32,13 +31,13 @@ afterEach(async () => {
   fleet.remove();
 });
 
-const start = async (overrides: Record<string, string> = {}): Promise<LocalNode> => {
-  const node = await LocalNode.start(fleet.environment('router-0', coordinator.port, overrides));
+const start = async (overrides: Record<string, string> = {}): Promise<TestNode> => {
+  const node = await TestNode.start(fleet.environment('router-0', coordinator.port, overrides));
   running.push(node);
   return node;
 };
-const startProcess = async (overrides: Record<string, string> = {}): Promise<NodeProcess> => {
-  const node = await NodeProcess.start(fleet.environment('router-0', coordinator.port, overrides));
+const startProcess = async (overrides: Record<string, string> = {}): Promise<TestNode> => {
+  const node = await TestNode.spawn(fleet.environment('router-0', coordinator.port, overrides));
   running.push(node);
   return node;
 };

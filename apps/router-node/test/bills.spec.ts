@@ -3,7 +3,7 @@ import { type RequestRank, RouterNodeClient } from '@secagg/client';
 import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { AGENT_MODELS, billCall, describePrice, FIRST_PROMPT, generateSession } from './support/agent-traffic';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 let client: RouterNodeClient;

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { type PriorsPack, type RequestRank, type RequestRankAnswer } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { payload } from './support/litellm-payloads';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const post = (path: string, body: unknown) => node.call('POST', path, JSON.stringify(body));

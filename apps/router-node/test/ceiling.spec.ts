@@ -5,7 +5,7 @@ import { type UsageReport } from '@secagg/routing';
 import { callLitellm, deployment, HOOK_CALLBACK, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { startProvider } from '@secagg/test-support/provider';
 import { eventually } from '@secagg/test-support/wait';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const CEILING = { SECAGG_MAX_COST_RATIO: '2', SECAGG_LOG_LEVEL: 'warn' };

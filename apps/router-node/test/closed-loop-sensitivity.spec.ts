@@ -13,7 +13,7 @@ import * as undici from 'undici';
 import { TrialService } from '../src/rounds/trial-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let mockRandom: () => number = Math.random;
 jest.mock('../src/secrets/secret-random', () => ({
@@ -85,7 +85,7 @@ const fleet = new TestFleet({
 });
 
 const coordinator = new CoordinatorDouble(fleet);
-const nodes: LocalNode[] = [];
+const nodes: TestNode[] = [];
 /** The number of later requests for which the two nodes chose different models. */
 const diverted = new Map<Scenario, number>();
 const appliedRules = new Set<string | undefined>();
@@ -225,7 +225,7 @@ beforeAll(async () => {
   };
   await coordinator.listen();
   for (const { id } of fleet.routers)
-    nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, settings)));
+    nodes.push(await TestNode.start(fleet.environment(id, coordinator.port, settings)));
   coordinator.startEpoch();
 
   const seedRow = { success: true, latency_s: 1, quality: 0.5 };

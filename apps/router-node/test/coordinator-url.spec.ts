@@ -6,10 +6,10 @@ import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
-let node: NodeProcess | undefined;
+let node: TestNode | undefined;
 
 beforeEach(() => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
@@ -34,7 +34,7 @@ it("uses the URL's prefix and credentials without exposing the credentials", asy
   };
   await coordinator.listen();
   try {
-    node = await NodeProcess.start(
+    node = await TestNode.spawn(
       fleet.environment('router-0', coordinator.port, {
         SECAGG_COORDINATOR_URL: `http://alice:hunter2@127.0.0.1:${coordinator.port}/gw/secagg/`,
         SECAGG_LOG_LEVEL: 'trace',
@@ -84,7 +84,7 @@ it.each([
   ['an unencoded password', 'https://alice:hunter2%@gw.example', 'percent-encoded'],
   ['no host', 'https://', 'must be a URL'],
 ])('rejects a URL with %s and gives the reason', async (_name, url, reason) => {
-  node = await NodeProcess.start(fleet.environment('router-0', 9, { SECAGG_COORDINATOR_URL: url }));
+  node = await TestNode.spawn(fleet.environment('router-0', 9, { SECAGG_COORDINATOR_URL: url }));
   await node.untilEnded();
   expect(node.exit?.code).toBe(78);
   const stderr = node.stderr.join('');

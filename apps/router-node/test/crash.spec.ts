@@ -4,24 +4,23 @@ import { type RouterNodeClient } from '@secagg/client';
 import { auditTranscript, type OpenedRound } from '@secagg/protocol';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 jest.setTimeout(400_000);
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-const running = new Set<AnyNode>();
+const running = new Set<TestNode>();
 
-const start = async (id: string, overrides: Record<string, string> = {}): Promise<NodeProcess> => {
-  const node = await NodeProcess.start(fleet.environment(id, coordinator.port, overrides));
+const start = async (id: string, overrides: Record<string, string> = {}): Promise<TestNode> => {
+  const node = await TestNode.spawn(fleet.environment(id, coordinator.port, overrides));
   running.add(node);
   return node;
 };
 
 /** Starts a node that will not crash, and so needs no process. */
-async function startSurvivor(id: string): Promise<LocalNode> {
-  const node = await LocalNode.start(fleet.environment(id, coordinator.port));
+async function startSurvivor(id: string): Promise<TestNode> {
+  const node = await TestNode.start(fleet.environment(id, coordinator.port));
   running.add(node);
   return node;
 }
@@ -75,7 +74,7 @@ it('counts observations in exactly one round, whenever the router is killed', as
   const witness = await startSurvivor('router-0');
   const crashes = victims.map(() => 0);
   const getNextPoint = (i: number): string | undefined => victims[i].at(crashes[i]);
-  const startVictim = (i: number): Promise<AnyNode> => {
+  const startVictim = (i: number): Promise<TestNode> => {
     const [id, point] = [`router-${i + 1}`, getNextPoint(i)];
     return point ? start(id, { SECAGG_UNSAFE_CRASH_AT: point }) : startSurvivor(id);
   };
@@ -148,7 +147,7 @@ it('completes a round without conflicting messages, whenever a member is killed'
   const steps = (events: [string, string][]) =>
     events.flatMap(([event, message]) => [...around(event), `before-send:${message}`, `after-send:${message}`]);
   const doomed = (point: string) => start('router-2', { SECAGG_UNSAFE_CRASH_AT: point });
-  const death = async (node: NodeProcess, point: string): Promise<void> => {
+  const death = async (node: TestNode, point: string): Promise<void> => {
     await eventually(point, () => node.exit !== undefined);
     expect(node.exit?.signal).toBe('SIGKILL');
     running.delete(node);

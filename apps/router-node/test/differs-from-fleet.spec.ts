@@ -4,7 +4,7 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 import { createRows, PAIRS } from './support/summed-rounds';
 
 const PERIOD_MS = 60_000;
@@ -12,11 +12,11 @@ const PERIOD_MS = 60_000;
 describe.each(['requests', 'signals'] as const)('when a router reports %s in milliseconds', (input) => {
   let fleet: TestFleet;
   let coordinator: CoordinatorDouble;
-  const nodes: LocalNode[] = [];
+  const nodes: TestNode[] = [];
 
   async function start(index: number): Promise<void> {
     const environment = fleet.environment(`router-${index}`, coordinator.port);
-    nodes[index] = await LocalNode.start(environment, undefined, true);
+    nodes[index] = await TestNode.start(environment, { withoutFeatures: true });
   }
 
   async function report(index: number, latency: number): Promise<unknown> {
@@ -35,7 +35,7 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
       await eventually('the result', async () => (await client.status()).signal_round === round);
   }
 
-  async function listWarnings({ client }: LocalNode): Promise<string[]> {
+  async function listWarnings({ client }: TestNode): Promise<string[]> {
     const { warnings = [], due = [] } = await client.status();
     const details = warnings.filter(({ code }) => code === 'differs_from_fleet').map(({ detail }) => detail);
     expect(due.filter(({ reason }) => reason === 'differs_from_fleet').map(({ detail }) => detail)).toEqual(details);

@@ -9,13 +9,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 import { storedSecret } from './support/stored-secret';
 
 const MEMBER = 0 as MemberIndex;
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: NodeProcess[] = [];
+let nodes: TestNode[] = [];
 
 afterEach(async () => {
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
@@ -23,9 +23,9 @@ afterEach(async () => {
   fleet.remove();
 });
 
-const start = async (id: string): Promise<NodeProcess> => {
+const start = async (id: string): Promise<TestNode> => {
   const settings = { SECAGG_EPOCH_GRACE_MS: '1000', SECAGG_POLL_WAIT_MS: '300' };
-  const node = await NodeProcess.start(fleet.environment(id, coordinator.port, settings));
+  const node = await TestNode.spawn(fleet.environment(id, coordinator.port, settings));
   nodes.push(node);
   return node;
 };
@@ -50,7 +50,7 @@ function secretsOfFirstEpoch() {
 const named = (secrets: ReadonlyMap<string, Uint8Array>, isThere: readonly boolean[]): string[] =>
   [...secrets.keys()].filter((_, i) => isThere[i]);
 
-const inMemory = ({ pid }: NodeProcess, secrets: ReadonlyMap<string, Uint8Array>): string[] =>
+const inMemory = ({ pid }: TestNode, secrets: ReadonlyMap<string, Uint8Array>): string[] =>
   named(
     secrets,
     findInMemory(pid, [...secrets.values()]).map((count) => count > 0),
@@ -64,7 +64,7 @@ function inFiles(secrets: ReadonlyMap<string, Uint8Array>): string[] {
   );
 }
 
-const untilErased = (member: NodeProcess): Promise<unknown> =>
+const untilErased = (member: TestNode): Promise<unknown> =>
   eventually('its end', () => member.log.some(({ msg }) => msg === 'epoch secrets erased'));
 
 it('erases keys, seeds and their sealed forms when the epoch ends', async () => {

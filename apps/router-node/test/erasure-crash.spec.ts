@@ -7,12 +7,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 import { storedSecret } from './support/stored-secret';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let node: NodeProcess;
+let node: TestNode;
 
 afterEach(async () => {
   await node.stop('SIGKILL');
@@ -33,7 +33,7 @@ it.each(['after-durable:epoch-erased', 'before-durable:purge'])(
     coordinator = new CoordinatorDouble(fleet);
     await coordinator.listen();
     const start = async (environment: Record<string, string> = {}) => {
-      node = await NodeProcess.start(
+      node = await TestNode.spawn(
         fleet.environment('router-0', coordinator.port, {
           SECAGG_EPOCH_GRACE_MS: '1000',
           SECAGG_POLL_WAIT_MS: '300',

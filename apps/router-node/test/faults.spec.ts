@@ -10,19 +10,19 @@ import { type RewardObservation } from '@secagg/schema';
 import { freePort, listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
+import { type SpawnOptions } from '@secagg/testbed/logged-process';
 import { TestFleet } from './support/fleet';
-import { NodeProcess, type ProcessOptions } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const NOBODY = 65534;
 const asRoot = process.getuid?.() === 0;
 /** Run as an unprivileged user, because root ignores file modes. */
-const unprivileged: ProcessOptions = asRoot ? { uid: NOBODY, gid: NOBODY } : {};
+const unprivileged: SpawnOptions = asRoot ? { uid: NOBODY, gid: NOBODY } : {};
 
 let fleet: TestFleet;
 /** Nothing listens on this port. */
 let coordinatorPort: number;
-const running: AnyNode[] = [];
+const running: TestNode[] = [];
 const mounted: string[] = [];
 
 beforeAll(async () => {
@@ -38,25 +38,25 @@ afterEach(async () => {
 });
 
 /** Starts a node whose coordinator is unreachable. */
-const start = async (overrides: Record<string, string> = {}, options: ProcessOptions = {}): Promise<NodeProcess> => {
-  const node = await NodeProcess.start(fleet.environment('router-0', coordinatorPort, overrides), options);
+const start = async (overrides: Record<string, string> = {}, options: SpawnOptions = {}): Promise<TestNode> => {
+  const node = await TestNode.spawn(fleet.environment('router-0', coordinatorPort, overrides), options);
   running.push(node);
   return node;
 };
 /** Starts a node in this process. The driver may not close its files, so no later process can rely on them. */
-async function startLocal(overrides: Record<string, string> = {}): Promise<LocalNode> {
-  const node = await LocalNode.start(fleet.environment('router-0', coordinatorPort, overrides));
+async function startLocal(overrides: Record<string, string> = {}): Promise<TestNode> {
+  const node = await TestNode.start(fleet.environment('router-0', coordinatorPort, overrides));
   running.push(node);
   return node;
 }
-async function ended(node: NodeProcess): Promise<{ code: number | null | undefined; said: string }> {
+async function ended(node: TestNode): Promise<{ code: number | null | undefined; said: string }> {
   await node.untilEnded();
   return { code: node.exit?.code, said: node.stderr.join('') };
 }
 const dataDir = (): string => join(fleet.folder, 'router-0-data');
 const row: RewardObservation = { model: 'm', task: 't', success: true, latency_s: 1 };
-const waiting = async (node: AnyNode): Promise<number> => (await node.client.status()).observations.waiting;
-const ready = async (node: AnyNode) => {
+const waiting = async (node: TestNode): Promise<number> => (await node.client.status()).observations.waiting;
+const ready = async (node: TestNode) => {
   const reply = await request(`http://127.0.0.1:${node.port}/readyz/store`);
   return { status: reply.statusCode, body: await reply.body.text() };
 };
@@ -83,7 +83,7 @@ function smallDisk(bytes: number): boolean {
  * Sends observations until even a single one is rejected.
  * @returns the number of acknowledged observations
  */
-async function sendUntilRejected(node: NodeProcess): Promise<number> {
+async function sendUntilRejected(node: TestNode): Promise<number> {
   let acknowledged = 0;
   for (let size = 1000; size >= 1;) {
     const body = JSON.stringify(Array.from({ length: size }, () => row));
@@ -112,7 +112,7 @@ async function sendUntilRejected(node: NodeProcess): Promise<number> {
  * follows startup may truncate the write-ahead log afterwards, and because the readiness check needs only one page.
  * @returns the number of acknowledged observations
  */
-async function fill(node: NodeProcess): Promise<number> {
+async function fill(node: TestNode): Promise<number> {
   let acknowledged = 0;
   const isFull = async () => {
     acknowledged += await sendUntilRejected(node);

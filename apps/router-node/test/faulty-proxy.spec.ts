@@ -4,11 +4,11 @@ import { CoordinatorClient } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let node: LocalNode;
+let node: TestNode;
 
 const openRound = jest.spyOn(CoordinatorClient.prototype, 'openRound');
 const plan = { minParticipantsPerGroup: 1, maxParticipants: 1 };
@@ -21,7 +21,7 @@ async function start(settings: Record<string, string> = {}): Promise<void> {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet, timings);
   await coordinator.listen();
-  node = await LocalNode.start(
+  node = await TestNode.start(
     fleet.environment('router-0', coordinator.port, { SECAGG_POLL_WAIT_MS: '25000', ...settings }),
   );
   coordinator.startEpoch();

@@ -10,20 +10,19 @@ import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
 const coordinator = new CoordinatorDouble(fleet);
 const first = fleet.documents;
-let member: LocalNode;
-let node: NodeProcess;
+let member: TestNode;
+let node: TestNode;
 const directory = join(fleet.folder, 'by-hand');
 
 beforeAll(async () => {
   mkdirSync(directory);
   await coordinator.listen();
-  member = await LocalNode.start(fleet.environment('router-0', coordinator.port));
+  member = await TestNode.start(fleet.environment('router-0', coordinator.port));
   node = await startNode();
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
@@ -34,25 +33,25 @@ afterAll(async () => {
 });
 
 const startNode = () =>
-  NodeProcess.start(fleet.environment('router-1', coordinator.port, { SECAGG_DOCUMENTS_DIR: directory }));
+  TestNode.spawn(fleet.environment('router-1', coordinator.port, { SECAGG_DOCUMENTS_DIR: directory }));
 const getResultCode = (promise: Promise<unknown>): Promise<string> =>
   promise.then(
     () => 'taken',
     (error: unknown) => (error instanceof SecaggError ? error.code : String(error)),
   );
-const getDocuments = async (target: AnyNode) => (await target.client.status()).documents;
-const isIn = async (target: AnyNode, ...states: string[]): Promise<boolean> =>
+const getDocuments = async (target: TestNode) => (await target.client.status()).documents;
+const isIn = async (target: TestNode, ...states: string[]): Promise<boolean> =>
   states.includes((await getDocuments(target))?.freshness ?? '');
-const readiness = async (target: AnyNode): Promise<Record<string, unknown>> =>
+const readiness = async (target: TestNode): Promise<Record<string, unknown>> =>
   (await (await fetch(`http://127.0.0.1:${target.port}/readyz`)).json()) as Record<string, unknown>;
-const readMetric = async (target: AnyNode): Promise<number> => {
+const readMetric = async (target: TestNode): Promise<number> => {
   const text = await (await fetch(`http://127.0.0.1:${target.port}/metrics`)).text();
   return Number(/^secure_agg_expires_in_seconds\{document="freshness"\} (\S+)$/m.exec(text)?.[1]);
 };
-const findLogLines = (target: AnyNode, text: string) => target.log.filter(({ msg }) => msg.includes(text));
+const findLogLines = (target: TestNode, text: string) => target.log.filter(({ msg }) => msg.includes(text));
 const contributors = () => new Set(coordinator.received.map(({ router }) => router));
 /** Retries until the node accepts a statement, because a short-lived one may expire in transit on a slow machine. */
-const deliverStatement = (target: AnyNode, proof: () => FreshnessProof) =>
+const deliverStatement = (target: TestNode, proof: () => FreshnessProof) =>
   eventually(
     'an accepted statement',
     async () => (await getResultCode(target.client.putFreshness(proof()))) === 'taken',
@@ -162,7 +161,7 @@ it('resumes when the coordinator serves the latest documents again', async () =>
 it('starts with only the documents in its directory', async () => {
   for (const name of ['policy.cbor', 'roster.cbor', 'freshness.cbor'])
     copyFileSync(join(directory, name), join(fleet.folder, name));
-  const alone = await LocalNode.start(fleet.environment('router-2', 1, { SECAGG_DOCUMENTS_DIR: fleet.folder }));
+  const alone = await TestNode.start(fleet.environment('router-2', 1, { SECAGG_DOCUMENTS_DIR: fleet.folder }));
   expect(await getDocuments(alone)).toMatchObject({ freshness: 'fresh', policy: 3 });
   await alone.stop();
 });

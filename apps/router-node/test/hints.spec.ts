@@ -19,12 +19,12 @@ import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: LocalNode[] = [];
-let node: LocalNode;
+let nodes: TestNode[] = [];
+let node: TestNode;
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 const plan = { minParticipantsPerGroup: 1, maxParticipants: 2 };
@@ -50,7 +50,7 @@ beforeEach(async () => {
   await coordinator.listen();
   const settings = { SECAGG_POLL_WAIT_MS: '500' };
   nodes = await Promise.all(
-    ['router-0', 'router-1'].map((id) => LocalNode.start(fleet.environment(id, coordinator.port, settings))),
+    ['router-0', 'router-1'].map((id) => TestNode.start(fleet.environment(id, coordinator.port, settings))),
   );
   node = nodes[1];
   coordinator.startEpoch();
@@ -215,7 +215,7 @@ it('finds the result despite a forged latest round', async () => {
       response.writeHead(200).end(JSON.stringify({ round: Number.MAX_SAFE_INTEGER, phase: 'published' }));
       return true;
     });
-  const again = await LocalNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
+  const again = await TestNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
   nodes.push(again);
   // The node polls the latest round again after every loss of contact.
   await eventually('the forged answer', () => forgeries.length < 2);

@@ -9,14 +9,14 @@ import { randomBytes } from 'node:crypto';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 it("retains the last usable result and names the implausible round's routers", async () => {
   // Proofs would exclude the contribution that makes the sum implausible.
   const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
-  const node = await LocalNode.start(fleet.environment('router-0', coordinator.port));
+  const node = await TestNode.start(fleet.environment('router-0', coordinator.port));
   const attacker = new MaliciousRouter(fleet);
   const runRound = async (requests: number): Promise<string> => {
     await node.client.postObservations([{ model: 'm1', task: 't1', success: true, latency_s: 1 }]);

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { request } from 'undici';
 import { TestFleet } from './support/fleet';
 import { payload } from './support/litellm-payloads';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 
 const MIB = 1024 * 1024;
 const ROWS = 512;
@@ -27,7 +27,7 @@ async function* batch(onProgress: () => Promise<unknown>): AsyncGenerator<Buffer
   'streams a large batch in bounded memory while serving other requests',
   async () => {
     const fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-    const node = await NodeProcess.start(fleet.environment('router-0', 9));
+    const node = await TestNode.spawn(fleet.environment('router-0', 9));
     try {
       const url = `http://127.0.0.1:${node.port}`;
       const send = async (rows: Readable) => {

@@ -6,8 +6,7 @@ import { roundCost, worstCaseRho } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const STEPS = ['prepare', 'send', 'settle'] as const;
 type Step = (typeof STEPS)[number];
@@ -38,7 +37,7 @@ const coordinator = new CoordinatorDouble(fleet, {
   proposalTimeoutMs: 60_000,
   undecidedTimeoutMs: 60_000,
 });
-const nodes = new Map<string, AnyNode>();
+const nodes = new Map<string, TestNode>();
 const noisy = {
   privacy: { unit: 'request' as const, rho: 0.05, deltaInverse: 1_000_000 },
   // Long enough for all restarts on a busy machine.
@@ -50,11 +49,11 @@ async function start(id: string, crashAt?: string): Promise<void> {
   const limits = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '1', SECAGG_MAX_ROUND_RHO: '0.06' };
   const environment = fleet.environment(id, coordinator.port, limits);
   const starting = crashAt
-    ? NodeProcess.start({ ...environment, SECAGG_UNSAFE_CRASH_AT: crashAt })
-    : LocalNode.start(environment);
+    ? TestNode.spawn({ ...environment, SECAGG_UNSAFE_CRASH_AT: crashAt })
+    : TestNode.start(environment);
   nodes.set(id, await starting);
 }
-const getNode = (id: string): AnyNode => nodes.get(id) as AnyNode;
+const getNode = (id: string): TestNode => nodes.get(id) as TestNode;
 const findPoint = (id: string, steps: readonly Step[]) => steps.map((step) => victims[id][step]).find(Boolean);
 
 beforeAll(() => coordinator.listen());

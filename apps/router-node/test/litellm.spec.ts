@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { eventually } from '@secagg/test-support/wait';
 import { oddities, payload, type PayloadBatch, payloadBatch, SECRET } from './support/litellm-payloads';
 import { ownSums } from './support/own-sums';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const post = (body: string | Uint8Array, headers?: Record<string, string>) =>

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:f
 import { type RouterNodeStatus } from '@secagg/client';
 import { getLedgerMarkerPath, writeLedgerMarker } from '@secagg/host';
 import { fleetDocumentsMessage } from '@secagg/schema';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const getMarker = (): string => getLedgerMarkerPath(node.fleet.keyFile('router-0'));

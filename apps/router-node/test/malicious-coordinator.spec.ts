@@ -22,7 +22,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { OTHER_CLUSTER, TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 
 const BUDGET_RHO = 0.2;
 const ROUND_RHO = 0.05;
@@ -32,8 +32,8 @@ const invented = createClusterHash('invented', 'a-salt-for-tests-only');
 /** This policy also lists `OTHER_CLUSTER`, with the same routers. One ledger must cover both clusters. */
 const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
 const coordinator = new CoordinatorDouble(fleet);
-let member: NodeProcess;
-let node: NodeProcess;
+let member: TestNode;
+let node: TestNode;
 
 const limits = {
   SECAGG_UNSAFE_NO_NOISE: 'false',
@@ -42,7 +42,7 @@ const limits = {
   SECAGG_BUDGET_WINDOW_DAYS: '0',
 };
 const startNode = async (overrides: Record<string, string> = {}): Promise<void> => {
-  node = await NodeProcess.start(fleet.environment('router-1', coordinator.port, { ...limits, ...overrides }));
+  node = await TestNode.spawn(fleet.environment('router-1', coordinator.port, { ...limits, ...overrides }));
 };
 
 /**
@@ -177,7 +177,7 @@ async function ledger(overrides: Record<string, string> = {}) {
 
 beforeAll(async () => {
   await coordinator.listen();
-  member = await NodeProcess.start(
+  member = await TestNode.spawn(
     fleet.environment('router-0', coordinator.port, { SECAGG_BUDGET_RHO: '100', SECAGG_MAX_ROUND_RHO: '10' }),
   );
   await startNode();

@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 
 /** Parsing this many levels takes several hundred megabytes. */
 const LEVELS = 1_500_000;
@@ -13,10 +13,10 @@ const JSON_LIMIT = 'nested too deeply (limit: 128 levels)';
 const PROTOBUF_LIMIT = 'nested too deeply (limit: 100 levels)';
 
 let fleet: TestFleet;
-let node: NodeProcess;
+let node: TestNode;
 beforeAll(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await NodeProcess.start(
+  node = await TestNode.spawn(
     fleet.environment('router-0', 9, {
       NODE_OPTIONS: `--max-old-space-size=${HEAP_MB}`,
       SECAGG_PRIVACY_UNIT: 'router',

@@ -5,12 +5,11 @@ import { eventually } from '@secagg/test-support/wait';
 import { computePairSignal } from '@secagg/sandbox/recommended';
 import { catalogue, CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { type Launch, TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: AnyNode[] = [];
+let nodes: TestNode[] = [];
 
 const pairs = { models: ['m1', 'm2'], tasks: ['t1', 't2'] };
 
@@ -30,9 +29,9 @@ const buildRows = (router: number, count = 12): RewardObservation[] =>
 const start = async (
   index: number,
   overrides: Record<string, string> = {},
-  kind: typeof LocalNode | typeof NodeProcess = LocalNode,
-): Promise<AnyNode> => {
-  const node = await kind.start(fleet.environment(`router-${index}`, coordinator.port, overrides));
+  launch: Launch = 'start',
+): Promise<TestNode> => {
+  const node = await TestNode[launch](fleet.environment(`router-${index}`, coordinator.port, overrides));
   nodes.push(node);
   return node;
 };
@@ -70,7 +69,7 @@ it.each([
   await coordinator.hangUp();
   for (const { id } of fleet.routers) {
     const environment = fleet.environment(id, coordinator.port);
-    nodes.push(await LocalNode.start(environment, undefined, features === 'no'));
+    nodes.push(await TestNode.start(environment, { withoutFeatures: features === 'no' }));
   }
   coordinator.beginPeriod();
   const ranking = nodes[0].client.rank({ task: 't', candidates: ['m'], taken: 'm' }).catch((error: unknown) => error);
@@ -119,7 +118,7 @@ it('relies on attestations for the rounds that it missed while offline', async (
   }
   await eventually('all nodes to settle', settledEverywhere(['included']));
   const ownHash = '0123456789abcdef';
-  nodes[3] = await LocalNode.start(
+  nodes[3] = await TestNode.start(
     fleet.environment('router-3', coordinator.port, { SECAGG_SERVED_CLUSTER_HASH: ownHash }),
   );
   const { model, task } = splitSignalKey(catalogue[0]);
@@ -163,7 +162,7 @@ it('requeues the observations of an aborted round for the next one', async () =>
 it('tolerates a member that crashes before answering and later returns', async () => {
   await setUpFleet();
   for (let i = 0; i < 3; i++) await start(i);
-  const doomed = await start(3, { SECAGG_UNSAFE_CRASH_AT: 'before-send:answer' }, NodeProcess);
+  const doomed = await start(3, { SECAGG_UNSAFE_CRASH_AT: 'before-send:answer' }, 'spawn');
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   for (const [i, node] of nodes.entries()) await node.client.postObservations(buildRows(i, 5));

@@ -7,7 +7,7 @@ import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { observationProgram } from './support/node-process';
+import { findWorkerScript } from './support/test-node';
 
 describe('the OpenAPI document of a router-node', () => {
   const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
@@ -18,7 +18,7 @@ describe('the OpenAPI document of a router-node', () => {
 
   beforeAll(async () => {
     await coordinator.listen();
-    const workerScript = await observationProgram();
+    const workerScript = findWorkerScript();
     const limits = { SECAGG_TOKEN_FILE: fleet.write('token', token, 0o600) };
     for (const { id } of fleet.routers)
       nodes.push(

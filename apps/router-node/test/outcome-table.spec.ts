@@ -7,7 +7,7 @@ import { type Connection } from '@secagg/testbed/sources/calls';
 import { type CloudApi } from '@secagg/testbed/sources/cloud-provider';
 import { isSourceInstalled, sendCallsTogether, type Source } from '@secagg/testbed/sources/send-calls';
 import { CLOUD_CALLS, OUTCOME_CALLS } from './support/outcome-calls';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 import { useTestFolder } from './support/test-directory';
 import { readWaitingOutcomes } from './support/waiting-outcomes';
 

@@ -6,11 +6,11 @@ import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: LocalNode[] = [];
+let nodes: TestNode[] = [];
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 const plan = { minParticipantsPerGroup: 1 };
 
@@ -24,8 +24,8 @@ beforeEach(async () => {
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [
-    await LocalNode.start(fleet.environment('router-0', coordinator.port)),
-    await LocalNode.start(fleet.environment('router-1', coordinator.port)),
+    await TestNode.start(fleet.environment('router-0', coordinator.port)),
+    await TestNode.start(fleet.environment('router-1', coordinator.port)),
   ];
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);

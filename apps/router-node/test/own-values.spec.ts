@@ -4,11 +4,11 @@ import { type OwnComparison, type OwnValues } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);
-const nodes: LocalNode[] = [];
+const nodes: TestNode[] = [];
 
 const read = async (path: string): Promise<string> => (await fetch(`http://127.0.0.1:${nodes[0].port}${path}`)).text();
 const readJson = async <T>(path: string): Promise<T> => JSON.parse(await read(path)) as T;
@@ -17,7 +17,7 @@ const createRows = (length: number, successes: number, latency: number) =>
 
 beforeAll(async () => {
   await coordinator.listen();
-  for (const id of ['router-0', 'router-1']) nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port)));
+  for (const id of ['router-0', 'router-1']) nodes.push(await TestNode.start(fleet.environment(id, coordinator.port)));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   await nodes[0].client.postObservations(createRows(100, 0.96, 2));

@@ -4,12 +4,11 @@ import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: AnyNode[] = [];
+let nodes: TestNode[] = [];
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 
@@ -21,7 +20,7 @@ async function begin(
   settings: Record<string, string> = {},
   options: Partial<TestFleetOptions> = {},
   processId?: string,
-): Promise<AnyNode> {
+): Promise<TestNode> {
   fleet = new TestFleet({
     routers: 2,
     committee: { size: 1, threshold: 1 },
@@ -31,8 +30,8 @@ async function begin(
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const limits = { SECAGG_BUDGET_RHO: '100', SECAGG_MAX_ROUND_RHO: '10' };
-  const start = (id: string, overrides: Record<string, string>): Promise<AnyNode> =>
-    (id === processId ? NodeProcess : LocalNode).start(fleet.environment(id, coordinator.port, overrides));
+  const start = (id: string, overrides: Record<string, string>): Promise<TestNode> =>
+    TestNode[id === processId ? 'spawn' : 'start'](fleet.environment(id, coordinator.port, overrides));
   nodes = [await start('router-0', limits), await start('router-1', settings)];
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
@@ -45,7 +44,7 @@ afterEach(async () => {
   fleet.remove();
 });
 
-const participation = async (node: AnyNode) => (await node.client.status()).participations[0];
+const participation = async (node: TestNode) => (await node.client.status()).participations[0];
 const ended = (key: string) => eventually('publication', () => coordinator.round(key).phase === 'published');
 const noisy = {
   privacy: { unit: 'request' as const, rho: 0.05, deltaInverse: 1_000_000 },
@@ -54,7 +53,7 @@ const noisy = {
 const plain = { minParticipantsPerGroup: 1 };
 
 /** Publishes a round after the node has rejected it and the other node has contributed. */
-async function publishWithout(node: AnyNode, key: string): Promise<void> {
+async function publishWithout(node: TestNode, key: string): Promise<void> {
   const { round } = coordinator.round(key).verified.config;
   await eventually('the rejection', async () => (await node.client.status()).last_refusal?.round === round);
   await coordinator.finishRound(key, [nodes[0]]);
@@ -180,7 +179,7 @@ it('fetches the result of a round that closed before it started', async () => {
   const key = coordinator.startRound({ ...plain, maxParticipants: 1 });
   await coordinator.releaseSlots(key, [nodes[0]]);
   await eventually('a vote', () => votes > 0);
-  const again = await LocalNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
+  const again = await TestNode.start(fleet.environment('router-1', coordinator.port, { SECAGG_POLL_WAIT_MS: '500' }));
   nodes.push(again);
   await eventually('contact', async () => (await again.client.status()).coordinator.reachable);
   expect(coordinator.round(key).phase).toBe('voting');
@@ -242,7 +241,7 @@ it('does not warn about a round from before its admission', async () => {
   await coordinator.publishRound(nodes, plain);
   fleet.writeStoreKey(fleet.enrol('newcomer', ['router']).id);
   coordinator.local.commit({ events: [{ type: 'fleet-updated', documents: fleet.sign() }], reply: undefined });
-  const node = await LocalNode.start(fleet.environment('newcomer', coordinator.port));
+  const node = await TestNode.start(fleet.environment('newcomer', coordinator.port));
   nodes.push(node);
   const listLines = () => node.log.filter(({ round, level }) => round === 1 && Number(level) >= 30);
   await eventually('a line about the round', () => listLines().length > 0);
@@ -288,7 +287,7 @@ it('completes a round in progress despite new documents and a restart', async ()
   coordinator.startEpoch();
   await eventually('the new epoch', () => coordinator.local.state.epoch?.body.epoch === 2);
   await nodes[0].stop('SIGKILL');
-  nodes[0] = await LocalNode.start(fleet.environment('router-0', coordinator.port));
+  nodes[0] = await TestNode.start(fleet.environment('router-0', coordinator.port));
   await coordinator.closeRound(key, 2);
   await ended(key);
   await eventually('settlement', async () => (await participation(node))?.state === 'included');
@@ -296,9 +295,9 @@ it('completes a round in progress despite new documents and a restart', async ()
 
 describe('a router in quarantine', () => {
   const refusedThere = (): number => coordinator.refused.filter(({ code }) => code === 'quarantined').length;
-  const joined = async (node: AnyNode): Promise<number[]> =>
+  const joined = async (node: TestNode): Promise<number[]> =>
     (await node.client.status()).participations.map(({ round }) => round);
-  const refusedHere = (node: AnyNode, round: number) =>
+  const refusedHere = (node: TestNode, round: number) =>
     eventually(`the rejection of round ${round}`, async () => {
       const { last_refusal: refusal } = await node.client.status();
       return refusal?.round === round && refusal.code === 'quarantined';
@@ -344,7 +343,7 @@ describe('a router in quarantine', () => {
       async () => (await node.client.signal())?.signal.aggregation_round === 2,
     );
     await node.stop('SIGKILL');
-    node = nodes[1] = await LocalNode.start(fleet.environment('router-1', coordinator.port, settings));
+    node = nodes[1] = await TestNode.start(fleet.environment('router-1', coordinator.port, settings));
     expect((await node.client.status()).quarantine).toEqual({ until_round: 3 });
     const third = coordinator.startRound(noisy);
     await refusedHere(node, 3);

@@ -12,13 +12,12 @@ import { build } from 'esbuild';
 import { ObservationService } from '../src/worker/observations/observation-service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { observationProgram } from './support/node-process';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let member: LocalNode;
-let node: LocalNode | undefined;
+let member: TestNode;
+let node: TestNode | undefined;
 let client: RouterNodeClient;
 /** The query parameters of the tested node's polls for open rounds. */
 let polls: URLSearchParams[] = [];
@@ -42,7 +41,7 @@ beforeEach(async () => {
     if (pathname.endsWith('/rounds/open') && searchParams.get('router') === 'router-1') polls.push(searchParams);
     return false;
   };
-  member = await LocalNode.start(fleet.environment('router-0', coordinator.port, { SECAGG_BUDGET_RHO: '100' }));
+  member = await TestNode.start(fleet.environment('router-0', coordinator.port, { SECAGG_BUDGET_RHO: '100' }));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
 });
@@ -65,7 +64,7 @@ async function startWith(delayMs: number, settings: Record<string, string>): Pro
   };
   for (const [name, value] of Object.entries(replies))
     writeFileSync(join(environment.SECAGG_DATA_DIR, `${name}.json`), JSON.stringify(value));
-  node = await LocalNode.start(environment, join(__dirname, 'support/slow-store.mjs'));
+  node = await TestNode.start(environment, { workerScript: join(__dirname, 'support/slow-store.mjs') });
   client = node.client;
   await eventually('its first poll', () => polls.length > 0);
 }
@@ -105,7 +104,7 @@ it('immediately rejects a round that closes before preparation could finish', as
 
 const onLinux = process.platform === 'linux' ? it : it.skip;
 onLinux('gives the main thread priority over the observation thread', async () => {
-  node = await LocalNode.start(fleet.environment('router-1', coordinator.port), await observationProgram());
+  node = await TestNode.start(fleet.environment('router-1', coordinator.port));
   const threads = readdirSync('/proc/self/task').map(Number);
   expect(Math.max(...threads.map(getPriority))).toBeGreaterThan(getPriority(process.pid));
 });

@@ -4,24 +4,20 @@ import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { type Launch, TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: AnyNode[];
+let nodes: TestNode[];
 
-/** @param kind how to run the first node. Use a process if the test kills it. */
-async function begin(
-  options: Partial<TestFleetOptions> = {},
-  kind: typeof LocalNode | typeof NodeProcess = LocalNode,
-): Promise<void> {
+/** @param launch how to run the first node. Spawn it if the test kills it. */
+async function begin(options: Partial<TestFleetOptions> = {}, launch: Launch = 'start'): Promise<void> {
   fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 }, ...options });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [
-    await kind.start(fleet.environment('router-0', coordinator.port)),
-    await LocalNode.start(fleet.environment('router-1', coordinator.port)),
+    await TestNode[launch](fleet.environment('router-0', coordinator.port)),
+    await TestNode.start(fleet.environment('router-1', coordinator.port)),
   ];
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
@@ -61,7 +57,7 @@ const untilRounds = (count: number, node = nodes[0]) =>
   eventually('the priors to be updated', async () => (await getPack('private', node))?.rounds.length === count);
 
 it('counts rounds and local requests once, and retains priors across restarts', async () => {
-  await begin({}, NodeProcess);
+  await begin({}, 'spawn');
   const [node, other] = nodes;
   expect((await getPack())?.problems.map(({ code }) => code)).toEqual(['no_round', 'no_own_requests']);
 
@@ -115,7 +111,7 @@ it('counts rounds and local requests once, and retains priors across restarts', 
   expectNearly(after?.success.alpha, 81);
 
   await node.stop('SIGKILL');
-  nodes[0] = await LocalNode.start(fleet.environment('router-0', coordinator.port));
+  nodes[0] = await TestNode.start(fleet.environment('router-0', coordinator.port));
   await untilRounds(2);
   const back = (await getPack())?.priors.find(({ model, task }) => model === 'm1' && task === 't1');
   expectNearly(back?.success.alpha, 81);
@@ -125,7 +121,7 @@ it("gives an idle node the fleet's evidence across catalogue changes", async () 
   // Only without signed pairs can the coordinator change the catalogue from one round to the next.
   await begin({ preset: 'unsigned-layout' });
   const [idle, busy] = nodes;
-  const getProblems = async (node: AnyNode) => (await getPack('private', node))?.problems.map(({ code }) => code);
+  const getProblems = async (node: TestNode) => (await getPack('private', node))?.problems.map(({ code }) => code);
   const getPrior = async (model: string, kind: 'private' | 'published') =>
     (await getPack(kind, idle))?.priors.find((prior) => prior.model === model && prior.task === 't1');
   await busy.client.postObservations(rows(60, 50));

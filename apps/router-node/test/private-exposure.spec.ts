@@ -2,11 +2,11 @@
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);
-const nodes: LocalNode[] = [];
+const nodes: TestNode[] = [];
 /** The URL, headers and body of every request to the coordinator. */
 const messages: string[] = [];
 const FINDING = /dominates|40%|scores of|below_fleet|clearly lower/;
@@ -23,7 +23,7 @@ beforeAll(async () => {
   };
   await coordinator.listen();
   for (const id of ['router-0', 'router-1'])
-    nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port, { SECAGG_LOG_LEVEL: 'trace' })));
+    nodes.push(await TestNode.start(fleet.environment(id, coordinator.port, { SECAGG_LOG_LEVEL: 'trace' })));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   await nodes[0].client.postObservations([...createRows(80, { quality: 1 }), ...createRows(20, { success: false })]);

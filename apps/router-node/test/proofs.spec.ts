@@ -23,8 +23,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { type Launch, TestNode } from './support/test-node';
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 const noisy = { SECAGG_UNSAFE_NO_NOISE: 'false', SECAGG_BUDGET_RHO: '10', SECAGG_MAX_ROUND_RHO: '1' };
@@ -35,7 +34,7 @@ const plan = {
 
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-let nodes: AnyNode[] = [];
+let nodes: TestNode[] = [];
 let proxy: TestProxy | undefined;
 /** The phase that the proxy reports to the second node, or undefined for the true phase. */
 let pretended: RoundPhase | undefined;
@@ -60,9 +59,9 @@ const getPort = ({ origin }: TestProxy): number => Number(new URL(origin).port);
 
 /**
  * Starts the only committee member, and a node that reaches the coordinator through the proxy.
- * @param kind how to run the second node. Use a process if the test kills it.
+ * @param launch how to run the second node. Spawn it if the test kills it.
  */
-async function begin(kind: typeof LocalNode | typeof NodeProcess = LocalNode): Promise<[AnyNode, AnyNode]> {
+async function begin(launch: Launch = 'start'): Promise<[TestNode, TestNode]> {
   fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
@@ -70,8 +69,8 @@ async function begin(kind: typeof LocalNode | typeof NodeProcess = LocalNode): P
   proxy = await hideOutcomes();
   const port = getPort(proxy);
   nodes = [
-    await LocalNode.start(fleet.environment('router-0', coordinator.port, noisy)),
-    await kind.start(fleet.environment('router-1', port, noisy)),
+    await TestNode.start(fleet.environment('router-0', coordinator.port, noisy)),
+    await TestNode[launch](fleet.environment('router-1', port, noisy)),
   ];
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
@@ -85,10 +84,10 @@ afterEach(async () => {
   fleet.remove();
 });
 
-const participation = async (node: AnyNode) => (await node.client.status()).participations[0];
-const inState = (node: AnyNode, state: string) =>
+const participation = async (node: TestNode) => (await node.client.status()).participations[0];
+const inState = (node: TestNode, state: string) =>
   eventually(state, async () => (await participation(node))?.state === state);
-const metric = async (node: AnyNode, series: string): Promise<number> => {
+const metric = async (node: TestNode, series: string): Promise<number> => {
   const { body } = await request(`http://127.0.0.1:${node.port}/metrics`);
   return Number(
     (await body.text())
@@ -97,7 +96,7 @@ const metric = async (node: AnyNode, series: string): Promise<number> => {
       ?.split(' ')[1],
   );
 };
-const alarms = (node: AnyNode) => metric(node, `secure_agg_receipts_not_honoured_total{cluster="${fleet.cluster}"}`);
+const alarms = (node: TestNode) => metric(node, `secure_agg_receipts_not_honoured_total{cluster="${fleet.cluster}"}`);
 const getResultCode = (promise: Promise<unknown>): Promise<string> =>
   promise.then(
     () => 'accepted',
@@ -155,7 +154,7 @@ describe('a contribution that is dropped after its receipt', () => {
     };
   }
 
-  async function proved(node: AnyNode): Promise<void> {
+  async function proved(node: TestNode): Promise<void> {
     const { evidence } = await node.client.evidence();
     expect(evidence).toMatchObject([
       {
@@ -185,7 +184,7 @@ describe('a contribution that is dropped after its receipt', () => {
   }
 
   it('is proven by an inclusion proof while the transcript is withheld', async () => {
-    const [, node] = await begin(NodeProcess);
+    const [, node] = await begin('spawn');
     await node.client.postObservations([row]);
     expect(await alarms(node)).toBe(0);
     let key = '';
@@ -203,7 +202,7 @@ describe('a contribution that is dropped after its receipt', () => {
     expect((await node.client.status()).observations).toEqual({ waiting: 1, taken: 0 });
     await proved(node);
     await node.stop('SIGKILL');
-    nodes[1] = await LocalNode.start(fleet.environment('router-1', coordinator.port, noisy));
+    nodes[1] = await TestNode.start(fleet.environment('router-1', coordinator.port, noisy));
     expect((await nodes[1].client.evidence()).evidence).toHaveLength(1);
   });
 
@@ -244,7 +243,7 @@ describe('a contribution that is dropped after its receipt', () => {
 });
 
 describe('a decision that the coordinator hides', () => {
-  const waitForDecision = async (node: AnyNode, round: number): Promise<Uint8Array> => {
+  const waitForDecision = async (node: TestNode, round: number): Promise<Uint8Array> => {
     let proof: Uint8Array | undefined;
     await eventually(
       'the decision',
@@ -256,7 +255,7 @@ describe('a decision that the coordinator hides', () => {
   it.each<RoundPhase>(['voting', 'undecided'])(
     "releases data and budget on a peer's abort proof (hidden as %s)",
     async (phase) => {
-      const [peer, node] = await begin(NodeProcess);
+      const [peer, node] = await begin('spawn');
       await node.client.postObservations([row, row]);
       pretended = phase;
       const key = coordinator.startRound({ ...plan, minParticipantsPerGroup: 3, maxParticipants: 3 });
@@ -282,7 +281,7 @@ describe('a decision that the coordinator hides', () => {
       });
       // The settlement must survive a crash.
       await node.stop('SIGKILL');
-      nodes[1] = await LocalNode.start(fleet.environment('router-1', coordinator.port, noisy));
+      nodes[1] = await TestNode.start(fleet.environment('router-1', coordinator.port, noisy));
       const again = nodes[1];
       await eventually('the status', async () => (await again.client.status()).privacy !== null);
       expect(await participation(again)).toMatchObject({ state: 'aborted', observations: 0, decision: 'abort' });
@@ -306,7 +305,7 @@ describe('a decision that the coordinator hides', () => {
     await coordinator.finishRound(first, [nodes[0]]);
 
     const proof = decisionProofMessage.decode(coordinator.decision(first));
-    nodes[1] = await LocalNode.start(fleet.environment('router-1', getPort(proxy as TestProxy), noisy));
+    nodes[1] = await TestNode.start(fleet.environment('router-1', getPort(proxy as TestProxy), noisy));
     const tested = nodes[1];
     pretended = 'voting';
     const second = coordinator.startRound(plan);

@@ -6,7 +6,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { type Ranking, type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';
-import { observationProgram } from './support/node-process';
+import { findWorkerScript } from './support/test-node';
 
 jest.setTimeout(120_000);
 
@@ -21,7 +21,7 @@ let calls = 0;
 
 async function start(): Promise<void> {
   const environment = fleet.environment('router-0', 9, { SECAGG_SCORED_SHARE: '1', SECAGG_LOG_LEVEL: 'fatal' });
-  node = await startRouterNode({ aliasesFile }, { environment, workerScript: await observationProgram() });
+  node = await startRouterNode({ aliasesFile }, { environment, workerScript: findWorkerScript() });
   const before = (await node.status()).trial?.eligible ?? 0;
   await eventually('the trial', async () => {
     await node.rank(REQUEST);

@@ -11,14 +11,13 @@ import { eventually } from '@secagg/test-support/wait';
 import { makeCertificate } from './support/certificates';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from './support/fleet';
-import { NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { type Launch, TestNode } from './support/test-node';
 
 const terms: TestFleetOptions = { routers: 3, committee: { size: 1, threshold: 1 } };
 const fleets: TestFleet[] = [];
 const doubles: CoordinatorDouble[] = [];
 const servers: Server[] = [];
-const nodes: AnyNode[] = [];
+const nodes: TestNode[] = [];
 
 afterEach(async () => {
   await Promise.all(nodes.splice(0).map((node) => node.stop()));
@@ -43,9 +42,9 @@ async function start(
   port: number,
   overrides: Record<string, string> = {},
   id = 'router-1',
-  kind: typeof LocalNode | typeof NodeProcess = LocalNode,
-): Promise<AnyNode> {
-  const node = await kind.start(fleet.environment(id, port, overrides));
+  launch: Launch = 'start',
+): Promise<TestNode> {
+  const node = await TestNode[launch](fleet.environment(id, port, overrides));
   nodes.push(node);
   return node;
 }
@@ -60,7 +59,7 @@ interface ReadinessReport {
   readonly reasons: string[];
   readonly detail: string;
 }
-async function readiness(node: AnyNode, path = '/readyz'): Promise<ReadinessReport> {
+async function readiness(node: TestNode, path = '/readyz'): Promise<ReadinessReport> {
   const reply = await fetch(`http://127.0.0.1:${node.port}${path}`);
   const body = (await reply.json()) as { reasons?: { reason: string; action: string }[]; detail?: string };
   for (const { action } of body.reasons ?? []) expect(body.detail).toContain(action);
@@ -70,16 +69,16 @@ async function readiness(node: AnyNode, path = '/readyz'): Promise<ReadinessRepo
     detail: body.detail ?? '',
   };
 }
-async function metric(node: AnyNode): Promise<string[]> {
+async function metric(node: TestNode): Promise<string[]> {
   const text = await (await fetch(`http://127.0.0.1:${node.port}/metrics`)).text();
   return [...text.matchAll(/^secure_agg_not_ready\{reason="(\w+)"\} 1$/gm)].map(([, reason]) => reason);
 }
-const lines = (node: AnyNode, msg: string) => node.log.filter((line) => line.msg === msg);
+const lines = (node: TestNode, msg: string) => node.log.filter((line) => line.msg === msg);
 
 /**
  * Asserts that the node reports exactly these reasons everywhere, logs them only once, and still accepts observations.
  */
-async function expectNotReady(node: AnyNode, ...reasons: string[]): Promise<ReadinessReport> {
+async function expectNotReady(node: TestNode, ...reasons: string[]): Promise<ReadinessReport> {
   const wanted = [...reasons].sort().join();
   let report: ReadinessReport | undefined;
   await eventually(wanted, async () => {
@@ -95,7 +94,7 @@ async function expectNotReady(node: AnyNode, ...reasons: string[]): Promise<Read
   expect(await readiness(node, '/readyz/store')).toMatchObject({ status: 200 });
   return report as ReadinessReport;
 }
-const isReady = (node: AnyNode) => eventually('ready', async () => (await readiness(node)).status === 200);
+const isReady = (node: TestNode) => eventually('ready', async () => (await readiness(node)).status === 200);
 
 it('is ready once it has documents, a certificate and coordinator contact', async () => {
   const fleet = createFleet();
@@ -308,7 +307,7 @@ describe('TLS', () => {
     const old = await tls(fleet, 'IP:127.0.0.1', ['20200101000000Z', '20200102000000Z']);
     const trusting = { ...at(old.port), SECAGG_COORDINATOR_CA_FILE: old.file };
     // Use a separate process, because inside Jest a TLS error fails `instanceof Error` and loses its message.
-    const node = await start(fleet, old.port, trusting, 'router-1', NodeProcess);
+    const node = await start(fleet, old.port, trusting, 'router-1', 'spawn');
     const { detail } = await expectNotReady(node, 'fleet_unknown', 'coordinator_certificate');
     expect(detail).toContain('expired');
     const elsewhere = await tls(fleet, 'DNS:elsewhere.example');

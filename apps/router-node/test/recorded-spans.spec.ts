@@ -5,7 +5,7 @@ import { countOutputTokens } from '@secagg/schema/internal';
 import { RECORDED_CALLS, type RecordedCall } from '@secagg/testbed/recordings/calls';
 import { encodeRequest, type ExportRequest, mapSpans } from '@secagg/testbed/recordings/otlp';
 import { readPinnedVersions, readRecording, type Recording } from '@secagg/testbed/recordings/recording';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 import { readWaitingObservations } from './support/waiting-outcomes';
 
 type TableRow = Readonly<Record<string, string>>;

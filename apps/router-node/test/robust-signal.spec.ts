@@ -6,7 +6,7 @@ import { auditTranscript, publishedResult } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 it("reports the groups' scores and how they were combined", async () => {
   const fleet = new TestFleet({
@@ -19,8 +19,8 @@ it("reports the groups' scores and how they were combined", async () => {
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const nodes = [
-    await LocalNode.start(fleet.environment('router-0', coordinator.port)),
-    await LocalNode.start(fleet.environment('router-1', coordinator.port)),
+    await TestNode.start(fleet.environment('router-0', coordinator.port)),
+    await TestNode.start(fleet.environment('router-1', coordinator.port)),
   ];
   try {
     coordinator.startEpoch();

@@ -3,21 +3,21 @@ import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { createPayload, createSpan, wrapSpans } from './support/named-calls';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const MODEL = 'claude-sonnet-4-5';
 
 const OUTCOMES = Array.from({ length: 200 }, (_, i) => i % 4 > 0);
 let fleet: TestFleet;
 let coordinator: CoordinatorDouble;
-const nodes: LocalNode[] = [];
+const nodes: TestNode[] = [];
 
 const createPayloads = (model: string, change: object = {}): object[] =>
   OUTCOMES.map((success) =>
     createPayload('smart', model, Date.now(), { status: success ? 'success' : 'failure', ...change }),
   );
 
-async function post({ url }: LocalNode, path: string, body: object): Promise<void> {
+async function post({ url }: TestNode, path: string, body: object): Promise<void> {
   const headers = { 'content-type': 'application/json' };
   const response = await fetch(`${url}/v1/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
   expect([response.ok, await response.text()]).toEqual([true, expect.any(String)]);
@@ -35,7 +35,7 @@ beforeAll(async () => {
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   for (const index of [0, 1, 2, 3])
-    nodes.push(await LocalNode.start(fleet.environment(`router-${index}`, coordinator.port)));
+    nodes.push(await TestNode.start(fleet.environment(`router-${index}`, coordinator.port)));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
   for (const { client } of nodes) await eventually('the policy', async () => (await client.names()).catalogue !== null);

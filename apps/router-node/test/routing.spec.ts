@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { type PriorsPack, type RequestRank, type RequestRankAnswer, type RouterNodeStatus } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { payload, SECRET } from './support/litellm-payloads';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const task = 'writing';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ScriptedResponse, startProvider } from '@secagg/test-support/provider';
 import { ownSums } from './support/own-sums';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const application = join(__dirname, 'support/sdk-application.mjs');

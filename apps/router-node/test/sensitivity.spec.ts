@@ -10,7 +10,7 @@ import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { FORMATS, MODELS, neighbours, type Request, toPosts } from './support/histories';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 const PAIRS_PER_FORMAT = 8;
 const groups = [
@@ -33,11 +33,11 @@ const fleet = new TestFleet({
   committee: { size: 1, threshold: 1 },
 });
 const coordinator = new CoordinatorDouble(fleet);
-const nodes: LocalNode[] = [];
+const nodes: TestNode[] = [];
 let config: RoundConfig;
 let sums: ArrayLike<number>;
 
-async function report(node: LocalNode, history: readonly Request[], task: string): Promise<void> {
+async function report(node: TestNode, history: readonly Request[], task: string): Promise<void> {
   for (const { path, type, body } of toPosts(history, task)) {
     const headers = { 'content-type': type };
     const response = await request(`http://127.0.0.1:${node.port}${path}`, { method: 'POST', headers, body });
@@ -47,7 +47,7 @@ async function report(node: LocalNode, history: readonly Request[], task: string
 
 beforeAll(async () => {
   await coordinator.listen();
-  for (const { id } of fleet.routers) nodes.push(await LocalNode.start(fleet.environment(id, coordinator.port)));
+  for (const { id } of fleet.routers) nodes.push(await TestNode.start(fleet.environment(id, coordinator.port)));
   coordinator.startEpoch();
   for (const { common, extra, tasks } of pairs)
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);

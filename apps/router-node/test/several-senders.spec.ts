@@ -3,11 +3,11 @@ import { freePort } from '@secagg/test-support/ports';
 import { type RequestSignal } from '@secagg/schema';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';
-import { NodeProcess, observationProgram } from './support/node-process';
+import { findWorkerScript, TestNode } from './support/test-node';
 
 let fleet: TestFleet;
 let environment: Record<string, string>;
-let node: NodeProcess | undefined;
+let node: TestNode | undefined;
 
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
@@ -32,13 +32,13 @@ const scrape = async () => (await fetch(`http://127.0.0.1:${node?.port}/metrics`
 const listSamples = (text: string, name: string) => text.split('\n').filter((line) => line.startsWith(`${name}{`));
 
 it('recognises rebuilt retries and retains its warnings after a kill', async () => {
-  const sendAll = ({ client }: NodeProcess, second: number) =>
+  const sendAll = ({ client }: TestNode, second: number) =>
     Promise.all(
       ['a', 'b', 'c', 'd', 'a'].map((idempotencyKey) =>
         client.submitSignal(createSignal(second, 60.02), { idempotencyKey }),
       ),
     );
-  node = await NodeProcess.start(environment);
+  node = await TestNode.spawn(environment);
   const padded = { ...createSignal(0), details: new Array(500_000).fill({}) };
   await expect(node.client.submitSignal(padded)).rejects.toThrow('too many values');
   await expect(node.client.submitSignal(createSignal(0), { idempotencyKey: 'k'.repeat(256) })).rejects.toThrow('255');
@@ -50,7 +50,7 @@ it('recognises rebuilt retries and retains its warnings after a kill', async () 
   );
 
   await node.stop('SIGKILL');
-  node = await NodeProcess.start(environment);
+  node = await TestNode.spawn(environment);
   expect(listSamples(await scrape(), 'router_signal_warnings').join()).toMatch(
     /signal_rejected.*signal_bound_exceeded/,
   );
@@ -65,10 +65,7 @@ it('recognises rebuilt retries and retains its warnings after a kill', async () 
 });
 
 it('accepts an idempotency key in an embedded node', async () => {
-  const embedded = await startRouterNode(
-    { logLevel: 'silent' },
-    { environment, workerScript: await observationProgram() },
-  );
+  const embedded = await startRouterNode({ logLevel: 'silent' }, { environment, workerScript: findWorkerScript() });
   try {
     for (const second of [1, 2]) await embedded.submitSignal(createSignal(second), { idempotencyKey: 'a' });
     expect(await embedded.submitSignal(createSignal(0))).toMatchObject({ accepted: 100, requests: 200 });

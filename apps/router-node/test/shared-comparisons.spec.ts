@@ -8,7 +8,7 @@ import { buildWatchKeys } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { checkConfig, NodeProcess } from './support/node-process';
+import { checkConfig, TestNode } from './support/test-node';
 
 jest.setTimeout(300_000);
 
@@ -21,7 +21,7 @@ const fleet = new TestFleet({
   committee: { size: 1, threshold: 1 },
 });
 const coordinator = new CoordinatorDouble(fleet);
-const nodes: NodeProcess[] = [];
+const nodes: TestNode[] = [];
 let mock: MockGateway;
 
 const getEnvironment = (change: Record<string, string> = {}) =>
@@ -72,12 +72,12 @@ afterAll(async () => {
 describe('with private candidates', () => {
   const candidates = { SECAGG_COMPARE_CANDIDATES: 'better' };
 
-  it('requires a second key file', async () => {
-    expect(await checkConfig(getEnvironment(candidates))).toContain('so that tests cannot exhaust the key');
+  it('requires a second key file', () => {
+    expect(checkConfig(getEnvironment(candidates))).toContain('so that tests cannot exhaust the key');
   });
 
   it('rejects the key of the private tests', async () => {
-    const node = await NodeProcess.start(
+    const node = await TestNode.spawn(
       getEnvironment({ ...candidates, SECAGG_SHARE_KEY_FILE: fleet.at('gateway.key') }),
     );
     await (node.port === undefined ? node.untilEnded() : node.stop());
@@ -90,7 +90,7 @@ describe('if the node is killed during the fourth comparison', () => {
 
   beforeAll(async () => {
     for (const environment of [fleet.environment('router-0', coordinator.port), getEnvironment()])
-      nodes.push(await NodeProcess.start(environment));
+      nodes.push(await TestNode.spawn(environment));
     coordinator.startEpoch();
     await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
     await publishRound();
@@ -103,7 +103,7 @@ describe('if the node is killed during the fourth comparison', () => {
     mock.override = () => new Promise(() => undefined);
     await send('/v1/ingest/litellm', calls);
     await nodes[1].stop('SIGKILL');
-    nodes[1] = await NodeProcess.start(getEnvironment());
+    nodes[1] = await TestNode.spawn(getEnvironment());
     await send('/v1/ingest/litellm', calls);
     round = await publishRound();
     await waitFor('contributed', 3);

@@ -1,5 +1,5 @@
 /** Covers the batches and settings of spans that outcome-table.spec.ts and the recordings do not produce. */
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 import { readWaitingOutcomes } from './support/waiting-outcomes';
 
 const node = useTestNode();

@@ -6,7 +6,7 @@ import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { TestFleet } from './support/fleet';
 import { payload } from './support/litellm-payloads';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 import fc from 'fast-check';
 
 const ROWS = 3;
@@ -14,10 +14,10 @@ const JSON_TYPE = 'application/json';
 const LINES_TYPE = 'application/x-ndjson';
 
 let fleet: TestFleet;
-let node: NodeProcess;
+let node: TestNode;
 beforeAll(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await NodeProcess.start(fleet.environment('router-0', 9));
+  node = await TestNode.spawn(fleet.environment('router-0', 9));
 });
 afterAll(async () => {
   await node.stop();

@@ -8,11 +8,10 @@ import { readConfig } from './support/read-config';
 import { readStartFiles } from '../src/secrets/key-files';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { checkConfig, NodeProcess } from './support/node-process';
-import { type AnyNode, LocalNode } from './support/running-node';
+import { checkConfig, TestNode } from './support/test-node';
 
 let fleet: TestFleet;
-const running: AnyNode[] = [];
+const running: TestNode[] = [];
 beforeEach(() => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
@@ -26,7 +25,7 @@ const environment = (overrides: Environment) => fleet.environment('router-0', 9,
 /** Starts a node in this process, and returns the exit status and message that main.ts would produce. */
 async function startedHere(overrides: Environment): Promise<string> {
   try {
-    running.push(await LocalNode.start(environment(overrides)));
+    running.push(await TestNode.start(environment(overrides)));
     return 'it has started';
   } catch (error) {
     const { exitCode, message } = toStartupFault(error);
@@ -41,7 +40,7 @@ const checkedHere = (settings: Environment): Promise<string> =>
   );
 /** Starts a separate process, and returns its exit status and error output. */
 async function started(overrides: Environment): Promise<string> {
-  const node = await NodeProcess.start(environment(overrides));
+  const node = await TestNode.spawn(environment(overrides));
   if (!node.exit) {
     running.push(node);
     return 'it has started';
@@ -114,11 +113,11 @@ it('reports all errors together, and accepts a valid configuration', async () =>
     SECAGG_AUTHORITY_KEY_FILE: at('absent'),
     SECAGG_COORDINATOR_CA_FILE: at('absent'),
   };
-  for (const output of [await started(wrong), await checkConfig(environment(wrong))])
+  for (const output of [await started(wrong), checkConfig(environment(wrong))])
     expect(output).toMatch(/^exit 78: router-node: (\w+ \(SECAGG_[A-Z_]+\): [^\n]*ENOENT\n){3}$/);
   // Some editors write a byte order mark.
   const aliases = write('aliases.json', '\uFEFF{"models":{"gpt-4o-*":"gpt-4o"}}');
-  expect(await checkConfig(environment({ SECAGG_ALIASES_FILE: aliases }))).toBe('exit 0: the configuration is ok\n');
+  expect(checkConfig(environment({ SECAGG_ALIASES_FILE: aliases }))).toBe('exit 0: the configuration is ok\n');
   // The check must not create any files.
   expect(readdirSync(at('router-0-data'))).toEqual([]);
 });
@@ -150,7 +149,7 @@ it('accepts Kubernetes-style group-readable files only with groupAccess', async 
 it('exits with 78 if the data directory belongs to another authority', async () => {
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
-  const node = await NodeProcess.start(fleet.environment('router-0', coordinator.port));
+  const node = await TestNode.spawn(fleet.environment('router-0', coordinator.port));
   running.push(node);
   await eventually('it knows the fleet', async () => (await node.client.status()).fleet !== null);
   await node.stop();

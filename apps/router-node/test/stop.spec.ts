@@ -7,11 +7,12 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
+import { signalLatestProcess } from '@secagg/testbed/logged-process';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
-let node: NodeProcess | undefined;
+let node: TestNode | undefined;
 const sockets: Socket[] = [];
 
 beforeEach(() => {
@@ -40,7 +41,7 @@ const HALF_HEAD = 'POST /v1/observations HTTP/1.1\r\nhost: localhost\r\n';
 const HALF_BODY = `${HALF_HEAD}content-type: application/json\r\ncontent-length: 100\r\n\r\n[{"model"`;
 
 it('exits with 0 while clients have sent nothing or partial requests', async () => {
-  node = await NodeProcess.start(environment());
+  node = await TestNode.spawn(environment());
   for (const text of ['', HALF_HEAD, HALF_BODY]) await send(node.port as number, text);
   await node.client.status();
   await node.stop();
@@ -57,10 +58,10 @@ it('installs signal handlers before it loads other modules', () => {
 it('exits with 0 if signalled before it has read its configuration', async () => {
   const pipe = join(fleet.folder, 'config');
   execFileSync('mkfifo', [pipe]);
-  const starting = NodeProcess.start(environment({ SECAGG_CONFIG: pipe }));
+  const starting = TestNode.spawn(environment({ SECAGG_CONFIG: pipe }));
   // Opening the pipe blocks until the process starts reading it.
   const config = await open(pipe, 'w');
-  NodeProcess.signalNewest('SIGTERM');
+  signalLatestProcess('SIGTERM');
   await config.writeFile('{}');
   await config.close();
   node = await starting;
@@ -69,7 +70,7 @@ it('exits with 0 if signalled before it has read its configuration', async () =>
 });
 
 it('exits with 0 while another process reads its database, and restarts', async () => {
-  node = await NodeProcess.start(environment());
+  node = await TestNode.spawn(environment());
   await node.client.postObservations([{ model: 'm', task: 't', success: true, latency_s: 1 }]);
   const reader = new Libsql(join(fleet.folder, 'router-0-data/router.db'), { readonly: true });
   reader.exec('BEGIN');
@@ -82,12 +83,12 @@ it('exits with 0 while another process reads its database, and restarts', async 
   });
   reader.exec('COMMIT');
   reader.close();
-  node = await NodeProcess.start(environment());
+  node = await TestNode.spawn(environment());
   expect((await node.client.status()).observations.waiting).toBe(1);
 });
 
 it('times out slow clients while serving others', async () => {
-  node = await NodeProcess.start(
+  node = await TestNode.spawn(
     environment({
       SECAGG_LIMITS_HEADERS_TIMEOUT_MS: '3000',
       SECAGG_LIMITS_BODY_GRACE_MS: '3000',
@@ -104,8 +105,8 @@ it('times out slow clients while serving others', async () => {
 });
 
 it('logs SIGHUP and keeps running', async () => {
-  const running = (node = await NodeProcess.start(environment()));
-  NodeProcess.signalNewest('SIGHUP');
+  const running = (node = await TestNode.spawn(environment()));
+  signalLatestProcess('SIGHUP');
   await until(() => running.exit !== undefined || running.log.some(({ msg }) => msg.startsWith('ignoring SIGHUP')));
   expect(running.exit).toBeUndefined();
   await running.client.status();

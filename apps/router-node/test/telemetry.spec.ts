@@ -8,13 +8,13 @@ import { request } from 'undici';
 import { TestFleet } from './support/fleet';
 import { answerType } from './support/otlp-responses';
 import { ownSums } from './support/own-sums';
-import { LocalNode } from './support/running-node';
+import { TestNode } from './support/test-node';
 
 let fleet: TestFleet;
-let node: LocalNode;
+let node: TestNode;
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await LocalNode.start(fleet.environment('router-0', 9));
+  node = await TestNode.start(fleet.environment('router-0', 9));
 });
 afterEach(async () => {
   await node.stop();

@@ -6,7 +6,7 @@ import { readConfig } from './support/read-config';
 import { preparationMs } from '../src/rounds/slot';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { NodeProcess } from './support/node-process';
+import { TestNode } from './support/test-node';
 import { Stopwatch } from './support/stopwatch';
 import { areDistinguishable, CONFIRMATION_ROUNDS } from './support/rank-test';
 
@@ -27,7 +27,7 @@ const fleet = new TestFleet({
 });
 const coordinator = new CoordinatorDouble(fleet);
 const stopwatch = new Stopwatch();
-const nodes = new Map<string, NodeProcess>();
+const nodes = new Map<string, TestNode>();
 const settings = { SECAGG_MAX_REQUESTS_PER_ROUND: String(TAKEN), SECAGG_PREPARE_MS: '2000' };
 const environment = (id: string) => fleet.environment(id, coordinator.port, settings);
 
@@ -37,7 +37,7 @@ beforeAll(async () => {
     stopwatch.see(request, response);
     return false;
   };
-  for (const id of [MEMBER, ...CANDIDATES]) nodes.set(id, await NodeProcess.start(environment(id)));
+  for (const id of [MEMBER, ...CANDIDATES]) nodes.set(id, await TestNode.spawn(environment(id)));
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
 });
@@ -49,7 +49,7 @@ afterAll(async () => {
 
 /** Reports observations until at least this many are waiting. */
 async function fill(id: string, observations: number): Promise<void> {
-  const { client } = nodes.get(id) as NodeProcess;
+  const { client } = nodes.get(id) as TestNode;
   const rows: RewardObservation[] = Array.from({ length: TAKEN }, (_, i) => ({
     model: 'm1',
     task: 't1',

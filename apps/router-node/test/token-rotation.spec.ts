@@ -1,7 +1,7 @@
 /** Tests that a running node follows its token file, which is laid out as in a Kubernetes Secret volume. */
 import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const [OLD, NEW] = ['the-token-before-the-rotation', 'the-token-after-the-rotation'];
 const node = useTestNode();

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observations/observation-migrations';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 import { useTestFolder } from './support/test-directory';
 
 const node = useTestNode();

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { usageReportSchema } from '@secagg/routing';
 import { eventually } from '@secagg/test-support/wait';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const post = (path: string, body: unknown) => node.call('POST', path, JSON.stringify(body));

@@ -2,7 +2,7 @@
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';
-import { observationProgram } from './support/node-process';
+import { findWorkerScript } from './support/test-node';
 
 let fleet: TestFleet;
 let node: RouterNode;
@@ -10,7 +10,7 @@ let node: RouterNode;
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   const environment = fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', SECAGG_PRIVACY_UNIT: 'router' });
-  node = await startRouterNode({}, { environment, workerScript: await observationProgram() });
+  node = await startRouterNode({}, { environment, workerScript: findWorkerScript() });
 });
 afterEach(async () => {
   await node.close();

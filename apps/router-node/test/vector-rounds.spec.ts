@@ -5,7 +5,7 @@ import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
-import { observationProgram } from './support/node-process';
+import { findWorkerScript } from './support/test-node';
 
 const privacy = { unit: 'router', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 } as const;
 const vectorPlan = { keys: [], fields: [], vector: { length: 2, l2Bound: 1 }, maxRequestsPerRouter: 1, privacy };
@@ -35,7 +35,7 @@ beforeEach(async () => {
   await coordinator.listen();
   const environment = fleet.environment('router-0', coordinator.port, { SECAGG_LOG_LEVEL: 'silent' });
   clockOffsetMs = 0;
-  const options = { environment, workerScript: await observationProgram(), now: () => Date.now() + clockOffsetMs };
+  const options = { environment, workerScript: findWorkerScript(), now: () => Date.now() + clockOffsetMs };
   node = await startRouterNode({ privacyUnit: 'router' }, options);
   coordinator.startEpoch();
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);

@@ -1,6 +1,6 @@
 /** Tests that a real node names the cause of a misconfigured request, in its response and in its status. */
 import { type RequestRankAnswer, type RouterNodeStatus } from '@secagg/client';
-import { useTestNode } from './support/running-node';
+import { useTestNode } from './support/use-test-node';
 
 const node = useTestNode();
 const post = (path: string, body: unknown) => node.call('POST', path, JSON.stringify(body));

@@ -23,7 +23,7 @@ import {
   voteMessage,
 } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { type LogLine } from '../support/node-process';
+import { type LogLine } from '@secagg/testbed/logged-process';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { keystreamSum, openSum } from './support/open-sum';
 import {

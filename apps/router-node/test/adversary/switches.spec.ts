@@ -1,10 +1,11 @@
 /** Verifies that checks can be disabled only in test builds. */
 import { readFileSync } from 'node:fs';
-import { type Build, program } from '../support/node-process';
+import { type Build } from '@secagg/testbed/logged-process';
+import { findProgram } from '../support/test-node';
 
 /** Returns the source code of a bundle. */
 const readBundle = async (kind: Build): Promise<string> =>
-  readFileSync((await program(kind)).replace(/js$/, 'cjs'), 'utf8');
+  readFileSync((await findProgram(kind)).replace(/js$/, 'cjs'), 'utf8');
 
 /** Returns the paths of the modules in a bundle, from esbuild's comments. */
 const modulesIn = (bundle: string): string[] => [...bundle.matchAll(/^\/\/ (\S+\.ts)$/gm)].map(([, path]) => path);

@@ -9,7 +9,7 @@ import { type Provider, startProvider } from '@secagg/test-support/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { type BehaviourRow, type Outcome } from './behaviour-table';
 import { TestFleet } from './fleet';
-import { LocalNode } from './running-node';
+import { TestNode } from './test-node';
 
 /** The client must use `id` as the prompt and as the task, and offer the models `first-FAMILY` and `backup-FAMILY`. */
 export interface Case {
@@ -35,11 +35,11 @@ const MODEL_NAME = /"((?:first|backup)-[a-z]+)"/g;
 export class BehaviourRig {
   provider!: Provider;
   nodeUrl = '';
-  private node!: LocalNode;
+  private node!: TestNode;
   private fleet!: TestFleet;
   private readonly cases = new Map<string | undefined, CaseState>();
   /** The node's status since the latest report. It is reused, because it lists hundreds of models. */
-  private status: ReturnType<LocalNode['client']['status']> | undefined;
+  private status: ReturnType<TestNode['client']['status']> | undefined;
   private readonly relay = createServer((request, response) => {
     void text(request)
       .then((body) => this.forward(request.url ?? '', body))
@@ -49,7 +49,7 @@ export class BehaviourRig {
 
   async start(): Promise<void> {
     this.fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-    this.node = await LocalNode.start(this.fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent' }));
+    this.node = await TestNode.start(this.fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent' }));
     this.relay.keepAliveTimeout = 600_000;
     this.nodeUrl = await listen(this.relay);
     this.provider = await startProvider((call) => {

@@ -6,8 +6,8 @@
  * ```ts
  * const clock = ShiftedClock.install(); // Call `clock.uninstall()` after the services have stopped.
  * await startCoordinator({ ...config, clusters: [{ ...plan, durationMs: HELD_ROUND_MS }] });
- * const local = await LocalNode.start({ ...settings, ...HELD_SLOT });
- * const child = await NodeProcess.start({ ...settings, ...HELD_SLOT, ...clock.environment });
+ * const local = await TestNode.start({ ...settings, ...HELD_SLOT });
+ * const child = await TestNode.spawn({ ...settings, ...HELD_SLOT, ...clock.environment });
  *
  * // Start the round, or let the coordinator schedule it.
  * const round = await HeldRound.waitForAnnouncement(clock, coordinatorClient, cluster);

@@ -68,10 +68,10 @@ import { random } from '@secagg/test-support/random';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { getPeriodMinimum, recommendQuorum } from '@secagg/protocol/internal';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
+import { type LogLine } from '@secagg/testbed/logged-process';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { TestFleet, type TestFleetOptions } from '../../support/fleet';
-import { type LogLine, NodeProcess } from '../../support/node-process';
-import { type AnyNode, LocalNode } from '../../support/running-node';
+import { TestNode } from '../../support/test-node';
 import { emptyContribution } from './forge';
 import { keystreamSum, openSum } from './open-sum';
 
@@ -105,7 +105,7 @@ interface HarnessOptions extends Partial<TestFleetOptions> {
 export class AttackHarness {
   readonly fleet: TestFleet;
   readonly coordinator: CoordinatorDouble;
-  readonly nodes = new Map<string, AnyNode>();
+  readonly nodes = new Map<string, TestNode>();
   /** The ids of the nodes that run in their own processes. */
   private readonly processIds = new Set<string>();
   readonly accomplice: LocalMember;
@@ -174,8 +174,8 @@ export class AttackHarness {
     if (id === VICTIM) this.held = undefined;
     const environment = this.fleet.environment(id, this.coordinator.port, id === VICTIM ? this.victimSettings : {});
     const node = this.processIds.has(id)
-      ? await NodeProcess.start({ ...environment, TEST_CHECKS_OFF: this.switches }, { build: 'with-switches' })
-      : await LocalNode.start(environment);
+      ? await TestNode.spawn({ ...environment, TEST_CHECKS_OFF: this.switches }, { build: 'with-switches' })
+      : await TestNode.start(environment);
     this.nodes.set(id, node);
   }
 
@@ -244,7 +244,7 @@ export class AttackHarness {
     return off.size === 0;
   }
 
-  node(id: string): AnyNode {
+  node(id: string): TestNode {
     const node = this.nodes.get(id);
     if (!node) throw new Error(`${id} has not been started`);
     return node;
