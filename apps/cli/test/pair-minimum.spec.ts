@@ -8,7 +8,7 @@ import { json, onTerminal, secagg } from './support/secagg';
 const root = mkdtempSync(join(tmpdir(), 'secagg-minimum-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-const INIT = 'fleet init acme --models m --coordinator http://127.0.0.1:1 --cluster eu --nodes a,b,c,d,e,f';
+const INIT = 'fleet init acme --models m --coordinator https://coordinator.example --cluster eu --nodes a,b,c,d,e,f';
 const toArguments = (name: string, command: string): string[] => [...command.split(' '), '--dir', join(root, name)];
 const readCluster = (name: string) => new FleetDirectory(join(root, name)).policy().clusters[0];
 

@@ -9,7 +9,7 @@ import { json, secagg } from './support/secagg';
 const root = mkdtempSync(join(tmpdir(), 'secagg-speed-'));
 afterAll(() => rmSync(root, { recursive: true }));
 
-const INIT = 'fleet init acme --models m --coordinator http://127.0.0.1:1 --cluster eu --nodes a,b,c,d,e,f';
+const INIT = 'fleet init acme --models m --coordinator https://coordinator.example --cluster eu --nodes a,b,c,d,e,f';
 const toArguments = (name: string, command: string): string[] => [
   ...command.split(' '),
   '--json',

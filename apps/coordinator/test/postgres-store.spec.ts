@@ -4,6 +4,7 @@ import { type ClusterRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { type Kysely, sql } from 'kysely';
+import { freePort } from '@secagg/test-support/ports';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
 import { ReplicaStore, type Task } from '../src/replicas/replica-store';
@@ -321,7 +322,7 @@ const LEASE_MS = 60_000;
   });
 
   it('throws `unavailable` and reports the cause only to its owner', async () => {
-    const pool = openPool('postgres://nobody:a-secret@127.0.0.1:9/none', 1);
+    const pool = openPool(`postgres://nobody:a-secret@127.0.0.1:${await freePort()}/none`, 1);
     const lost = new ReplicaStore(kyselyOn(pool), 'x', (error) => trouble.push(error));
     await expect(lost.check()).rejects.toMatchObject({
       code: 'unavailable',

@@ -6,6 +6,7 @@ import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { random } from '@secagg/test-support/random';
 import pg from 'pg';
 import { pino } from 'pino';
+import { freePort } from '@secagg/test-support/ports';
 import { configSchema } from '../src/config';
 import { checkStart } from '../src/key-files';
 import { kyselyOn, openPool } from '../src/replicas/connect';
@@ -312,11 +313,12 @@ describe.each(server ? ['SQLite', 'PostgreSQL'] : ['SQLite'])('after a restore o
 });
 
 it('exits with 75 if the database is unreachable', async () => {
+  const port = await freePort();
   // Advance the clock by 15 seconds on every read, so that the startup timeout expires quickly.
   const now = performance.now.bind(performance);
   let looks = 0;
   const clock = jest.spyOn(performance, 'now').mockImplementation(() => now() + 15_000 * looks++);
-  const output = await startedHere(create(), {}, { DATABASE_URL: `postgres://u:${PASSWORD}@127.0.0.1:9/db` });
+  const output = await startedHere(create(), {}, { DATABASE_URL: `postgres://u:${PASSWORD}@127.0.0.1:${port}/db` });
   clock.mockRestore();
   expect(output).toMatch(/^exit 75: coordinator: databaseUrl \(DATABASE_URL\): the database is unreachable [^\n]*\n$/);
   expect(output).not.toContain(PASSWORD);

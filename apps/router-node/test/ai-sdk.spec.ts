@@ -179,7 +179,7 @@ it('uses the default model and queues the report if the node is down', async () 
 
 it('ranks, reports and scores through an embedded node', async () => {
   await node.stop();
-  const environment = node.fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent' });
+  const environment = node.environment({ SECAGG_LOG_LEVEL: 'silent' });
   const embedded = await startRouterNode({}, { environment, workerScript: findWorkerScript() });
   try {
     const model = createModel({ node: embedded });

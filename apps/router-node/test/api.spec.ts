@@ -23,8 +23,13 @@ afterEach(async () => {
   fleet.remove();
 });
 
+let unreachablePort: number;
+beforeAll(async () => {
+  unreachablePort = await freePort();
+});
+
 const environment = (overrides: Record<string, string> = {}) =>
-  fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', ...overrides });
+  fleet.environment('router-0', unreachablePort, { SECAGG_LOG_LEVEL: 'silent', ...overrides });
 const boot = (overrides?: Record<string, string>) =>
   startRouterNode({}, { environment: environment(overrides), workerScript: findWorkerScript() });
 const start = async (overrides?: Record<string, string>): Promise<void> => {

@@ -1,7 +1,7 @@
 /** Tests coordinator URLs with a path prefix or credentials, behind a proxy, or invalid. */
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { getPort } from '@secagg/test-support/ports';
+import { freePort, getPort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -62,7 +62,7 @@ it('connects through HTTPS_PROXY in the production build', async () => {
   const built = new ServiceProcess({
     name: 'router-node',
     script: join(__dirname, '../../../dist/apps/router-node/main.js'),
-    environment: fleet.environment('router-0', 9, {
+    environment: fleet.environment('router-0', await freePort(), {
       SECAGG_COORDINATOR_URL: 'https://coordinator.invalid',
       HTTPS_PROXY: `http://127.0.0.1:${getPort(proxy)}`,
     }),
@@ -84,7 +84,7 @@ it.each([
   ['an unencoded password', 'https://alice:hunter2%@gw.example', 'percent-encoded'],
   ['no host', 'https://', 'must be a URL'],
 ])('rejects a URL with %s and gives the reason', async (_name, url, reason) => {
-  node = await TestNode.spawn(fleet.environment('router-0', 9, { SECAGG_COORDINATOR_URL: url }));
+  node = await TestNode.spawn(fleet.environment('router-0', await freePort(), { SECAGG_COORDINATOR_URL: url }));
   await node.untilEnded();
   expect(node.exit?.code).toBe(78);
   const stderr = node.stderr.join('');

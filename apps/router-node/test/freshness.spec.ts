@@ -8,6 +8,7 @@ import { createAuthority, type FleetDocuments, signFreshness, verifyEvidence } f
 import { type FreshnessProof, freshnessProofMessage, SecaggError, signedMessage } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
+import { freePort } from '@secagg/test-support/ports';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { TestFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
@@ -161,7 +162,9 @@ it('resumes when the coordinator serves the latest documents again', async () =>
 it('starts with only the documents in its directory', async () => {
   for (const name of ['policy.cbor', 'roster.cbor', 'freshness.cbor'])
     copyFileSync(join(directory, name), join(fleet.folder, name));
-  const alone = await TestNode.start(fleet.environment('router-2', 1, { SECAGG_DOCUMENTS_DIR: fleet.folder }));
+  const alone = await TestNode.start(
+    fleet.environment('router-2', await freePort(), { SECAGG_DOCUMENTS_DIR: fleet.folder }),
+  );
   expect(await getDocuments(alone)).toMatchObject({ freshness: 'fresh', policy: 3 });
   await alone.stop();
 });

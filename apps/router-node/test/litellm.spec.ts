@@ -40,7 +40,7 @@ it('counts a batch of 512 calls correctly despite unusual payloads', async () =>
   expect(await node.waiting()).toEqual(batch.counts);
   // Also check the latencies in every unit, the failures and the known costs.
   await node.stop();
-  expect(await ownSums(node.fleet.environment('router-0', 9))).toEqual(batch.sums);
+  expect(await ownSums(node.environment())).toEqual(batch.sums);
 });
 
 it.each<[string, () => { body: string | Uint8Array; headers?: Record<string, string>; batch: PayloadBatch }]>([
@@ -144,7 +144,7 @@ it('never stores, logs or returns prompts and responses', async () => {
   const metrics = await node.call('GET', '/metrics');
   expect(`${text}${broken.text}${status.text}${metrics.text}${node.logged()}`).not.toContain(SECRET);
   await node.stop();
-  const directory = node.fleet.environment('router-0', 9).SECAGG_DATA_DIR;
+  const directory = node.environment().SECAGG_DATA_DIR;
   const files = readdirSync(directory).filter((name) => name.includes('.db'));
   expect(files).toContain('observations.db');
   for (const name of files) {

@@ -2,6 +2,7 @@
 import protobuf from 'protobufjs';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
+import { freePort } from '@secagg/test-support/ports';
 import { TestFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
@@ -17,7 +18,7 @@ let node: TestNode;
 beforeAll(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   node = await TestNode.spawn(
-    fleet.environment('router-0', 9, {
+    fleet.environment('router-0', await freePort(), {
       NODE_OPTIONS: `--max-old-space-size=${HEAP_MB}`,
       SECAGG_PRIVACY_UNIT: 'router',
       SECAGG_TOKEN_FILE: fleet.write('token', Buffer.from(TOKEN), 0o600),

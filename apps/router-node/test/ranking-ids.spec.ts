@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { eventually } from '@secagg/test-support/wait';
+import { freePort } from '@secagg/test-support/ports';
 import { type Ranking, type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';
@@ -20,7 +21,10 @@ let node: RouterNode;
 let calls = 0;
 
 async function start(): Promise<void> {
-  const environment = fleet.environment('router-0', 9, { SECAGG_SCORED_SHARE: '1', SECAGG_LOG_LEVEL: 'fatal' });
+  const environment = fleet.environment('router-0', await freePort(), {
+    SECAGG_SCORED_SHARE: '1',
+    SECAGG_LOG_LEVEL: 'fatal',
+  });
   node = await startRouterNode({ aliasesFile }, { environment, workerScript: findWorkerScript() });
   const before = (await node.status()).trial?.eligible ?? 0;
   await eventually('the trial', async () => {

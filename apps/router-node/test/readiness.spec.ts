@@ -6,7 +6,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type Server } from 'node:net';
 import { createClusterHash, decodeCanonical, encodeCanonical, fleetDocumentsMessage } from '@secagg/schema';
-import { getPort } from '@secagg/test-support/ports';
+import { freePort, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { makeCertificate } from './support/certificates';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -237,7 +237,7 @@ describe('readiness based on the coordinator', () => {
 
   it('reports a URL that points to a router-node', async () => {
     const fleet = createFleet();
-    const other = await start(fleet, 9, {}, 'router-2');
+    const other = await start(fleet, await freePort(), {}, 'router-2');
     await expectNotReady(await start(fleet, other.port as number), 'fleet_unknown', 'coordinator_not_secagg');
   });
 

@@ -59,7 +59,7 @@ async function run(sdk: string, encoding: string, models: readonly string[]) {
   await running.finally(() => provider.close());
   const status = (await node.call('GET', '/v1/status')).json as { reports: { skipped: object; rejected: object } };
   await node.stop();
-  return { reports: status.reports, sums: await ownSums(node.fleet.environment('router-0', 9)) };
+  return { reports: status.reports, sums: await ownSums(node.environment()) };
 }
 
 it.each<[sdk: string, encoding: string, outcomes: Outcomes, aborts: number]>([

@@ -8,6 +8,7 @@ import { TestFleet } from './support/fleet';
 import { payload } from './support/litellm-payloads';
 import { TestNode } from './support/test-node';
 import fc from 'fast-check';
+import { freePort } from '@secagg/test-support/ports';
 
 const ROWS = 3;
 const JSON_TYPE = 'application/json';
@@ -17,7 +18,7 @@ let fleet: TestFleet;
 let node: TestNode;
 beforeAll(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await TestNode.spawn(fleet.environment('router-0', 9));
+  node = await TestNode.spawn(fleet.environment('router-0', await freePort()));
 });
 afterAll(async () => {
   await node.stop();

@@ -4,6 +4,7 @@ import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { chmodSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '@secagg/test-support/ports';
 import { readConfig } from './support/read-config';
 import { readStartFiles } from '../src/secrets/key-files';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -21,7 +22,12 @@ afterEach(async () => {
 });
 
 type Environment = Record<string, string>;
-const environment = (overrides: Environment) => fleet.environment('router-0', 9, overrides);
+let unreachablePort: number;
+beforeAll(async () => {
+  unreachablePort = await freePort();
+});
+
+const environment = (overrides: Environment) => fleet.environment('router-0', unreachablePort, overrides);
 /** Starts a node in this process, and returns the exit status and message that main.ts would produce. */
 async function startedHere(overrides: Environment): Promise<string> {
   try {

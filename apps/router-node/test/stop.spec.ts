@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { signalLatestProcess } from '@secagg/testbed/logged-process';
+import { freePort } from '@secagg/test-support/ports';
 import { TestFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
@@ -24,8 +25,13 @@ afterEach(async () => {
   fleet.remove();
 });
 
-/** The coordinator is unreachable, because nothing listens on port 9. */
-const environment = (overrides: Record<string, string> = {}) => fleet.environment('router-0', 9, overrides);
+let unreachablePort: number;
+beforeAll(async () => {
+  unreachablePort = await freePort();
+});
+
+const environment = (overrides: Record<string, string> = {}) =>
+  fleet.environment('router-0', unreachablePort, overrides);
 
 async function send(port: number, text: string): Promise<{ ended: Promise<string> }> {
   const socket = connect(port, '127.0.0.1');

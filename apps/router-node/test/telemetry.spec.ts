@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
+import { freePort } from '@secagg/test-support/ports';
 import { TestFleet } from './support/fleet';
 import { answerType } from './support/otlp-responses';
 import { ownSums } from './support/own-sums';
@@ -14,7 +15,7 @@ let fleet: TestFleet;
 let node: TestNode;
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  node = await TestNode.start(fleet.environment('router-0', 9));
+  node = await TestNode.start(fleet.environment('router-0', await freePort()));
 });
 afterEach(async () => {
   await node.stop();
@@ -51,7 +52,7 @@ it.each([
   expect(JSON.stringify(node.log)).not.toContain('correct horse');
   // One fifth of the calls failed, and one tenth have a score in their span.
   await node.stop();
-  const sums = await ownSums(fleet.environment('router-0', 9));
+  const sums = await ownSums(fleet.environment('router-0', await freePort()));
   expect(sums).toMatchObject({
     'gpt-4o:writing': { requests: 30, successes: 24, scored: 0 },
     'claude:v1:0:code': { requests: 30, successes: 24, scored: 6 },

@@ -122,7 +122,7 @@ it('retains the totals across a restart', async () => {
 it('seals the stored totals', async () => {
   await post('/v1/rank', request);
   await node.stop();
-  const file = readFileSync(join(node.fleet.environment('router-0', 9).SECAGG_DATA_DIR, 'observations.db'));
+  const file = readFileSync(join(node.environment().SECAGG_DATA_DIR, 'observations.db'));
   expect(file.includes('costly-model')).toBe(false);
 });
 

@@ -1,4 +1,5 @@
 /** Tests `node.vectors` while the coordinator is unreachable. examples/federated-averaging runs complete rounds. */
+import { freePort } from '@secagg/test-support/ports';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { TestFleet } from './support/fleet';
@@ -9,7 +10,10 @@ let node: RouterNode;
 
 beforeEach(async () => {
   fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  const environment = fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent', SECAGG_PRIVACY_UNIT: 'router' });
+  const environment = fleet.environment('router-0', await freePort(), {
+    SECAGG_LOG_LEVEL: 'silent',
+    SECAGG_PRIVACY_UNIT: 'router',
+  });
   node = await startRouterNode({}, { environment, workerScript: findWorkerScript() });
 });
 afterEach(async () => {

@@ -4,7 +4,7 @@
  */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { listen } from '@secagg/test-support/ports';
+import { freePort, listen } from '@secagg/test-support/ports';
 import { type Provider, startProvider } from '@secagg/test-support/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { type BehaviourRow, type Outcome } from './behaviour-table';
@@ -49,7 +49,9 @@ export class BehaviourRig {
 
   async start(): Promise<void> {
     this.fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-    this.node = await TestNode.start(this.fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'silent' }));
+    this.node = await TestNode.start(
+      this.fleet.environment('router-0', await freePort(), { SECAGG_LOG_LEVEL: 'silent' }),
+    );
     this.relay.keepAliveTimeout = 600_000;
     this.nodeUrl = await listen(this.relay);
     this.provider = await startProvider((call) => {

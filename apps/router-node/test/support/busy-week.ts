@@ -57,7 +57,7 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
   const defaults = configSchema.parse({
     id: 'r',
     cluster: 'ab'.repeat(16),
-    coordinatorUrl: 'http://127.0.0.1:9',
+    coordinatorUrl: 'https://coordinator.example',
     ...paths,
   });
   const config = observationSettings({

@@ -1,4 +1,5 @@
 /** Gives each test of a spec its own `TestNode`, for tests of routes that need no coordinator. */
+import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { type RouterNode } from '../../src/handle';
 import { TestFleet } from './fleet';
@@ -7,6 +8,8 @@ import { TestNode } from './test-node';
 export interface NodeHandle {
   readonly fleet: TestFleet;
   readonly url: string;
+  /** Returns the node's settings. */
+  environment(overrides?: Record<string, string>): Record<string, string>;
   start(overrides?: Record<string, string>): Promise<void>;
   stop(): Promise<void>;
   call(
@@ -33,6 +36,12 @@ export interface Answer {
 export function useTestNode(): NodeHandle {
   let fleet: TestFleet;
   let node: TestNode | undefined;
+  let unreachablePort: number;
+  const environment: NodeHandle['environment'] = (overrides) =>
+    fleet.environment('router-0', unreachablePort, overrides);
+  beforeAll(async () => {
+    unreachablePort = await freePort();
+  });
   beforeEach(() => {
     fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   });
@@ -61,8 +70,9 @@ export function useTestNode(): NodeHandle {
     get url() {
       return `http://127.0.0.1:${node?.port}`;
     },
+    environment,
     async start(overrides = {}) {
-      node = await TestNode.start(fleet.environment('router-0', 9, { SECAGG_LOG_LEVEL: 'trace', ...overrides }));
+      node = await TestNode.start(environment({ SECAGG_LOG_LEVEL: 'trace', ...overrides }));
     },
     async stop() {
       await node?.stop();

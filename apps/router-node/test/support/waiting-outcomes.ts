@@ -6,7 +6,7 @@ import { readWaiting } from './stored-observations';
 export async function readWaitingObservations(node: NodeHandle): Promise<ReturnType<typeof readWaiting>> {
   const keys = Object.keys(await node.waiting());
   await node.stop();
-  const tables = openNodeTables(node.fleet.environment('router-0', 9));
+  const tables = openNodeTables(node.environment());
   const observations = readWaiting(tables, keys);
   tables.close();
   return observations;

@@ -9,7 +9,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { clusterTerms } from '@secagg/protocol';
 import { createClusterHash } from '@secagg/schema';
 import { FleetFiles } from '@secagg/sandbox/fleet';
-import { freePort } from '@secagg/test-support/ports';
+import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { helm, releasedValues, renderChart } from '../src/chart';
 import { run, readDeployText, readSystemdNodeConfig, workspace } from '../src/files';
@@ -81,7 +81,7 @@ describe('with the settings from the systemd unit', () => {
       copy(document, `etc/secagg/${document}`);
     copy(`${name === 'coordinator' ? name : 'router-0'}.key`, 'etc/secagg/identity.key');
     copy('router-1.store.key', 'etc/secagg/store.key');
-    const node = { ...readSystemdNodeConfig(), cluster, coordinatorUrl: 'http://127.0.0.1:1', port: 0 };
+    const node = { ...readSystemdNodeConfig(), cluster, coordinatorUrl: await claimUnreachableUrl(), port: 0 };
     put(`etc/secagg/${name}.json`, JSON.stringify(name === 'coordinator' ? documentedConfig() : node));
     const service = new ServiceProcess({
       name,
