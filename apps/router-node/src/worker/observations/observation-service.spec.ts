@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { type StoreEvent } from '@secagg/node-feature/worker';
 import { LocalFleet, roundKey, type RoundPlan, type RoundState } from '@secagg/protocol';
 import {
   contributionMessage,
@@ -11,8 +13,9 @@ import {
   type OpenRound,
   type RewardObservation,
 } from '@secagg/schema';
+import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
 import { useTestFolder } from '../../../test/support/test-directory';
-import { type ObservationSettings } from './messages';
+import { type ObservationSettings, type ObservationStoreOptions } from './messages';
 import { ObservationService } from './observation-service';
 
 const random = (length: number): Uint8Array => new Uint8Array(randomBytes(length));
@@ -34,16 +37,19 @@ const plan: Omit<RoundPlan, 'cluster' | 'round'> = {
   sendDelayMs: 0,
   durationMs: 1000,
 };
-const rounds = [1, 2].map((): { open: OpenRound; key: string } => {
-  const { key } = fleet.announce(plan, nowMs);
+function announce(keys = plan.keys): { open: OpenRound; key: string } {
+  const { key } = fleet.announce({ ...plan, keys }, nowMs);
   const { verified: round } = fleet.coordinator.state.rounds.get(key) as RoundState;
   fleet.coordinator.state.rounds.delete(key);
   return { key, open: { announcement: round.announcement, epoch_certificate: round.epoch.certificate } };
-});
+}
+const rounds = [announce(), announce()];
 
+/** Receives the store's events as a feature. */
+const onEvent = jest.fn<void, [StoreEvent]>();
 let service: ObservationService;
 const open = async (change: Partial<ObservationSettings> = {}, isSealed = true): Promise<void> => {
-  service = await ObservationService.open({
+  const options: ObservationStoreOptions = {
     config: {
       compareMaxUsd: 100,
       shareDailyComparisons: 50,
@@ -69,9 +75,13 @@ const open = async (change: Partial<ObservationSettings> = {}, isSealed = true):
     identity,
     storeKey: isSealed ? new Uint8Array(32).fill(3) : undefined,
     aliases: NO_ALIASES,
-  });
+  };
+  service = await ObservationService.open(options, () => ({ observer: { apply: onEvent } }));
 };
-beforeEach(() => open());
+beforeEach(() => {
+  onEvent.mockReset();
+  return open();
+});
 afterEach(() => service.close());
 
 const batch = (count: number, model = 'm') => ({
@@ -273,7 +283,7 @@ describe('without a store key', () => {
   });
 
   it('leaves no expired observation in the database or its log', async () => {
-    await service.deleteExpired(Date.now() + 2 * 3_600_000);
+    await service.deleteExpired(Date.now() + 2 * HOUR_MS);
     expect(isOnDisk('700001')).toBe(false);
   });
 });
@@ -295,5 +305,102 @@ describe('when a round could take more requests than the store holds', () => {
     await service.accept(batch(10));
     await service.settleClaim({ roundKey: rounds[0].key, outcome: 'unused' });
     expect((await prepare(rounds[1])).observations).toBe(10);
+  });
+});
+
+// The next three groups test each reset of the sample. If one is missing, the store either discards reports as if it
+// were still full, or judges the quota of unlisted rows by an outdated count.
+describe('a store that was full', () => {
+  const CAPACITY = 10;
+  /** Afterwards, the store admits only about one report in a hundred until its sample is reset. */
+  const overfill = (): Promise<unknown> => service.accept(batch(100 * CAPACITY));
+
+  beforeEach(async () => {
+    await service.close();
+    await open({ maxObservations: CAPACITY, maxRequestsPerRound: CAPACITY, observationRetentionHours: 1 });
+  });
+
+  it('admits every report after it is cleared', async () => {
+    await overfill();
+    await service.clear();
+    await service.accept(batch(CAPACITY));
+    expect(await held()).toEqual({ waiting: CAPACITY, taken: 0 });
+  });
+
+  it('admits every report after its rows expire', async () => {
+    await overfill();
+    await service.deleteExpired(Date.now() + 2 * HOUR_MS);
+    await service.accept(batch(CAPACITY));
+    expect(await held()).toEqual({ waiting: CAPACITY, taken: 0 });
+  });
+
+  it('admits every report after its rows are rolled back', async () => {
+    onEvent.mockImplementation((event) => {
+      if (event.kind === 'added' && event.requests.length === 1) throw new Error('disk I/O error');
+    });
+    // Both batches share a commit, which fails after the first one has filled the store.
+    const results = await Promise.allSettled([overfill(), service.accept(batch(1))]);
+    expect(results.map(({ status }) => status)).toEqual(['rejected', 'rejected']);
+    await service.accept(batch(CAPACITY));
+    expect(await held()).toEqual({ waiting: CAPACITY, taken: 0 });
+  });
+
+  it('admits every report that was queued while a round claimed its rows', async () => {
+    await overfill();
+    // The batch is queued first, so only the priorities of the jobs let the round and its reset precede the commit.
+    await Promise.all([service.accept(batch(CAPACITY)), prepare()]);
+    expect(await held()).toEqual({ waiting: CAPACITY, taken: CAPACITY });
+  });
+});
+
+describe('the quota of unlisted rows', () => {
+  const isFull = async (): Promise<boolean> => (await service.status()).isFullOfUnlisted;
+
+  it("counts the rows that a round's catalogue omits", async () => {
+    await service.accept(batch(1, 'other'));
+    await prepare();
+    // A streamed body reads the quota outside the job queue. Read it between all of the round's remaining jobs.
+    const start = { source: 'scores', format: 'json', bounds: DEFAULT_BOUNDS } as const;
+    while (!onEvent.mock.calls.some(([{ kind }]) => kind === 'catalogueChanged')) {
+      await service.ingest({ id: 1, start, pieces: [], end: 'broken' });
+      await yieldToEventLoop();
+    }
+    expect(await isFull()).toBe(true);
+  });
+
+  it('counts the rows that an aborted round returns', async () => {
+    await service.accept(batch(1));
+    await prepare();
+    await prepare(announce(['other:t']));
+    expect(await isFull()).toBe(false);
+    await service.settleClaim({ roundKey: rounds[0].key, outcome: 'unused' });
+    expect(await isFull()).toBe(true);
+  });
+
+  const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
+
+  it.each([
+    ['has periods', () => service.setPeriodTerms({ minMs: HOUR_MS, layout })],
+    ['signs pairs', () => service.setSignedPairs(layout.pairs)],
+  ])('no longer applies once the policy %s', async (_, changePolicy) => {
+    await prepare();
+    await service.accept(batch(1, 'other'));
+    expect(await isFull()).toBe(true);
+    await changePolicy();
+    expect(await isFull()).toBe(false);
+  });
+});
+
+describe('an eviction that spans two commits', () => {
+  it('continues after an expiry that deletes nothing', async () => {
+    await service.close();
+    // This store evicts a third of its rows, which is more than the 2,000 of one commit.
+    await open({ maxObservations: 6600 });
+    await service.accept(batch(6600));
+    await service.accept(batch(1));
+    expect(await held()).toEqual({ waiting: 4600, taken: 0 });
+    await service.deleteExpired();
+    await service.accept(batch(0));
+    expect(await held()).toEqual({ waiting: 4400, taken: 0 });
   });
 });
