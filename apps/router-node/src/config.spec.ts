@@ -66,7 +66,7 @@ describe('configuration', () => {
   });
 
   it('lets the environment override the file', () => {
-    const path = file({ id: 'router-9', port: 1, unsafeNoNoise: true, budgetRho: 2.5, budgetWindowDays: '7' });
+    const path = file({ id: 'router-9', port: 8600, unsafeNoNoise: true, budgetRho: 2.5, budgetWindowDays: '7' });
     expect(readConfig({ ...needed, SECAGG_CONFIG: path, SECAGG_PORT: '0', SECAGG_BUDGET_RHO: '' })).toMatchObject({
       id: 'router-1',
       port: 0,

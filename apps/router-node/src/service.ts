@@ -27,8 +27,8 @@ import { isTransient } from './connection/coordinator-contact';
 import { createDirectCalls, type DirectCalls } from './routes/direct-calls';
 import { startFeatures } from './features/main';
 import { Enrolment } from './fleet/enrolment';
-import { FreshnessWatch } from './fleet/freshness-watch';
-import { Standing } from './fleet/standing';
+import { FreshnessPoller } from './fleet/freshness-poller';
+import { MisbehaviourTracker } from './fleet/misbehaviour-tracker';
 import { ResultSchedule } from './rounds/result-schedule';
 import { Gauges } from './monitoring/gauges';
 import { type RouterNode } from './handle';
@@ -43,7 +43,7 @@ import { Participant } from './rounds/participant';
 import { enforceRetention } from './rounds/retention';
 import { PeriodService } from './rounds/period-service';
 import { RoundFeed } from './rounds/round-feed';
-import { type Router } from './rounds/router';
+import { type RouterParts } from './rounds/router-parts';
 import { TrialService } from './rounds/trial-service';
 import { findExhaustedBudget } from './rounds/vector-budget';
 import { SHAPE_EVERY_MS, VectorService } from './rounds/vector-service';
@@ -109,8 +109,8 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
   const { registry } = context;
   const { config, log, metrics } = node;
   const { store, observations, claims, seats } = stores;
-  const standing = new Standing(store.misbehaviour, metrics, log, node.now);
-  node.fleet.onRejected = (error, view) => standing.recordFromError(authorityKeysOf(view), error);
+  const misbehaviour = new MisbehaviourTracker(store.misbehaviour, metrics, log, node.now);
+  node.fleet.onRejected = (error, view) => misbehaviour.recordFromError(authorityKeysOf(view), error);
   const values = new ValueLog(metrics, log);
   const trial = new TrialService(node, observations);
   const exposure = checkExposure(config);
@@ -122,18 +122,18 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
     roundWarnings = prepared.warnings;
     return prepared;
   };
-  const router: Router = {
+  const router: RouterParts = {
     ...node,
     store,
     observations: { ...observations, prepare },
-    onIntake({ isFullOfUnlisted, stale, summaries = {}, failures = [] }) {
+    onIngested({ isFullOfUnlisted, stale, summaries = {}, failures = [] }) {
       metrics.unlistedQuotaFull(isFullOfUnlisted);
       router.reports.setStaleCount(stale);
       for (const name of failures) log.error(`the ${name} feature failed to read a report; rounds are not affected`);
       for (const name in byName) byName[name].onReports?.(summaries[name]);
     },
     claims,
-    standing,
+    misbehaviour,
     values,
     names: createNames(
       node.aliases,
@@ -161,12 +161,12 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
   node.warnings.addDetector(() => [router.vectors.findExhaustedBudget() ?? []].flat().map(budgetExhausted));
   const byName = context.withoutFeatures ? {} : startFeatures(router);
   const features = Object.values(byName);
-  const member: Member | undefined = seats && { ...node, store: seats, standing };
+  const member: Member | undefined = seats && { ...node, store: seats, misbehaviour };
   node.fleet.add(store.journal);
   const directory =
     config.documentsDir === undefined ? undefined : new DocumentsDirectory(config.documentsDir, node.fleet, log);
   directory?.check();
-  const freshness = new FreshnessWatch(node, directory);
+  const freshness = new FreshnessPoller(node, directory);
   const participant: Participant = new Participant(router);
   const readiness = new Readiness(router, member !== undefined, participant);
   const committee = member && new Committee(member);
@@ -186,7 +186,7 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
     (signal) => participant.run(signal),
     (signal) => freshness.run(signal),
     (signal) => new Enrolment(node).run(signal),
-    (signal) => watchPlan(router, signal),
+    (signal) => pollPlan(router, signal),
     (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
   ];
   const ownLoops: Loop[] = [
@@ -228,7 +228,7 @@ async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: A
 }
 
 /** Polls the planned catalogue, so that the operator can check the gateway's names before the first round. */
-async function watchPlan(router: Router, signal: AbortSignal): Promise<void> {
+async function pollPlan(router: RouterParts, signal: AbortSignal): Promise<void> {
   const { client, config, contact, observations, values, vectors } = router;
   let budgetDueAtMs = 0;
   for (let failures = 0; !signal.aborted;) {

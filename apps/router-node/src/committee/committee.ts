@@ -2,7 +2,7 @@
  * Runs the committee member: polls the coordinator for work and handles it in order. The coordinator resends any work
  * that a crash interrupted.
  */
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type CallOptions } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import {
@@ -75,7 +75,7 @@ export class Committee {
     this.rounds.sweep(erased);
     if (erased.length === 0) return;
     // Yield first, so that background checks of these epochs' rounds have stopped.
-    await turn();
+    await yieldToEventLoop();
     this.member.collectGarbage();
     this.member.log.info({ epochs: erased }, 'epoch secrets erased');
   }
@@ -92,7 +92,7 @@ export class Committee {
         member.client.work(id, { waitMs, seen: this.seen.take() }, { signal, silenceMs }),
       );
       if (!reply) return true;
-      await member.fleet.freshen(signal);
+      await member.fleet.renewStatementIfDue(signal);
       const done = await this.handleAll(reply.work, signal);
       if (done) this.seen.handled(reply.hash);
       return done;
@@ -138,7 +138,7 @@ export class Committee {
     log[this.loggedRejections.has(name) ? 'debug' : 'warn'](about, 'work rejected');
     if (this.loggedRejections.size >= MAX_LOGGED_REJECTIONS) this.loggedRejections.clear();
     this.loggedRejections.add(name);
-    this.member.standing.recordFromError(authorityKeysOf(memberState(this.member).view), error);
+    this.member.misbehaviour.recordFromError(authorityKeysOf(memberState(this.member).view), error);
   }
 }
 
@@ -198,14 +198,14 @@ export class RoundWork {
       await this.sendVote(item, vote, signal);
       this.unvoted.delete(key);
     } catch (error) {
-      if (isRetryable(error)) this.markUnvoted(key);
+      if (isRetryable(error)) this.recordUnvoted(key);
       else this.unvoted.delete(key);
       throw error;
     }
   }
 
-  /** Marks a round as not yet voted on. Evicts the oldest entry, because a round can end while its vote still fails. */
-  private markUnvoted(key: string): void {
+  /** Records a failed vote. Evicts the oldest entry, because a round can end while its vote still fails. */
+  private recordUnvoted(key: string): void {
     this.unvoted.delete(key);
     this.unvoted.add(key);
     const [oldest] = this.unvoted;

@@ -1,12 +1,12 @@
 /** The dependencies of a committee member. See committee.ts for how they are used. */
 import { type MemberState } from '@secagg/protocol';
-import { type Standing } from '../fleet/standing';
+import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type Node } from '../node';
 import { type CommitteeStore } from '../store/committee/committee-store';
 
 export interface Member extends Node {
   readonly store: CommitteeStore;
-  readonly standing: Standing;
+  readonly misbehaviour: MisbehaviourTracker;
 }
 
 /** @throws SecaggError `unavailable` until the fleet documents are known */

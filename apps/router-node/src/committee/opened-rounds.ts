@@ -2,7 +2,7 @@
  * Caches the rounds that this member has opened: it has verified the announcement, fetched the views, decrypted the
  * boxes and made its report. Entries exist only in memory. They are wiped when idle and can be rebuilt from the views.
  */
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import {
   checkClosing,
   checkFresh,
@@ -182,7 +182,7 @@ export class OpenedRounds {
     const { verified, index } = ownEpoch(state, member.context, certificate, config.round_time_ms, view);
     const round = verifyAnnouncement(state.view, verified, announcement);
     checkLimits(round, member.context.limits);
-    member.standing.check(state.view, config.coordinator);
+    member.misbehaviour.check(state.view, config.coordinator);
     this.pollTiming.observe(config);
     // A second opening needs the epoch's secrets for longer.
     const endMs = config.deadline_ms + (config.layout.pair_minimum ? member.config.epochGraceMs / 2 : 0);
@@ -293,7 +293,7 @@ export class EarlyChecks {
       for (const entry of views) {
         early.add(entry, check(entry));
         // Yield to the event loop between views.
-        await turn();
+        await yieldToEventLoop();
         signal.throwIfAborted();
       }
       from += views.length;

@@ -144,7 +144,7 @@ export class FleetTracker {
   }
 
   /** Requests a newer freshness statement if the current one is not fresh. */
-  async freshen(signal: AbortSignal): Promise<void> {
+  async renewStatementIfDue(signal: AbortSignal): Promise<void> {
     const state = this.freshness()?.state;
     if (state !== undefined && state !== 'fresh' && state !== 'not_required') await this.requestStatement(signal);
   }

@@ -3,11 +3,11 @@ import { type FeatureHost, type RemoteJobs, type TotalStore } from '@secagg/node
 import { TOTALS } from '@secagg/priors';
 import { type Config } from '../config';
 import { CallTags } from '../worker/observations/call-tags';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 import { drawUniform } from '../secrets/secret-random';
 import { requesterHash } from '../store/observations/row-seal';
 
-export function createFeatureHost<Jobs>(router: Router, feature: string): FeatureHost<Config, Jobs> {
+export function createFeatureHost<Jobs>(router: RouterParts, feature: string): FeatureHost<Config, Jobs> {
   const { config, log, metrics, warnings, aliases, names, trial, now, random, observations, store } = router;
   const services = { config, log, metrics, warnings, aliases, names, trial, now, random, drawUniform };
   return {
@@ -27,7 +27,7 @@ export function createFeatureHost<Jobs>(router: Router, feature: string): Featur
   };
 }
 
-export const createTotalStore = ({ config, store, roundFeed, now }: Router): TotalStore => ({
+export const createTotalStore = ({ config, store, roundFeed, now }: RouterParts): TotalStore => ({
   list: () => store.history.list(TOTALS),
   getCatalogue: () => store.history.newest(config.cluster)?.layout.keys,
   async add(given, rounds) {

@@ -5,10 +5,10 @@ import { type Feature } from '@secagg/node-feature/main';
 import { startRegressions } from '@secagg/node-regressions/main';
 import { startRouting } from '@secagg/node-routing/main';
 import { createFeatureHost } from './feature-host';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 
 /** Each name must match the name of the feature's other part in worker.ts. */
-export function startFeatures(router: Router): Record<string, Feature> {
+export function startFeatures(router: RouterParts): Record<string, Feature> {
   const regressions = startRegressions(createFeatureHost(router, 'regressions'));
   const comparison = startComparison(createFeatureHost(router, 'comparison'), regressions.getReport);
   const sharing = startSharing(createFeatureHost(router, 'sharing'));

@@ -1,4 +1,4 @@
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type AuditedRound, auditInSteps, authorityOfRecord, type FleetView } from '@secagg/protocol';
 import { type Bytes, roundConfigMessage, SecaggError, type Transcript } from '@secagg/schema';
 
@@ -33,7 +33,7 @@ export async function runAudit<T>(
   for (;;) {
     const { done, value } = steps.next();
     if (done) return value;
-    await turn();
+    await yieldToEventLoop();
     signal.throwIfAborted();
   }
 }

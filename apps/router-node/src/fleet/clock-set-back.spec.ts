@@ -1,6 +1,6 @@
 /** Tests that periodic requests continue after a fast clock is set back. */
 import { Enrolment } from './enrolment';
-import { FreshnessWatch } from './freshness-watch';
+import { FreshnessPoller } from './freshness-poller';
 
 const HOUR_MS = 3_600_000;
 const running: AbortController[] = [];
@@ -39,7 +39,7 @@ it('requests a certificate every hour', async () => {
 it('requests a freshness statement every hour', async () => {
   const requestStatement = jest.fn(async () => undefined);
   const fleet = { view: { policy: {} }, freshness: () => undefined, requestStatement };
-  const watch = new FreshnessWatch({ fleet, log, now: Date.now } as never, undefined);
-  await passADay((signal) => watch.run(signal));
+  const poller = new FreshnessPoller({ fleet, log, now: Date.now } as never, undefined);
+  await passADay((signal) => poller.run(signal));
   expect(requestStatement.mock.calls.length).toBeGreaterThan(18);
 });

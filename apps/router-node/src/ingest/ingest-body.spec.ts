@@ -22,9 +22,9 @@ function sending(body: AsyncIterable<Uint8Array>, ...answers: readonly (IngestPr
     const answer = answers[steps.push(step) - 1];
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
   };
-  const parts = { observations: { ingest }, values, reports: new Reports(metrics, () => 0), onIntake: jest.fn() };
+  const parts = { observations: { ingest }, values, reports: new Reports(metrics, () => 0), onIngested: jest.fn() };
   const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts);
-  return { answer, steps, metrics, onIntake: parts.onIntake };
+  return { answer, steps, metrics, onIngested: parts.onIngested };
 }
 
 function body(...pieces: (number | Error)[]) {
@@ -104,9 +104,9 @@ it('propagates a store error and closes the body', async () => {
 it('notifies the features of committed rows before throwing a disk error', async () => {
   const problem = { kind: 'other', message: 'database or disk is full', code: 'SQLITE_FULL' } as const;
   const summaries = { sharing: 'draws' };
-  const { answer, onIntake } = sending(body(1).stream, progress({ summaries, result: { answer: nothing, problem } }));
+  const { answer, onIngested } = sending(body(1).stream, progress({ summaries, result: { answer: nothing, problem } }));
   await expect(answer).rejects.toMatchObject({ code: 'SQLITE_FULL' });
-  expect(onIntake).toHaveBeenCalledWith(expect.objectContaining({ summaries }));
+  expect(onIngested).toHaveBeenCalledWith(expect.objectContaining({ summaries }));
 });
 
 it('copies only the chunks that share their buffer', async () => {

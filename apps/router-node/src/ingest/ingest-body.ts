@@ -4,7 +4,7 @@ import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { deserializeError } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from '../worker/observations/observation-service';
-import { type IngestStart, type IngestStep, type IntakeState } from '../worker/observations/messages';
+import { type IngestStart, type IngestStep, type IngestState } from '../worker/observations/messages';
 import { type ValueLog } from './values';
 
 export interface IngestParts {
@@ -12,7 +12,7 @@ export interface IngestParts {
   readonly values: ValueLog;
   readonly reports: Pick<Reports, 'add'>;
   /** Call this after each batch, before the client receives its response. */
-  readonly onIntake: (state: IntakeState) => void;
+  readonly onIngested: (state: IngestState) => void;
 }
 
 /** The number of body bytes per step. Each step has a fixed cost on both threads, whatever it contains. */
@@ -27,7 +27,7 @@ let bodies = 0;
 export async function ingestBody(
   start: Omit<IngestStart, 'bounds'>,
   body: AsyncIterable<Uint8Array>,
-  { observations, values, reports, onIntake }: IngestParts,
+  { observations, values, reports, onIngested }: IngestParts,
 ): Promise<IngestAnswer> {
   const id = (bodies += 1);
   const pieces = body[Symbol.asyncIterator]();
@@ -40,7 +40,7 @@ export async function ingestBody(
         ...(isFirst ? { start: { ...start, bounds: values.bounds } } : {}),
         ...given,
       });
-      onIntake(state);
+      onIngested(state);
       for (const some of notes) {
         const newWarnings = values.add(some);
         if (newWarnings.length > 0) warnings = newWarnings;
@@ -70,7 +70,7 @@ async function readNextStep(body: AsyncIterator<Uint8Array>): Promise<StepInput>
       const next = await body.next();
       if (next.done) return { pieces, end: 'whole' };
       length += next.value.length;
-      pieces.push(ownBytes(next.value));
+      pieces.push(toTransferable(next.value));
     }
     return { pieces };
   } catch (why) {
@@ -82,5 +82,5 @@ async function readNextStep(body: AsyncIterator<Uint8Array>): Promise<StepInput>
  * Returns bytes that can be transferred to another thread. Copying everything would cause a garbage collection pause
  * every second, so only small chunks that share their buffer are copied.
  */
-export const ownBytes = (bytes: Uint8Array): Uint8Array =>
+export const toTransferable = (bytes: Uint8Array): Uint8Array =>
   bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);

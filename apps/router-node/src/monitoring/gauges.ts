@@ -3,7 +3,7 @@ import { serveSignal } from '@secagg/client/internal';
 import { secondsLeft } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
 import { readDisplayedValue } from '@secagg/schema/internal';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 import { checkNames } from './name-problems';
 import { describeResults } from '../rounds/result-schedule';
 
@@ -12,7 +12,7 @@ export class Gauges {
   /** The round of the signal that the metrics show, so that each signal is parsed only once. */
   private shown: { readonly round: number; readonly timeMs: number } | undefined;
 
-  constructor(private readonly router: Router) {}
+  constructor(private readonly router: RouterParts) {}
 
   async refresh(): Promise<void> {
     const { config, fleet, contact, metrics, context, now } = this.router;

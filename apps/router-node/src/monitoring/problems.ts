@@ -6,7 +6,7 @@ import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { checkNames } from './name-problems';
 import { type Participant } from '../rounds/participant';
 import { checkResults, readScheduleFacts } from '../rounds/result-schedule';
-import { getRouterState, type Router } from '../rounds/router';
+import { getRouterState, type RouterParts } from '../rounds/router-parts';
 import { type StoreStatus } from '../worker/observations/messages';
 import { checkBudgetMode } from '../warnings/budget-mode';
 import { checkMonitorExposure } from '../warnings/monitor-exposure';
@@ -31,7 +31,7 @@ import { annotateWarning, type Warning } from '../warnings/warning-list';
 import { checkWeakerPolicy } from '../warnings/weaker-policy';
 
 interface Sources {
-  readonly router: Router;
+  readonly router: RouterParts;
   readonly participant: Participant;
   readonly features: readonly Feature[];
 }

@@ -1,7 +1,7 @@
 /** Tests that the unauthenticated readiness check is cheap and does not reveal how busy the store is. */
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 import { Readiness } from './readiness';
 
 /** Builds a node whose store checks finish only when the test settles them. */
@@ -12,16 +12,16 @@ function node() {
     check: () => new Promise<void>((resolve, reject) => looks.push({ resolve, reject })),
   };
   const router = { store, observations, log: pino({ level: 'silent' }), metrics: { notReady: () => undefined } };
-  return { readiness: new Readiness(router as unknown as Router, false, { declined: undefined }), looks };
+  return { readiness: new Readiness(router as unknown as RouterParts, false, { declined: undefined }), looks };
 }
-const turn = () => new Promise((resolve) => setTimeout(resolve, 5));
+const yieldToEventLoop = () => new Promise((resolve) => setTimeout(resolve, 5));
 
 it('responds immediately and shares one store check among concurrent callers', async () => {
   const { readiness, looks } = node();
   for (let asked = 0; asked < 100; asked++) expect(readiness.storeProblems()).toEqual([]);
   await until(() => looks.length > 0);
   for (let asked = 0; asked < 100; asked++) expect(readiness.storeProblems()).toEqual([]);
-  await turn();
+  await yieldToEventLoop();
   expect(looks).toHaveLength(1);
 });
 

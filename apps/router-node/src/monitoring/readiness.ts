@@ -19,7 +19,7 @@ import { type NotReady } from '@secagg/schema';
 import { named } from '../config';
 import { isAwaitingApproval } from '../fleet/enrolment';
 import { type Participant } from '../rounds/participant';
-import { getRouterState, type Router } from '../rounds/router';
+import { getRouterState, type RouterParts } from '../rounds/router-parts';
 import { toNotReady } from '../warnings/reader';
 import {
   fleetUnknown,
@@ -45,7 +45,7 @@ export class Readiness {
   private checkedAtMs = -Infinity;
 
   constructor(
-    private readonly router: Router,
+    private readonly router: RouterParts,
     private readonly hasSeats: boolean,
     private readonly participant: Pick<Participant, 'declined'>,
   ) {

@@ -10,14 +10,14 @@ import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { getErrorMessage, getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from '@secagg/host';
 import { boundPredecessor } from '@secagg/protocol/internal';
 import { type Node } from '../node';
-import { type BackupMark, type RouterStore } from '../store/router/router-store';
+import { type RestoreFlag, type RouterStore } from '../store/router/router-store';
 import { LOST_LEDGER_REMEDY } from '../warnings/round-conditions';
 
 /**
- * If the ledger is lost, returns the mark of a backup that predates all spending.
+ * If the ledger is lost, returns the restore flag of a backup that predates all spending.
  * @throws HostFault if the marker is unreadable or invalid
  */
-export function detectLostLedger({ config, context, log, now }: Node, store: RouterStore): BackupMark | undefined {
+export function detectLostLedger({ config, context, log, now }: Node, store: RouterStore): RestoreFlag | undefined {
   const marker = config.standalone || store.hasLedger() ? undefined : readLedgerMarker(config.identityKeyFile);
   if (!marker) return undefined;
   const { assumedRho: rho, predecessor } = marker;

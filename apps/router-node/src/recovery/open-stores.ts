@@ -23,7 +23,7 @@ import { type ObservationStore } from '../worker/observations/observation-servic
 import { observationSettings, type ObservationStoreOptions } from '../worker/observations/messages';
 import { ClaimSettler } from '../store/router/claim-outcomes';
 import { type CommitteeStore, eraseCommitteeStore, openCommitteeStore } from '../store/committee/committee-store';
-import { type BackupMark, openRouterStore, type RouterStore } from '../store/router/router-store';
+import { type RestoreFlag, openRouterStore, type RouterStore } from '../store/router/router-store';
 
 export interface WorkerOptions {
   /** The bundle of observations-worker.ts. By default, it is next to this module. */
@@ -64,12 +64,12 @@ export async function openStores(
     const observations = await openObservations(node, { storeKey, aliases }, worker, host);
     closers.unshift(() => observations.close());
     endStoreKeyChange(storeKey, config, (text) => log.warn(text));
-    const mark = store.mark ?? detectLostLedger(node, store);
-    if (mark && seats && storeKey) {
+    const restoreFlag = store.restoreFlag ?? detectLostLedger(node, store);
+    if (restoreFlag && seats && storeKey) {
       dropSeats(node, seats);
       seats = await openSeats(node, authorityKey, storeKey, onFailure);
     }
-    if (mark) await recoverFromBackup(node, mark, store, observations);
+    if (restoreFlag) await recoverFromBackup(node, restoreFlag, store, observations);
     maintainLedgerMarker(node, store);
     const claims = new ClaimSettler(store.claimOutcomes, observations, log);
     await recoverClaims(store, observations, claims);
@@ -105,7 +105,7 @@ function openObservations(
   );
 }
 
-/** Releases data that was claimed just before the process exited, unless the journal recorded the contribution. */
+/** Settles the claims of ended rounds, and cancels those whose contribution never reached the journal. */
 async function recoverClaims(store: RouterStore, observations: ObservationStore, claims: ClaimSettler): Promise<void> {
   await claims.settlePending();
   const participations = store.journal.hasBegun ? store.journal.state.participations : new Map<string, Participation>();
@@ -143,15 +143,18 @@ function dropSeats({ config, fleet, log }: Node, seats: CommitteeStore): void {
 
 async function recoverFromBackup(
   { context, log, now }: Node,
-  mark: BackupMark,
+  restoreFlag: RestoreFlag,
   store: RouterStore,
   observations: ObservationStore,
 ) {
-  // Clear the observations before removing the backup mark, so that an interrupted recovery is repeated.
+  // Clear the observations before removing the restore flag, so that an interrupted recovery is repeated.
   await observations.clear();
-  const assumedUnits = store.compensateForRestore(mark, context.limits.budget.units, now());
+  const assumedUnits = store.compensateForRestore(restoreFlag, context.limits.budget.units, now());
   log.warn(
-    { made: mark.madeAtMs && new Date(mark.madeAtMs).toISOString(), assumed_spent_rho: unitsToRho(assumedUnits) },
+    {
+      made: restoreFlag.madeAtMs && new Date(restoreFlag.madeAtMs).toISOString(),
+      assumed_spent_rho: unitsToRho(assumedUnits),
+    },
     'restored from a backup: this node skips the rounds announced so far, treats the budget it may have used as ' +
       'spent, and has deleted its observations',
   );

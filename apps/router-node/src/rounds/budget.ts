@@ -3,10 +3,10 @@ import { type RouterPrivacy } from '@secagg/client';
 import { type Budget, ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { breaksPromise, effectiveBudget, protectionStatement } from '@secagg/protocol';
 import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
-import { type Router, getRouterState } from './router';
+import { type RouterParts, getRouterState } from './router-parts';
 
 /** Returns the effective budget, which combines the node's own limits with the fleet policy for its cluster. */
-export function bindingBudget(router: Router): Budget {
+export function bindingBudget(router: RouterParts): Budget {
   const { limits } = router.context;
   const policy = getRouterState(router).view.policy.clusters.find(({ cluster }) => cluster === router.config.cluster);
   return policy ? effectiveBudget(limits, policy) : limits.budget;
@@ -22,7 +22,7 @@ type AlwaysReported =
   | 'window_days'
   | 'requests_per_requester';
 
-export function routerPrivacy(router: Router): RouterPrivacy & Required<Pick<RouterPrivacy, AlwaysReported>> {
+export function routerPrivacy(router: RouterParts): RouterPrivacy & Required<Pick<RouterPrivacy, AlwaysReported>> {
   const budget = bindingBudget(router);
   const { ledger, exact: newest, sampled: recorded } = getRouterState(router);
   const balance = ledgerBalance(ledger, budget, router.now());
@@ -54,7 +54,7 @@ export function routerPrivacy(router: Router): RouterPrivacy & Required<Pick<Rou
   };
 }
 
-export function showBudget(router: Router): void {
+export function updateBudgetGauges(router: RouterParts): void {
   const privacy = routerPrivacy(router);
   const { spent_epsilon, remaining_epsilon, request_epsilon, protects, without_noise, sampling } = privacy;
   const usedRatio = privacy.spent_rho / privacy.budget_rho;

@@ -67,10 +67,10 @@ it.each([
   ['old exclusions', `---${'+'.repeat(26)}`, START_MS, []],
 ])('judges %s', (_, pattern, timeMs, reasons) => {
   const exposure = create();
-  for (const [round, mark] of pattern.split('').entries())
+  for (const [round, sign] of pattern.split('').entries())
     exposure.recordResult(
       { round: round as never, round_time_ms: timeMs, layout: createLayout(['a:x']) },
-      mark === '+',
+      sign === '+',
     );
   expect(exposure.listProblems().map(({ reason }) => reason)).toEqual(reasons);
   if (reasons.length > 0) expect(roundsExcluded).toHaveBeenLastCalledWith(3);

@@ -20,7 +20,7 @@ import { type InclusionProof, type RoundStatus, type SecaggError, type Signed } 
 import { HOUR_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff, type ReportedStatus } from '../fleet/unsigned-responses';
-import { type Router, getRouterState } from './router';
+import { type RouterParts, getRouterState } from './router-parts';
 import {
   checkOneDecision,
   buildReceiptEvidence,
@@ -44,7 +44,7 @@ export class RoundFollower {
   private isUndecidedLogged = false;
 
   constructor(
-    private readonly router: Router,
+    private readonly router: RouterParts,
     private readonly key: string,
     private readonly setUndecided: (undecided: boolean) => void,
   ) {}
@@ -148,7 +148,7 @@ export class RoundFollower {
  * withholding or forging the proof, because the transcript also reveals a missing contribution.
  * @returns the standing if the proof is valid, or `unasked` if the node has no receipt
  */
-async function checkInclusion(router: Router, key: string, signal: AbortSignal) {
+async function checkInclusion(router: RouterParts, key: string, signal: AbortSignal) {
   const { client, contact, context, log, metrics } = router;
   const { cluster, round } = ofRoundKey(key);
   const participation = getRouterState(router).participations.get(key);
@@ -174,7 +174,7 @@ async function checkInclusion(router: Router, key: string, signal: AbortSignal) 
  * @param participation the state at the time of the request, because the round may have been settled and pruned since
  */
 function storeInclusion(
-  router: Router,
+  router: RouterParts,
   key: string,
   participation: Participation,
   proof: InclusionProof,

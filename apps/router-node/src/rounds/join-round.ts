@@ -6,8 +6,8 @@ import { pause } from '@secagg/client';
 import { isDiskFault } from '@secagg/host';
 import { checkRound, ownKey, recordContribution, roundKey, type VerifiedRound } from '@secagg/protocol';
 import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
-import { showBudget } from './budget';
-import { type Router, getRouterState } from './router';
+import { updateBudgetGauges } from './budget';
+import { type RouterParts, getRouterState } from './router-parts';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
 import { findMinVectorAfter, waitForEarlierRounds } from './vector-rounds';
 
@@ -29,14 +29,14 @@ interface AcceptedRound {
  * @param begun receives the promise from {@link prepareRound} and the time at which to send the contribution
  */
 export async function enterRound(
-  router: Router,
+  router: RouterParts,
   open: OpenRound,
   seenAtMs: number,
   signal: AbortSignal,
   begun: (preparing: Promise<string>, slot: Slot) => void,
 ): Promise<void> {
   await router.fleet.catchUp(getRouterState(router).view, roundConfigMessage.decode(open.announcement.body), signal);
-  await router.fleet.freshen(signal);
+  await router.fleet.renewStatementIfDue(signal);
   const checkedAtMs = router.now();
   const checked = check(router, open, checkedAtMs);
   const { layout, round } = checked.config;
@@ -48,8 +48,8 @@ export async function enterRound(
 }
 
 /** Verifies a round, and throws without changing any state if the node rejects it. */
-function check(router: Router, open: OpenRound, nowMs: number): VerifiedRound {
-  const { standing, store, context } = router;
+function check(router: RouterParts, open: OpenRound, nowMs: number): VerifiedRound {
+  const { misbehaviour, store, context } = router;
   const state = getRouterState(router);
   const round = checkRound(state, context, open, nowMs);
   router.periods.check(round.config, nowMs);
@@ -57,16 +57,16 @@ function check(router: Router, open: OpenRound, nowMs: number): VerifiedRound {
   // The result may have arrived by another route while a slow clock makes the round still appear open.
   if (store.decided.decisionBody(roundKey(cluster, number)) !== undefined)
     throw new SecaggError('stale_round', 'the round has already been decided', { round: number });
-  standing.check(state.view, round.config.coordinator);
+  misbehaviour.check(state.view, round.config.coordinator);
   return round;
 }
 
 /**
- * Prepares the contribution to a verified round. On failure, nothing is charged and the data is released.
+ * Prepares the contribution to a verified round. On failure, nothing is charged and the claim is cancelled.
  * @returns the key of the participation, whose bytes are durable and ready to send
  * @throws SecaggError `slot_missed` if the contribution is not ready in time, or any error from recording it
  */
-async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot, signal: AbortSignal) {
+async function prepareRound(router: RouterParts, accepted: AcceptedRound, slot: Slot, signal: AbortSignal) {
   const { open, round, checkedAtMs } = accepted;
   const { store, context, log } = router;
   const { cluster, round: number } = round.config;
@@ -82,12 +82,12 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
   const secretKey = ownKey(round.view, context.identity);
   const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router, number);
   const preparing = router.observations.prepare({ open, secretKey, seenAtMs, minVectorAfter });
-  const release = (): Promise<void> => releaseWithRetry(router, key, signal);
+  const cancelClaim = (): Promise<void> => cancelClaimWithRetry(router, key, signal);
   const built = await readyBySlot(preparing, slot, RECORD_MS, router.now(), signal).catch((error: unknown) => {
     throw isDiskFault(error) ? new SecaggError('unavailable', 'the disk is not writable') : error;
   });
   if (!built) {
-    preparing.then(release).catch(() => undefined);
+    preparing.then(cancelClaim).catch(() => undefined);
     throw new SecaggError('slot_missed', `the contribution to round ${number} was not ready in time for its slot`, {
       round: number,
       check: 'timing.slot',
@@ -104,17 +104,21 @@ async function prepareRound(router: Router, accepted: AcceptedRound, slot: Slot,
       events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
     );
   } catch (error) {
-    void release();
+    void cancelClaim();
     throw error;
   }
   router.exposure.recordContribution(number, built.counts);
-  showBudget(router);
+  updateBudgetGauges(router);
   log.info({ round: number }, 'contribution prepared');
   return key;
 }
 
-/** Releases prepared data as soon as the database is unlocked. If that fails, the next start-up releases it. */
-async function releaseWithRetry({ store, claims, log }: Router, key: string, signal: AbortSignal): Promise<void> {
+/** Returns claimed data to the store as soon as the database is unlocked. If that fails, the next start does so. */
+async function cancelClaimWithRetry(
+  { store, claims, log }: RouterParts,
+  key: string,
+  signal: AbortSignal,
+): Promise<void> {
   while (!signal.aborted) {
     try {
       await store.unlocked(Infinity);

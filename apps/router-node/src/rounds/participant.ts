@@ -17,12 +17,12 @@ import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema'
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
 import { getRejectionDelayMs, isRejectionFinal, RoundCursor } from '../fleet/unsigned-responses';
-import { showBudget } from './budget';
+import { updateBudgetGauges } from './budget';
 import { RoundFollower } from './follow-round';
 import { enterRound } from './join-round';
 import { ResultFollower } from './result-follower';
 import { RoundPollTiming } from './round-poll';
-import { type Router, getRouterState } from './router';
+import { type RouterParts, getRouterState } from './router-parts';
 import { type Slot, chooseResumedSlot, untilSlot } from './slot';
 import { type RoundProgress } from './vector-service';
 
@@ -57,7 +57,7 @@ export class Participant {
   /** Whether the coordinator was unreachable, in which case the node may have missed rounds. */
   private wasUnreachable = false;
 
-  constructor(private readonly router: Router) {
+  constructor(private readonly router: RouterParts) {
     this.resultFollower = new ResultFollower(router, this.undecided, this.preparing);
   }
 
@@ -70,7 +70,7 @@ export class Participant {
   async run(signal: AbortSignal): Promise<void> {
     const { router } = this;
     await router.fleet.untilKnown(signal);
-    showBudget(router);
+    updateBudgetGauges(router);
     await this.syncPeriods();
     for (const [key, { outcome, announcement }] of getRouterState(router).participations) {
       if (outcome) continue;
@@ -160,8 +160,8 @@ export class Participant {
       this.cursor.recordRejected(round, announced);
       if (!announced) return false;
       const evidence = evidenceOfSecondAnnouncement(getRouterState(router), open);
-      if (evidence) router.standing.record(authorityKeysOf(getRouterState(router).view), evidence);
-      this.start(() => this.resultFollower.watch(round, signal), signal);
+      if (evidence) router.misbehaviour.record(authorityKeysOf(getRouterState(router).view), evidence);
+      this.start(() => this.resultFollower.follow(round, signal), signal);
       return false;
     }
   }
@@ -178,7 +178,7 @@ export class Participant {
         error instanceof SecaggError ? error : new SecaggError('internal', 'failed to prepare the contribution'),
       );
       this.preparing.delete(round);
-      return this.resultFollower.watch(round, signal);
+      return this.resultFollower.follow(round, signal);
     }
     this.preparing.delete(round);
     return this.follow(key, slot, signal);
@@ -238,7 +238,7 @@ const ROSTER_ERROR_CODES: readonly string[] = ['revoked', 'unknown_party', 'expi
  * Sends a durable contribution, always with the same bytes, until it gets a receipt, is finally rejected, or runs out
  * of time. A rejection does not settle the round: only the published result shows whether the contribution counted.
  */
-async function deliver(router: Router, key: string, slot: Slot, signal: AbortSignal): Promise<void> {
+async function deliver(router: RouterParts, key: string, slot: Slot, signal: AbortSignal): Promise<void> {
   const { client, contact, network, metrics, log, traces } = router;
   const participation = getRouterState(router).participations.get(key);
   if (!participation?.bytes) return;
@@ -286,7 +286,7 @@ async function deliver(router: Router, key: string, slot: Slot, signal: AbortSig
 }
 
 /** Returns true if the error contains a valid, signed quarantine notice for this node. */
-function isQuarantined(router: Router, key: string, { code, details }: SecaggError): boolean {
+function isQuarantined(router: RouterParts, key: string, { code, details }: SecaggError): boolean {
   if (code !== 'quarantined') return false;
   const { events } = receiveQuarantine(getRouterState(router), router.context, key, details.notice);
   router.store.journal.append(events);

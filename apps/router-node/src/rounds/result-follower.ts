@@ -20,11 +20,11 @@ import { assertSecaggError, isTransient } from '../connection/coordinator-contac
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
 import { readScheduleFacts } from './result-schedule';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
-import { type Router, getRouterState } from './router';
+import { type RouterParts, getRouterState } from './router-parts';
 
-const MAX_WATCHED_ROUNDS = 8;
-/** How long to watch a round without a result. After that, only the poll for the latest round can pick it up. */
-const WATCH_DURATION_MS = HOUR_MS;
+const MAX_FOLLOWED_ROUNDS = 8;
+/** How long to follow a round without a result. After that, only the poll for the latest round can pick it up. */
+const FOLLOW_DURATION_MS = HOUR_MS;
 const POLL_INTERVAL_MS = 60_000;
 /** The maximum number of missed vector rounds to fetch after downtime, because their transcripts can be large. */
 const MAX_MISSED_VECTORS = 32;
@@ -32,7 +32,7 @@ const MAX_MISSED_VECTORS = 32;
 const MAX_ATTEMPTS = 10;
 
 export class ResultFollower {
-  private readonly watched = new Set<number>();
+  private readonly followed = new Set<number>();
   private isPolling = false;
   private nextPollAtMs = 0;
   /** The latest round that the coordinator has reported: 0 if there is none, and undefined before the first poll. */
@@ -50,7 +50,7 @@ export class ResultFollower {
 
   /** @param undecided the keys of answered rounds for which the coordinator reports no outcome */
   constructor(
-    private readonly router: Router,
+    private readonly router: RouterParts,
     undecided: ReadonlySet<string>,
     private readonly preparing: ReadonlySet<number>,
   ) {
@@ -62,20 +62,20 @@ export class ResultFollower {
     return this.attempts === 0 && (this.isCatchingUp || (this.isBehind && this.latest !== 0));
   }
 
-  /** Watches an announced round for its result. Stops if the node joins the round in the meantime. */
-  async watch(round: number, signal: AbortSignal): Promise<void> {
-    if (this.watched.has(round) || this.watched.size >= MAX_WATCHED_ROUNDS) return;
-    this.watched.add(round);
+  /** Polls for the result of an announced round. Stops if the node joins the round in the meantime. */
+  async follow(round: number, signal: AbortSignal): Promise<void> {
+    if (this.followed.has(round) || this.followed.size >= MAX_FOLLOWED_ROUNDS) return;
+    this.followed.add(round);
     try {
       const backoff = new ElapsedBackoff();
-      while (backoff.elapsedMs < WATCH_DURATION_MS && !this.isKnown(round)) {
+      while (backoff.elapsedMs < FOLLOW_DURATION_MS && !this.isKnown(round)) {
         const reported = await pollRoundStatus(this.router, this.router.config.cluster, round, signal);
         if (typeof reported !== 'string' && reported.phase === 'published') await this.observe(round, signal);
         if (!this.isKnown(round)) await this.router.contact.backOff(3, signal);
         if (isReportedFinished(reported)) await backoff.wait(signal);
       }
     } finally {
-      this.watched.delete(round);
+      this.followed.delete(round);
     }
   }
 
@@ -117,14 +117,14 @@ export class ResultFollower {
     let isComplete = true;
     let hasFailed = false;
     for (let round = newest; round > Math.max(0, newest - limit); round--) {
-      if (this.isKnown(round) || this.watched.has(round) || (hasFailed && roundFeed.missed.has(round))) continue;
+      if (this.isKnown(round) || this.followed.has(round) || (hasFailed && roundFeed.missed.has(round))) continue;
       const reported = await pollRoundStatus(this.router, config.cluster, round, signal);
       if (typeof reported === 'string' || !isReportedFinished(reported)) return false;
       if (reported.phase === 'undecided') isComplete = false;
       if (reported.phase !== 'published') continue;
       // Earlier transcripts would fail for the same reason, so only record that those rounds are missing.
       hasFailed ||= !(await this.observe(round, signal)) || !this.isKnown(round);
-      if (hasFailed) roundFeed.markMissed(round);
+      if (hasFailed) roundFeed.recordMissed(round);
     }
     return isComplete && !hasFailed;
   }
@@ -139,7 +139,7 @@ export class ResultFollower {
       this.latest = latest?.round ?? 0;
       this.router.schedule.recordHint(latest, this.router.now(), readScheduleFacts(this.router));
       await this.reminder.remind(latest?.round ?? 0, isDue, signal);
-      if (!latest || this.isKnown(latest.round) || this.watched.has(latest.round)) return false;
+      if (!latest || this.isKnown(latest.round) || this.followed.has(latest.round)) return false;
       const reported = await pollRoundStatus(this.router, config.cluster, latest.round, signal);
       if (typeof reported === 'string') return false;
       if (reported.phase === 'published') await this.observe(latest.round, signal);
@@ -180,7 +180,7 @@ export class ResultFollower {
       router.metrics.messageRefused(error.code);
       log.warn({ round, ...failureFields(error) }, 'the outcome of the round could not be verified');
     }
-    router.roundFeed.markMissed(round);
+    router.roundFeed.recordMissed(round);
     const times = (before?.times ?? 0) + 1;
     this.lastRejection = { round, times, untilMs: performance.now() + config.retryMaxMs * 2 ** Math.min(times, 10) };
     return true;
@@ -200,7 +200,7 @@ class Reminder {
 
   /** @param undecided the keys of answered rounds for which the coordinator reports no outcome */
   constructor(
-    private readonly router: Router,
+    private readonly router: RouterParts,
     private readonly undecided: ReadonlySet<string>,
   ) {}
 
@@ -247,7 +247,7 @@ class Reminder {
 
 /** Verifies and stores the result of a round that the node did not join, using attestations or the full transcript. */
 async function observeRound(
-  router: Router,
+  router: RouterParts,
   key: string,
   signal: AbortSignal,
 ): Promise<'verified' | 'before-admission'> {
@@ -279,7 +279,7 @@ async function observeRound(
 }
 
 /** @param roster the roster of an audited transcript */
-function precedesAdmission(router: Router, roster: Signed): boolean {
+function precedesAdmission(router: RouterParts, roster: Signed): boolean {
   const { version, certificates } = rosterMessage.decode(roster.body);
   return (
     version < getRouterState(router).view.roster.version &&
@@ -291,14 +291,14 @@ function precedesAdmission(router: Router, roster: Signed): boolean {
  * Fetches the documents that a round names.
  * @throws SecaggError `excluded` if the coordinator is excluded for misbehaviour
  */
-async function refreshFor(router: Router, announcement: Signed, signal: AbortSignal): Promise<void> {
+async function refreshFor(router: RouterParts, announcement: Signed, signal: AbortSignal): Promise<void> {
   const config = roundConfigMessage.decode(announcement.body);
   await router.fleet.catchUp(getRouterState(router).view, config, signal);
-  router.standing.check(getRouterState(router).view, config.coordinator);
+  router.misbehaviour.check(getRouterState(router).view, config.coordinator);
   await router.store.unlocked();
 }
 
-function storeObserved(router: Router, key: string, result: Result, decision: DecisionProof): void {
+function storeObserved(router: RouterParts, key: string, result: Result, decision: DecisionProof): void {
   const { store, log, now } = router;
   store.durably('aggregate-observed', () => {
     storeResult(router, result);
@@ -306,7 +306,7 @@ function storeObserved(router: Router, key: string, result: Result, decision: De
   });
   const { cluster, round } = ofRoundKey(key);
   // The history immediately deletes a round that is older than its retention period.
-  if (result.known && !store.history.list(cluster).includes(round)) router.roundFeed.markMissed(round);
+  if (result.known && !store.history.list(cluster).includes(round)) router.roundFeed.recordMissed(round);
   else router.roundFeed.missed.delete(round);
   announceResult(router, result);
   const { participant_count: participants } = result.published.signal;

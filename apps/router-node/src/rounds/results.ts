@@ -8,8 +8,8 @@ import { type AttestedOutcome, roundConfigMessage } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { type StoredVectorResult } from '../store/router/vector-results';
-import { showBudget } from './budget';
-import { getRouterState, type Router } from './router';
+import { updateBudgetGauges } from './budget';
+import { getRouterState, type RouterParts } from './router-parts';
 import { buildVectorResult } from './vector-rounds';
 
 export interface Result {
@@ -22,7 +22,7 @@ export interface Result {
 }
 
 /** @param isOurs whether the sums include this node's contribution */
-export function buildResult(router: Router, opened: OpenedSums, isOurs: boolean): Result {
+export function buildResult(router: RouterParts, opened: OpenedSums, isOurs: boolean): Result {
   const { withheld, participants, left_out, ...rest } = publishedResult(opened);
   const published = {
     ...rest,
@@ -38,14 +38,17 @@ export function buildResult(router: Router, opened: OpenedSums, isOurs: boolean)
 }
 
 /** Stores a result. Call this inside the transaction that settles the round. */
-export function storeResult({ store, now }: Router, { opened, published, known, vector }: Result): void {
+export function storeResult({ store, now }: RouterParts, { opened, published, known, vector }: Result): void {
   const { config } = opened.round;
   store.aggregates.put(config.cluster, config, addBounds(omitWatchKeys(published), config.layout));
   if (known) store.history.put(known, now());
   if (vector) store.vectorResults.put(config.cluster, vector);
 }
 
-export function announceResult(router: Router, { opened, published: { implausible }, known, vector }: Result): void {
+export function announceResult(
+  router: RouterParts,
+  { opened, published: { implausible }, known, vector }: Result,
+): void {
   const { cluster, round, round_time_ms: announcedMs } = opened.round.config;
   if (known) {
     router.roundFeed.learn(known);
@@ -65,7 +68,7 @@ export function announceResult(router: Router, { opened, published: { implausibl
   }
   const participants = opened.sums.reduce((sum, { size }) => sum + size, 0);
   router.metrics.roundVerified(cluster, Math.max(0, router.now() - announcedMs) / 1000, participants);
-  showBudget(router);
+  updateBudgetGauges(router);
 }
 
 /** How long to wait for members to recompute the transcript. Many proxies time out a request after 30 seconds. */
@@ -77,7 +80,7 @@ const ATTESTED_WITHIN_MS = 25_000;
  * @returns the result of `take`, or false if the outcome is missing or invalid, in which case nothing has changed
  */
 export async function tryAttested(
-  router: Router,
+  router: RouterParts,
   key: string,
   terms: boolean,
   signal: AbortSignal,
@@ -103,7 +106,7 @@ export async function tryAttested(
 
 /** Waits longer for a large round, because every participant would otherwise download its transcript. */
 async function pollAttested(
-  router: Router,
+  router: RouterParts,
   key: string,
   terms: boolean,
   signal: AbortSignal,

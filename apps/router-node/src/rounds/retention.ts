@@ -2,13 +2,13 @@
 import { pause } from '@secagg/client';
 import { CLEANUP_INTERVAL_MS } from '../store/retention-limits';
 import { bindingBudget } from './budget';
-import { type Router } from './router';
+import { type RouterParts } from './router-parts';
 import { RetentionClock } from '../connection/retention-clock';
 
 /** How often the node checks whether its first request to the coordinator has finished. */
 const STARTUP_POLL_MS = 1000;
 
-export async function enforceRetention(router: Router, signal: AbortSignal): Promise<void> {
+export async function enforceRetention(router: RouterParts, signal: AbortSignal): Promise<void> {
   const { config, contact, observations, store, log, now } = router;
   const clock = new RetentionClock(config.standalone ? undefined : contact, now);
   for (;;) {

@@ -40,7 +40,7 @@ export class RoundFeed {
     this.onChange();
   }
 
-  markMissed(round: number): void {
+  recordMissed(round: number): void {
     if (this.missed.add(round).size > MAX_ROUNDS) this.missed.delete(Math.min(...this.missed));
   }
 

@@ -1,7 +1,7 @@
 import { type AbortReason, type VoteBody, voteBodyMessage } from '@secagg/schema';
 import { pino } from 'pino';
 import { checkOneDecision } from './settle';
-import { type Router } from './router';
+import { type RouterParts } from './router-parts';
 
 const about = {
   v: 1,
@@ -25,7 +25,7 @@ function routerWith(held: Uint8Array) {
   const logged: string[] = [];
   const log = pino({ level: 'error' }, { write: (line: string) => void logged.push(line) });
   const decisionBody = (key: string) => (key === 'c/1' ? held : undefined);
-  return { router: { log, store: { decided: { decisionBody } } } as unknown as Router, logged };
+  return { router: { log, store: { decided: { decisionBody } } } as unknown as RouterParts, logged };
 }
 
 it('accepts a repeated decision but rejects a conflicting one', () => {

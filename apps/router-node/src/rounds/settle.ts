@@ -34,12 +34,17 @@ import {
   type VoteBody,
 } from '@secagg/schema';
 import { audit } from '../fleet/audit';
-import { showBudget } from './budget';
+import { updateBudgetGauges } from './budget';
 import { announceResult, storeResult, needsRecord, buildResult, tryAttested } from './results';
-import { type Router, getRouterState } from './router';
+import { type RouterParts, getRouterState } from './router-parts';
 
 /** @returns true if the round is settled. Otherwise nothing has changed, and the full transcript is needed. */
-export async function settleFromOutcome(router: Router, key: string, place: VerifiedInclusion, signal: AbortSignal) {
+export async function settleFromOutcome(
+  router: RouterParts,
+  key: string,
+  place: VerifiedInclusion,
+  signal: AbortSignal,
+) {
   // Only the transcript shows why this node was left out.
   if (place.standing.kind !== 'included') return false;
   return tryAttested(router, key, false, signal, (attested) => {
@@ -61,7 +66,7 @@ export async function settleFromOutcome(router: Router, key: string, place: Veri
 }
 
 /** Settles a published round from its full transcript. Throws, and changes nothing, if verification fails. */
-export async function settleFromTranscript(router: Router, key: string, signal: AbortSignal): Promise<void> {
+export async function settleFromTranscript(router: RouterParts, key: string, signal: AbortSignal): Promise<void> {
   const { store, client, contact, log } = router;
   const { cluster, round } = ofRoundKey(key);
   const transcript = await contact.ask('transcript', () => client.transcript(cluster, round, { signal }));
@@ -86,8 +91,8 @@ export async function settleFromTranscript(router: Router, key: string, signal: 
   if (isNew) raiseAlarm(router, cluster, round);
 }
 
-/** Releases a round's observations and refunds its charge. Only a verified abort decision allows this. */
-export function settleFromAbort(router: Router, key: string, decision: Decision): void {
+/** Requeues a round's observations and refunds its charge. Only a verified abort decision allows this. */
+export function settleFromAbort(router: RouterParts, key: string, decision: Decision): void {
   const { store } = router;
   const { view, participations } = getRouterState(router);
   const { events } = settleAborted(getRouterState(router), key, decision, router.now());
@@ -104,8 +109,8 @@ export function settleFromAbort(router: Router, key: string, decision: Decision)
   announceAbort(router, verified.body);
 }
 
-function announceAbort(router: Router, vote: VoteBody): void {
-  showBudget(router);
+function announceAbort(router: RouterParts, vote: VoteBody): void {
+  updateBudgetGauges(router);
   const reason = vote.kind === 'abort' ? vote.reason : 'no_valid_proposal';
   router.metrics.roundFailed(
     reason === 'insufficient_participants' || reason === 'policy' ? reason : 'committee_unavailable',
@@ -118,7 +123,7 @@ function announceAbort(router: Router, vote: VoteBody): void {
  * Nothing changes if this function throws.
  * @throws SecaggError if the proof is invalid, or `duplicate` if it conflicts with an earlier decision
  */
-export function acceptDecision(router: Router, bytes: Uint8Array): AcceptedDecision {
+export function acceptDecision(router: RouterParts, bytes: Uint8Array): AcceptedDecision {
   const { store, log } = router;
   const state = getRouterState(router);
   const proof = decisionProofMessage.decode(bytes);
@@ -140,9 +145,9 @@ export function acceptDecision(router: Router, bytes: Uint8Array): AcceptedDecis
 /**
  * Checks that a round has only one decision, which holds because any two quorums share an honest member.
  * @throws SecaggError `duplicate` if a different decision was verified earlier. The round is then untrustworthy, and
- * its data and budget are not released.
+ * its data stays claimed and its budget stays charged.
  */
-export function checkOneDecision({ store, log }: Router, key: string, body: Uint8Array): void {
+export function checkOneDecision({ store, log }: RouterParts, key: string, body: Uint8Array): void {
   const held = store.decided.decisionBody(key);
   if (!held || isSameDecision(held, body)) return;
   log.error(ofRoundKey(key), 'quorums have signed two decisions on one round, so at least t members are corrupt');
@@ -150,7 +155,7 @@ export function checkOneDecision({ store, log }: Router, key: string, body: Uint
 }
 
 /** Extracts from the transcript the evidence that a receipt was not honoured. */
-function extractEvidence(router: Router, key: string, transcript: Transcript) {
+function extractEvidence(router: RouterParts, key: string, transcript: Transcript) {
   const receipt = getRouterState(router).participations.get(key)?.receipt;
   if (!receipt) return undefined;
   try {
@@ -170,7 +175,7 @@ function extractEvidence(router: Router, key: string, transcript: Transcript) {
 
 /** Encodes evidence that a receipt was not honoured, and verifies it as a third party would. */
 export function buildReceiptEvidence(
-  router: Router,
+  router: RouterParts,
   receipt: Signed,
   proof: Omit<DecisionProof, 'v'>,
   standing: Standing,
@@ -181,7 +186,7 @@ export function buildReceiptEvidence(
 }
 
 /** Reports an unhonoured receipt. Call this once per round, after the evidence is on disk. */
-export function raiseAlarm({ metrics, log }: Router, cluster: string, round: number): void {
+export function raiseAlarm({ metrics, log }: RouterParts, cluster: string, round: number): void {
   metrics.receiptNotHonoured(cluster);
   log.error(
     { cluster, round },

@@ -84,6 +84,7 @@ export function toLocalSendTime(delayMs: number, sendFromMs: number, seenAtMs: n
   return isPlausible ? sendFromMs : seenAtMs + delayMs;
 }
 
+/** Waits for the slot. The test clock identifies the slot's timer by this function's name. */
 export const untilSlot = ({ sendAtMs }: Slot, nowMs: number, signal: AbortSignal): Promise<void> =>
   pause(Math.max(0, sendAtMs - nowMs), signal);
 

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { createAliases } from '@secagg/gateway-formats/aliases';
 import { computePublishedPriors } from '@secagg/priors/internal';
 import { type Node } from '../node';
@@ -19,7 +19,7 @@ it('admits a request only if the feature serves the drawn model', async () => {
     publishedPriors: async (options) => computePublishedPriors([], options),
   });
   trial.refresh();
-  await nextTurn();
+  await yieldToEventLoop();
   const candidates = ['a', 'b'];
   const { draw, createRankingId } = trial.draw({ task: 't', candidates, can_score: true, exploration: 'mean' });
   const coins = candidates.map((model) => new RankingIds(secretKey).read(createRankingId(model), 'shared')?.coin);

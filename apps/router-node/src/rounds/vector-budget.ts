@@ -3,14 +3,17 @@ import { type ClusterBudget } from '@secagg/client';
 import { availableAt, ledgerBalance, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { bindingBudget } from './budget';
-import { getRouterState, type Router } from './router';
+import { getRouterState, type RouterParts } from './router-parts';
 import { type InsufficientBudget } from '../warnings/round-conditions';
 
 /** A caller keeps waiting if the budget returns this soon. */
 const ACCEPTABLE_WAIT_MS = HOUR_MS;
 
 /** @param report the coordinator's latest budget report. It is unverified, so it may only inform the caller. */
-export function findExhaustedBudget(router: Router, report: ClusterBudget | undefined): InsufficientBudget | undefined {
+export function findExhaustedBudget(
+  router: RouterParts,
+  report: ClusterBudget | undefined,
+): InsufficientBudget | undefined {
   // A round in progress is charged at its worst case, and part of that charge may return within seconds.
   if (!report || report.rho.open > 0 || !router.store.journal.hasBegun) return undefined;
   const nowMs = router.now();
@@ -23,7 +26,7 @@ export function findExhaustedBudget(router: Router, report: ClusterBudget | unde
   return { isClusterWide, availableAtMs };
 }
 
-function findOwnAvailability(router: Router, roundRho: number, nowMs: number): number | null {
+function findOwnAvailability(router: RouterParts, roundRho: number, nowMs: number): number | null {
   const { ledger } = getRouterState(router);
   const budget = bindingBudget(router);
   if (roundRho === 0 || ledgerBalance(ledger, budget, nowMs).openUnits > 0) return nowMs;

@@ -1,6 +1,6 @@
 import { roundKey } from '@secagg/protocol';
 import { type ClusterHash, voteBodyMessage } from '@secagg/schema';
-import { type Router } from './router';
+import { type RouterParts } from './router-parts';
 import { findMinVectorAfter } from './vector-rounds';
 import { VectorService } from './vector-service';
 
@@ -18,7 +18,7 @@ const abort = voteBodyMessage.encode({
 });
 
 /** Creates a node whose latest result is that of round 3, and which knows that round 4 was aborted. */
-function createRouter(isCatchingUp: boolean): Router {
+function createRouter(isCatchingUp: boolean): RouterParts {
   const config = { cluster, privacyUnit: 'router' } as const;
   const store = {
     journal: { hasBegun: true, state: { participations: new Map() } },
@@ -33,7 +33,7 @@ function createRouter(isCatchingUp: boolean): Router {
     () => progress,
     () => undefined,
   );
-  return { config, store, vectors, now: () => 0 } as unknown as Router;
+  return { config, store, vectors, now: () => 0 } as unknown as RouterParts;
 }
 
 describe('while the node is fetching missed rounds', () => {

@@ -3,14 +3,14 @@ import { pause } from '@secagg/client';
 import { decodeVectorSum, type OpenedResult, type OpenedSums } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
 import { type StoredVectorResult } from '../store/router/vector-results';
-import { getRouterState, type Router } from './router';
+import { getRouterState, type RouterParts } from './router-parts';
 
 /** How long after its deadline an unsettled round is still expected to produce a result. */
 const SETTLED_WITHIN_MS = 300_000;
 const RECHECK_MS = 20;
 
 /** Returns the latest round that this node joined and still expects to settle, or 0 if there is none. */
-function findUnsettledRound(router: Router): number {
+function findUnsettledRound(router: RouterParts): number {
   let latest = 0;
   for (const { cluster, round, outcome, announcement } of getRouterState(router).participations.values()) {
     if (outcome || cluster !== router.config.cluster) continue;
@@ -21,11 +21,11 @@ function findUnsettledRound(router: Router): number {
 }
 
 /**
- * Waits until the earlier rounds have released their vectors, because a node may see a new round before it has verified
+ * Waits until the earlier rounds have settled their claims, because a node may see a new round before it has verified
  * the abort of the previous round. The wait does not depend on whether the node has a vector. It uses at most a third
  * of the time until `sendAtMs`, so that the contribution is still ready for its slot.
  */
-export async function waitForEarlierRounds(router: Router, sendAtMs: number, signal: AbortSignal): Promise<void> {
+export async function waitForEarlierRounds(router: RouterParts, sendAtMs: number, signal: AbortSignal): Promise<void> {
   const isPending = () => findUnsettledRound(router) > 0 || router.store.claimOutcomes.all().length > 0;
   const untilMs = performance.now() + (sendAtMs - router.now()) / 3;
   while (performance.now() + RECHECK_MS < untilMs && isPending()) await pause(RECHECK_MS, signal);
@@ -35,7 +35,7 @@ export async function waitForEarlierRounds(router: Router, sendAtMs: number, sig
  * Returns the lowest `after` of a vector that a new round may use. A vector with a lower value is out of date, because
  * a later round already has a result, is about to have one, or may have one that the node has not fetched yet.
  */
-export function findMinVectorAfter(router: Router, newRound: number): number {
+export function findMinVectorAfter(router: RouterParts, newRound: number): number {
   const { store, config, vectors } = router;
   const latestResult = store.vectorResults.latestRound(config.cluster);
   return Math.max(latestResult, vectors.findMissedRound(newRound), findUnsettledRound(router));
@@ -46,7 +46,7 @@ export function findMinVectorAfter(router: Router, newRound: number): number {
  * @param isOurs whether the sum includes this node's contribution
  */
 export function buildVectorResult(
-  router: Router,
+  router: RouterParts,
   opened: OpenedSums,
   { vector, privacy, signal }: Pick<OpenedResult, 'vector' | 'privacy' | 'signal'>,
   isOurs: boolean,

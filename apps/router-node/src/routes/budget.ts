@@ -2,12 +2,12 @@ import { type BudgetHistoryPage, budgetHistorySchema } from '@secagg/client';
 import { unitsToRho } from '@secagg/dp-noise';
 import { defineOperation, integerText, json, jsonReply, type Operation, describeReply } from '@secagg/http';
 import { routerPrivacy } from '../rounds/budget';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 
 const DEFAULT_LIMIT = 100;
 const MAX_LIMIT = 1000;
 
-export const getBudgetHistory = (router: Router): Operation =>
+export const getBudgetHistory = (router: RouterParts): Operation =>
   defineOperation({
     id: 'get-budget-history',
     path: '/v1/budget/history',

@@ -11,12 +11,12 @@ import {
 } from '@secagg/http';
 import { roundKey } from '@secagg/protocol';
 import { decisionProofMessage, SecaggError } from '@secagg/schema';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 import { acceptDecision } from '../rounds/settle';
 
 const NO_DECISION = 'this node has not verified a decision on this round, or no longer stores it';
 
-export const decisionRoutes = (router: Router): Operation[] => [
+export const decisionRoutes = (router: RouterParts): Operation[] => [
   defineOperation({
     id: 'get-decision',
     ...ofRound('/decision'),

@@ -12,8 +12,8 @@ import {
 } from '@secagg/http';
 import { RewardObservation } from '@secagg/schema';
 import { z } from 'zod';
-import { ingestBody, ownBytes } from '../ingest/ingest-body';
-import { type Router } from '../rounds/router';
+import { ingestBody, toTransferable } from '../ingest/ingest-body';
+import { type RouterParts } from '../rounds/router-parts';
 import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 
 const MAX_BODY_BYTES = 16 * 1024 * 1024;
@@ -24,12 +24,12 @@ export const MAX_PAYLOADS_BYTES = 512 * 1024 * 1024;
 const payload = z.looseObject({}).describe('a LiteLLM StandardLoggingPayload');
 
 /** The response to a replay repeats the first response, but its rows have already been counted. */
-function markAsDuplicates(answer: IngestAnswer): IngestAnswer {
+function countAsDuplicates(answer: IngestAnswer): IngestAnswer {
   const duplicate = Object.values(answer.skipped).reduce((sum, count) => sum + count, answer.accepted);
   return { ...answer, accepted: 0, skipped: duplicate > 0 ? { duplicate } : {} };
 }
 
-export const ingestRoutes = (router: Router): Operation[] => [
+export const ingestRoutes = (router: RouterParts): Operation[] => [
   defineOperation({
     id: 'post-observations',
     method: 'post',
@@ -43,17 +43,17 @@ export const ingestRoutes = (router: Router): Operation[] => [
     ],
     replies: { 202: describeReply(json(ingestAnswerSchema), 'The outcome of each row. Accepted rows are durable') },
     async handle(call) {
-      const { observations, values, reports, onIntake } = router;
+      const { observations, values, reports, onIngested } = router;
       const idempotencyKey = parseIdempotencyKey(call.headers['idempotency-key']);
       const { answer, isReplay, notes, ...state } = await observations.accept({
         contentType: call.contentType,
-        body: ownBytes(await call.body(MAX_BODY_BYTES)),
+        body: toTransferable(await call.body(MAX_BODY_BYTES)),
         atomic: call.query.atomic,
         bounds: values.bounds,
         idempotencyKey,
       });
-      onIntake(state);
-      reports.add('observations', isReplay ? markAsDuplicates(answer) : answer);
+      onIngested(state);
+      reports.add('observations', isReplay ? countAsDuplicates(answer) : answer);
       const warnings = values.add(notes);
       return jsonReply(warnings.length > 0 ? { ...answer, warnings } : answer, 202);
     },

@@ -6,13 +6,13 @@ import { MAX_LAYOUT_KEYS, SecaggError } from '@secagg/schema';
 import { createRequestSignalSchema, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { NO_RESULT_ADVICE } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 
 const MAX_SIGNAL_BYTES = 32 * 1024 * 1024;
 const signal = json(createRequestSignalSchema(MAX_LAYOUT_KEYS));
 
-export const signalRoutes = (router: Router): Operation[] => [
+export const signalRoutes = (router: RouterParts): Operation[] => [
   defineOperation({
     id: 'get-signal',
     path: '/v1/signal',

@@ -14,7 +14,7 @@ import { summariseRequests } from '../monitoring/request-summary';
 import { describeResults, readScheduleFacts } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type Participant } from '../rounds/participant';
-import { getRouterState, type Router } from '../rounds/router';
+import { getRouterState, type RouterParts } from '../rounds/router-parts';
 import { renderSignalState } from '../ingest/signal-service';
 import { describeOutcomes } from '../monitoring/report-outcomes';
 import { listConditions } from '../monitoring/problems';
@@ -24,7 +24,7 @@ import { renderWarning } from '../warnings/warning-list';
 const PARTICIPATIONS_SHOWN = 20;
 
 export interface StatusSources {
-  readonly router: Router;
+  readonly router: RouterParts;
   readonly participant: Participant;
   readonly readiness: Readiness;
   readonly member?: Member;
@@ -106,7 +106,7 @@ async function buildStatus(sources: StatusSources): Promise<Status> {
 }
 
 /** A standalone node has no rounds, and vector rounds count no requests. */
-async function describeRequests(router: Router, status: Status): Promise<Status['requests']> {
+async function describeRequests(router: RouterParts, status: Status): Promise<Status['requests']> {
   const state = router.store.journal.hasBegun ? getRouterState(router) : undefined;
   const last = [...(state?.participations.values() ?? [])].at(-1);
   const round = last && roundConfigMessage.decode(last.announcement.body);
@@ -125,7 +125,11 @@ async function describeRequests(router: Router, status: Status): Promise<Status[
   return summariseRequests(forecast, { ...status, hasJoinedLate }, isSampled);
 }
 
-function participations(router: Router, { undecided }: Participant, { claims }: StoreStatus): Status['participations'] {
+function participations(
+  router: RouterParts,
+  { undecided }: Participant,
+  { claims }: StoreStatus,
+): Status['participations'] {
   const taken = new Map(claims.map(({ roundKey, observations }) => [roundKey, observations]));
   const newestFirst = [...getRouterState(router).participations].reverse().slice(0, PARTICIPATIONS_SHOWN);
   return newestFirst.map(([key, participation]) => ({
@@ -138,7 +142,7 @@ function participations(router: Router, { undecided }: Participant, { claims }: 
 }
 
 /** Returns the decision that this node has verified, if any. The coordinator may have withheld one. */
-function findDecision({ store }: Router, key: string): Status['participations'][number]['decision'] {
+function findDecision({ store }: RouterParts, key: string): Status['participations'][number]['decision'] {
   const body = store.decided.decisionBody(key);
   return body ? voteBodyMessage.decode(body).kind : null;
 }
@@ -148,7 +152,7 @@ const getParticipationState = (
   undecided: boolean,
 ): Status['participations'][number]['state'] => outcome ?? (undecided ? 'undecided' : receipt ? 'sent' : 'prepared');
 
-function describeCertificate(router: Router): Status['certificate'] {
+function describeCertificate(router: RouterParts): Status['certificate'] {
   const certificate = getRouterState(router).view.certificates.get(router.config.id);
   if (!certificate) return null;
   const { organisation, roles, not_before_ms: fromMs, not_after_ms: endsMs } = certificate;
@@ -160,7 +164,7 @@ function describeCertificate(router: Router): Status['certificate'] {
   };
 }
 
-function quarantine(router: Router): Status['quarantine'] {
+function quarantine(router: RouterParts): Status['quarantine'] {
   const untilRound = quarantinedUntil(getRouterState(router), router.config.cluster);
   return untilRound === undefined ? null : { until_round: untilRound };
 }
@@ -171,7 +175,7 @@ function memberSeats(member: Member): Status['committee'] {
   return { epoch: highestEpoch, seats: [...seats].filter(([, { secrets }]) => secrets).map(([epoch]) => epoch) };
 }
 
-export const getNodeReadiness = ({ store, fleet, now }: Router, readiness: Readiness): Operation =>
+export const getNodeReadiness = ({ store, fleet, now }: RouterParts, readiness: Readiness): Operation =>
   getReadiness(
     'Reports whether the node can take part in rounds: store, documents, roster and coordinator are healthy. A ' +
       'node that is not ready may still accept observations',

@@ -13,7 +13,7 @@ import {
 } from '@secagg/http';
 import { MAX_VECTOR_LENGTH, SecaggError, type VectorFormat, vectorToBytes } from '@secagg/schema';
 import { z } from 'zod';
-import { type Router } from '../rounds/router';
+import { type RouterParts } from '../rounds/router-parts';
 
 const BINARY_TYPE = 'application/octet-stream';
 const binary = { type: BINARY_TYPE };
@@ -23,7 +23,7 @@ const MAX_BODY_BYTES = MAX_VECTOR_LENGTH * 40;
 const after = integerText(0, Number.MAX_SAFE_INTEGER).optional();
 const elements = z.array(z.number()).max(MAX_VECTOR_LENGTH);
 
-export const vectorRoutes = ({ vectors, observations }: Router): Operation[] => [
+export const vectorRoutes = ({ vectors, observations }: RouterParts): Operation[] => [
   defineOperation({
     id: 'put-vector',
     method: 'put',

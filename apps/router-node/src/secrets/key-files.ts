@@ -24,7 +24,7 @@ import {
 import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from '../config';
-import { watchTokenFile } from './token-file';
+import { createLoginReader } from './token-file';
 
 export interface StartFiles {
   readonly identity: IdentityFile;
@@ -61,7 +61,7 @@ export async function readStartFiles(
       : createCertificateReader(named('coordinatorCaFile'), coordinatorCaFile, warn),
   );
   const listLogins = await faults.attempt(() =>
-    tokenFile === undefined ? undefined : watchTokenFile(tokenFile, config, warn),
+    tokenFile === undefined ? undefined : createLoginReader(tokenFile, config, warn),
   );
   if (parentTokenFile !== undefined)
     await faults.attempt(() => readTokenFile(named('parentTokenFile'), parentTokenFile, config.groupAccess));

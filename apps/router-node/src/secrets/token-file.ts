@@ -7,7 +7,7 @@ import { type Config, named } from '../config';
  * is empty while the file is unusable, because the previous token may have been withdrawn.
  * @throws HostFault if the file is unusable now
  */
-export function watchTokenFile(
+export function createLoginReader(
   file: string,
   { id, groupAccess }: Pick<Config, 'id' | 'groupAccess'>,
   warn: (problem: string) => void,

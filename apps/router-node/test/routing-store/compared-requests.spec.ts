@@ -58,8 +58,8 @@ describe.each([
   });
 
   it('survives the rollback of a later commit', async () => {
-    const intake = new GroupCommit(tables, { maxObservations: 100, maxUnlistedObservations: 10 }, () => NOW_MS);
-    const commit = (row: IncomingRow) => Promise.all([intake.acceptRows([row]), Promise.resolve(intake.flush())]);
+    const commits = new GroupCommit(tables, { maxObservations: 100, maxUnlistedObservations: 10 }, () => NOW_MS);
+    const commit = (row: IncomingRow) => Promise.all([commits.acceptRows([row]), Promise.resolve(commits.flush())]);
     await commit(report({ quality: 1 }));
     jest.spyOn(tables.trial, 'save').mockImplementationOnce(() => {
       throw new Error('disk full');

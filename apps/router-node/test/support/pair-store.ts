@@ -41,8 +41,8 @@ export class PairStore {
     this.tables = openObservationTables({ dataDir, hash: (id) => id, draw, requestsPerRequester: requester });
     this.tables.reservoir.setSignedPairs(signed.pairs, this.sample);
     if (startMs !== undefined) this.tables.periods.setTerms({ minMs: 100, layout: signed });
-    const intake = { ...this.sample, maxUnlistedObservations: 0 };
-    this.adder = new RowAdder(this.tables, intake, () => this.current.atMs);
+    const adderLimits = { ...this.sample, maxUnlistedObservations: 0 };
+    this.adder = new RowAdder(this.tables, adderLimits, () => this.current.atMs);
     const keys = listSignedKeys(signed.pairs!);
     const bounds = { max_requests_per_pair: pair, max_requests_per_router: sumPairLimits(keys, pair) };
     const layout = { keys, fields: buildSignedFields(signed), input: 'requests', ...bounds };
@@ -53,7 +53,7 @@ export class PairStore {
   replay(requests: readonly DrawnRequest[]): void {
     this.tables.transaction(() => {
       this.tables.observations.clear();
-      this.adder.recount();
+      this.adder.resetSample();
       for (const request of requests) {
         this.current = request;
         this.adder.add([{ kind: 'observation', observation: request.observation, servedModel: request.servedModel }]);

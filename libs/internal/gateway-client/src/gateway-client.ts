@@ -137,16 +137,16 @@ export class GatewayClient {
   private async post(model: string, request: ChatRequest): Promise<GatewayResponse | string> {
     const path = `${this.apiPath}/${request.native?.endpoint ?? 'chat/completions'}`;
     const body = { model, ...toBody(request) };
-    const mark = this.options.createCallTag?.() ?? createUnsignedTag();
+    const callTag = this.options.createCallTag?.() ?? createUnsignedTag();
     if (this.sendsLitellmFields) {
-      const metadata = { spend_logs_metadata: { secagg_comparison: mark } };
+      const metadata = { spend_logs_metadata: { secagg_comparison: callTag } };
       // On the other endpoints, `metadata` belongs to the provider.
       const metadataField = request.native ? 'litellm_metadata' : 'metadata';
       const fields = { ...LITELLM_FIELDS, drop_params: this.options.dropsParameters, [metadataField]: metadata };
-      const response = await this.send('POST', path, { ...body, ...fields }, mark);
+      const response = await this.send('POST', path, { ...body, ...fields }, callTag);
       if (typeof response === 'string' || !rejectsLitellmFields(response)) return response;
     }
-    const response = await this.send('POST', path, body, mark);
+    const response = await this.send('POST', path, body, callTag);
     if (typeof response !== 'string' && response.status === 200 && !this.options.isolatesCalls)
       this.sendsLitellmFields = false;
     return response;
@@ -157,7 +157,7 @@ export class GatewayClient {
     method: 'GET' | 'POST',
     path: string,
     body?: object,
-    mark?: string,
+    callTag?: string,
   ): Promise<GatewayResponse | string> {
     const signal = AbortSignal.timeout(LIMITS[method].timeoutMs);
     try {
@@ -168,7 +168,7 @@ export class GatewayClient {
         headers: {
           authorization: `Bearer ${this.options.key}`,
           'content-type': 'application/json',
-          'x-litellm-call-id': mark,
+          'x-litellm-call-id': callTag,
         },
         body: body && JSON.stringify(body),
         signal,
@@ -182,7 +182,7 @@ export class GatewayClient {
   }
 }
 
-/** Any node that reads the gateway's reports keeps a call with such a mark out of rounds. */
+/** Any node that reads the gateway's reports keeps a call with such a tag out of rounds. */
 const createUnsignedTag = (): string => `secagg-${randomBytes(8).toString('hex')}-${'0'.repeat(24)}`;
 
 /** Other gateways may reject fields that they do not know. */

@@ -9,9 +9,9 @@ const JUDGE_TAG = 'secagg_judge';
 /** The call types of pass-through routes. Only callers use these routes. */
 const PASS_THROUGH = /pass_?through/;
 
-/** The mark of a comparison's call: a nonce, and a signature that only the calling node can verify. */
+/** The tag of a comparison's call: a nonce, and a signature that only the calling node can verify. */
 export const CALL_TAG = /secagg-([0-9a-f]{16})-([0-9a-f]{24})/;
-/** The attributes of a span that can contain the mark. */
+/** The attributes of a span that can contain the call tag. */
 export const CALL_TAG_ATTRIBUTES = ['metadata.spend_logs_metadata', 'litellm.call_id'];
 
 /** Accepts an object of a payload, or an attribute of a span, which LiteLLM formats as a Python dictionary. */

@@ -159,10 +159,10 @@ it.each<[string, Record<string, unknown>]>([
 ])('skips a payload as %s', (reason, change) => expect(map(change)).toEqual({ kind: 'skip', reason }));
 
 describe('when a caller imitates an internal call', () => {
-  const marked = { metadata: { spend_logs_metadata: { secagg_judge: true } } };
+  const tagged = { metadata: { spend_logs_metadata: { secagg_judge: true } } };
 
   it.each<Record<string, unknown>>([
-    marked,
+    tagged,
     { request_tags: ['litellm-internal-health-check'] },
     { request_tags: ['litellm-internal-health-check'], secagg: { request_id: 'a' } },
     { call_type: 'aresponses', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
@@ -172,8 +172,8 @@ describe('when a caller imitates an internal call', () => {
     { call_type: 'pass_through_endpoint', metadata: { user_api_key_auth_metadata: { secagg_judge: true } } },
   ])('counts the call with %j', (change) => expect(map(change).kind).toBe('observation'));
 
-  it("keeps a call with an earlier hook's mark out of rounds", () =>
-    expect(addPayloadRankingId(map(marked), marked)).toMatchObject({ observation: { ranking_id: 'private' } }));
+  it("keeps a call with an earlier hook's tag out of rounds", () =>
+    expect(addPayloadRankingId(map(tagged), tagged)).toMatchObject({ observation: { ranking_id: 'private' } }));
 });
 
 describe('when an empty answer reached an output limit', () => {

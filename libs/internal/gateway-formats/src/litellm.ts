@@ -38,9 +38,10 @@ interface PayloadSettings extends Pick<FormatSettings, 'countRateLimits' | 'hasO
 export function mapPayload(value: unknown, { names, countRateLimits, hasOwnTag }: PayloadSettings): Row {
   const payload = asObject(value);
   if (!payload) throw invalid('', 'must be an object');
-  // LiteLLM's log repeats the mark in the metadata, and the hook's row repeats it as the call id.
-  const mark = asObject(asObject(payload.metadata)?.spend_logs_metadata)?.secagg_comparison ?? payload.litellm_call_id;
-  if (hasOwnTag?.(mark)) return { kind: 'skip', reason: 'comparison_call' };
+  // LiteLLM's log repeats the call tag in the metadata, and the hook's row repeats it as the call id.
+  const callTag =
+    asObject(asObject(payload.metadata)?.spend_logs_metadata)?.secagg_comparison ?? payload.litellm_call_id;
+  if (hasOwnTag?.(callTag)) return { kind: 'skip', reason: 'comparison_call' };
   const internal = findInternalCall(payload);
   if (internal) return { kind: 'skip', reason: internal };
   if (isTrue(payload.cache_hit)) return { kind: 'skip', reason: 'cache_hit' };

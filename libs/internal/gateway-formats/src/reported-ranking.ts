@@ -36,25 +36,25 @@ export function addSpanRankingId(row: Row, span: unknown): Row {
   );
   const entry = SPEND_LOGS_ENTRY.exec(asText(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? '');
   const given = ID_ATTRIBUTES.map((name) => attributes.get(name)).find((id) => id !== undefined);
-  const marks = CALL_TAG_ATTRIBUTES.map((name) => attributes.get(name));
-  const implied = findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? findComparisonId(marks);
+  const callTags = CALL_TAG_ATTRIBUTES.map((name) => attributes.get(name));
+  const implied = findJudgeId(attributes.get(SPEND_LOGS_ATTRIBUTE)) ?? findComparisonId(callTags);
   return withRankingId(row, given ?? (entry ? (entry.at(1) ?? PRIVATE) : undefined), implied);
 }
 
-/** Hooks of earlier releases give grading calls only this forgeable mark. Such a call counts, but not in a round. */
+/** Hooks of earlier releases give grading calls only this forgeable tag. Such a call counts, but not in a round. */
 const findJudgeId = (spendLogs: unknown): string | undefined => (hasJudgeTag(spendLogs) ? PRIVATE : undefined);
 
 /**
- * Another node, or `secagg compare`, repeats private requests with a mark that this node cannot verify. The hook's
+ * Another node, or `secagg compare`, repeats private requests with a tag that this node cannot verify. The hook's
  * placeholder keeps such a call out of rounds and draws, without charging it to the spending ceiling.
  */
-const findComparisonId = (marks: readonly unknown[]): string | undefined =>
-  marks.some((mark) => typeof mark === 'string' && CALL_TAG.test(mark)) ? REPORTED_BY_HOOK : undefined;
+const findComparisonId = (callTags: readonly unknown[]): string | undefined =>
+  callTags.some((callTag) => typeof callTag === 'string' && CALL_TAG.test(callTag)) ? REPORTED_BY_HOOK : undefined;
 
 /** An unusable id still shows that the request was routed, so the request must stay out of rounds. */
 export const toId = (id: unknown): string => (typeof id === 'string' && id.length <= 256 ? id : PRIVATE);
 
-/** @param implied the id that follows from the call's mark */
+/** @param implied the id that follows from the call's tag */
 function withRankingId(row: Row, given: unknown, implied: string | undefined, fallbackOf?: string): Row {
   const id = given ?? implied;
   if (row.kind !== 'observation' || id === undefined) return row;

@@ -40,7 +40,7 @@ export interface ObservationRow {
   /** The type of an error that the node could not classify. Only the status uses it. */
   readonly unknownErrorType?: string | undefined;
   readonly taskOrigin?: TaskOrigin;
-  /** True if only the mark of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
+  /** True if only the tag of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
   readonly hasUnverifiedTag?: boolean;
   readonly call?: ReportedUsage;
 }
@@ -210,7 +210,7 @@ const at = (name: string, { start }: CallTimes): string => `${name}@${Math.round
 const BUCKET_S = 2;
 const ending = (name: string, { end }: CallTimes): string => `${name}~${Math.round(end / BUCKET_S)}`;
 const endingNear = (name: string, { end }: CallTimes): string[] =>
-  [...new Set([Math.floor(end / BUCKET_S), Math.ceil(end / BUCKET_S)])].map((mark) => `${name}~${mark}`);
+  [...new Set([Math.floor(end / BUCKET_S), Math.ceil(end / BUCKET_S)])].map((bucket) => `${name}~${bucket}`);
 
 const plainLink = (name: string, partner: string): Link => ({ name, rivals: [name], partners: [partner] });
 

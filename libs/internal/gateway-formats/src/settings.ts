@@ -44,6 +44,6 @@ export const formatSettings = {
 
 export interface FormatSettings extends z.output<z.ZodObject<typeof formatSettings>> {
   readonly standalone?: boolean;
-  /** Returns true if a field contains the mark of a call that the node made itself. */
+  /** Returns true if a field contains the tag of a call that the node made itself. */
   readonly hasOwnTag?: (field: unknown) => boolean;
 }

@@ -1,7 +1,7 @@
 /** Selects how a streamed body is split into reports, and how each report becomes rows. */
 import { readPayloadCaller, readSpanCaller } from './caller';
 import { asObject, type JsonObject } from './fields';
-import { jsonReader, type NextTurn, type RowReader } from './json/json-rows';
+import { jsonReader, type YieldToEventLoop, type RowReader } from './json/json-rows';
 import { buildInFull } from './json/value-limit';
 import { hasSeveralAnswers, mapPayload } from './litellm';
 import { type Names } from './names';
@@ -56,28 +56,28 @@ function completeSpanRow(row: Row, span: JsonObject, attributes: Attributes, { a
   return addSpanRankingId({ ...row, call, ...readSpanModels(attributes, aliases) }, span);
 }
 
-export function openReader(body: BodyFormat, settings: GenAiSettings, nextTurn: NextTurn): RowReader {
-  const read = createRowReader(body, nextTurn);
+export function openReader(body: BodyFormat, settings: GenAiSettings, yieldToEventLoop: YieldToEventLoop): RowReader {
+  const read = createRowReader(body, yieldToEventLoop);
   if (body.source !== 'traces') return read;
   return withSpanContext(read, [settings.taskAttribute, 'secagg.ranking_id', settings.requesterAttribute ?? []].flat());
 }
 
 const SIGNALS: Readonly<Partial<Record<ReportSource, Signal>>> = { traces: TRACES, logs: LOGS };
 
-export function createRowReader({ source, format }: BodyFormat, nextTurn: NextTurn): RowReader {
+export function createRowReader({ source, format }: BodyFormat, yieldToEventLoop: YieldToEventLoop): RowReader {
   const signal = SIGNALS[source];
-  if (format === 'protobuf' && signal) return protobufReader(signal, nextTurn);
-  return jsonReader(nextTurn, { path: signal?.path, lines: format === 'lines', strict: source === 'scores' });
+  if (format === 'protobuf' && signal) return protobufReader(signal, yieldToEventLoop);
+  return jsonReader(yieldToEventLoop, { path: signal?.path, lines: format === 'lines', strict: source === 'scores' });
 }
 
 /** Buffers the whole body, because the protobuf decoder cannot read a partial message. */
-function protobufReader(signal: Signal, nextTurn: NextTurn): RowReader {
+function protobufReader(signal: Signal, yieldToEventLoop: YieldToEventLoop): RowReader {
   const all: Uint8Array[] = [];
   return async function* (piece, isLast) {
     all.push(piece);
     if (!isLast) return;
     // Load the decoder lazily, because it is large and few clients send protobuf.
     const { protobufRows } = await import('./otlp/decode-protobuf');
-    yield* protobufRows(all.length === 1 ? all[0] : Buffer.concat(all), signal, nextTurn);
+    yield* protobufRows(all.length === 1 ? all[0] : Buffer.concat(all), signal, yieldToEventLoop);
   };
 }

@@ -38,7 +38,7 @@ it('detects a node that acknowledges observations before they are durable', asyn
           throw new Error("undone");
         });
       } catch {}
-      this.rows.recount();
+      this.rows.resetSample();
       for (const [resolve, answer] of answers) resolve(answer);
       return false;
     }

@@ -39,7 +39,7 @@ export class AcceptedBatches {
     this.database.insert('accepted_batch', { idempotency_key: idempotencyKey, ...outcome, at_ms: nowMs });
   }
 
-  dropOlder(beforeMs: number): void {
+  deleteOlderThan(beforeMs: number): void {
     this.database.run('DELETE FROM accepted_batch WHERE at_ms < ?', beforeMs);
   }
 

@@ -68,7 +68,7 @@ export function excludeLaterAttempts(
     if (counted !== surplus) {
       later.add(row);
       if (!routed.has(surplus)) {
-        routed.mark(surplus);
+        routed.add(surplus);
         removed += 1;
       }
     }
@@ -89,7 +89,7 @@ function excludeRetriesInSequence({ requests, routed }: Tables, rows: readonly A
     const [latest, latestError] = listPositions(row);
     const previous = names.first([latest]) ?? id;
     if (previous !== id && previous === names.first([latestError]) && !routed.has(id)) {
-      routed.mark(id);
+      routed.add(id);
       removed += 1;
     }
     names.put({ own: latest, others: row.attempt.sequence === 'error' ? [latestError] : [], scoredAs: [] }, id);
@@ -106,7 +106,7 @@ export function withdrawFailures({ requests, routed }: Tables, attempts: readonl
   for (const call of calls) {
     const id = names.first(call);
     if (id === undefined || routed.has(id)) continue;
-    routed.mark(id);
+    routed.add(id);
     if (!routed.precedesClaim(id)) removed += 1;
   }
   return removed;

@@ -1,11 +1,12 @@
 /**
  * Tracks which rounds have reserved this node's data. A round claims its data before the journal records the
- * contribution, and the claim is released after the journal records the outcome. A claim without a matching journal
+ * contribution, and the claim is settled after the journal records the outcome. A claim without a matching journal
  * entry is therefore invalid.
  *
  * A claim covers every waiting row of the round's keys, whether or not the row was sampled, so that no backlog remains
- * after the round. Because marking that many rows is slow, the claim first records only their range of ids. {@link
- * Claims.assignNextChunk} marks the rows after the contribution is built.
+ * after the round. Because updating that many rows is slow, the claim first records only their range of ids. After the
+ * contribution is built, {@link Claims.assignNextChunk} writes the round's key into each row. Until it has finished,
+ * the claim's column `unmarked_keys` is not null.
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { ensure } from '@secagg/protocol';
@@ -43,7 +44,7 @@ export class Claims {
     private readonly onSettled: (roundKey: string, outcome: ClaimOutcome) => void,
   ) {}
 
-  /** Returns the ids that a new round may use. The range excludes claimed rows that are not marked yet. */
+  /** Returns the ids that a new round may use. The range excludes claimed rows that are not assigned yet. */
   findUnclaimedRange(): IdRange {
     const after = this.database.get('SELECT coalesce(max(until_id), 0) FROM claim WHERE unmarked_keys IS NOT NULL');
     return { after: after?.[0] as number, until: this.observations.nextId - 1 };
@@ -78,9 +79,9 @@ export class Claims {
   }
 
   /**
-   * Marks some of the claimed rows as taken, in a transaction. Call this until it returns true before anything returns
-   * rows to the waiting state or gives them new ids.
-   * @returns whether all claims are marked
+   * Assigns a chunk of claimed rows to their round, in a transaction. Call this until it returns true before anything
+   * returns rows to the waiting state or gives them new ids.
+   * @returns whether the rows of all claims are assigned
    */
   assignNextChunk(): boolean {
     const [claim] = this.database.rows<IdRange & { roundKey: string; keys: string }>(
@@ -89,7 +90,7 @@ export class Claims {
     );
     if (!claim) return true;
     this.database.transaction(() => {
-      const last = this.observations.claimBatch(claim.keys, claim, claim.roundKey);
+      const last = this.observations.assignChunk(claim.keys, claim, claim.roundKey);
       this.database.run(
         'UPDATE claim SET after_id = ?1, unmarked_keys = iif(?1 < until_id, unmarked_keys, NULL) WHERE round_key = ?2',
         last,
@@ -99,12 +100,17 @@ export class Claims {
     return false;
   }
 
-  /** Releases part of a round's data, in a transaction. @returns whether the claim is fully released */
+  /**
+   * Requeues or deletes a chunk of a round's data, in a transaction. The last chunk also deletes the claim.
+   * @returns whether the claim is settled
+   */
   settleNextChunk(roundKey: string, outcome: ClaimOutcome): boolean {
     if (!this.assignNextChunk()) return false;
     return this.database.durably('observations-released', () => {
       const done =
-        outcome === 'unused' ? this.observations.requeueSome(roundKey) : this.observations.removeSome(roundKey);
+        outcome === 'unused'
+          ? this.observations.requeueClaimedChunk(roundKey)
+          : this.observations.deleteClaimedChunk(roundKey);
       if (done) {
         if (outcome === 'unused') {
           const omitted = this.database.get('SELECT omitted FROM claim WHERE round_key = ?', roundKey)?.[0] ?? 0;

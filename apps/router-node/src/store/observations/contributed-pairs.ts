@@ -56,7 +56,7 @@ export class ContributedPairs {
     this.database.run('DELETE FROM contributed_pairs WHERE round_key = ?', roundKey);
   }
 
-  dropOlder(beforeMs: number): void {
+  deleteOlderThan(beforeMs: number): void {
     this.database.run('DELETE FROM contributed_pairs WHERE at_ms < ?', beforeMs);
   }
 

@@ -21,16 +21,16 @@ export function deleteExpiredChunk(
   return tables.transaction(() => {
     const before = observations.counts();
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
-    batches.dropOlder(observedBeforeMs);
+    batches.deleteOlderThan(observedBeforeMs);
     tables.localSignal.dropExpired(nowMs);
-    tables.localVector.dropOlder(observedBeforeMs);
-    tables.contributed.dropOlder(observedBeforeMs);
+    tables.localVector.deleteOlderThan(observedBeforeMs);
+    tables.contributed.deleteOlderThan(observedBeforeMs);
     let deferred = 0;
     const isDone = [
-      requests.dropSomeOlder(reportedBeforeMs),
-      requests.dropSomeBefore(oldestRememberedId),
-      observations.unsampled.dropSomeOlder(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
-      observations.dropSomeOlder(observedBeforeMs, (roundKey, rows) => {
+      requests.deleteChunkOlderThan(reportedBeforeMs),
+      requests.deleteChunkBeforeId(oldestRememberedId),
+      observations.unsampled.deleteChunkOlderThan(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
+      observations.deleteChunkOlderThan(observedBeforeMs, (roundKey, rows) => {
         if (tables.periods.deferExpiry(roundKey, rows)) deferred += rows;
       }),
       tables.trial.deleteExpiredChunk(nowMs),
@@ -48,7 +48,7 @@ export function deleteExpiredChunk(
 }
 
 /** Deletes everything that a round could use, and leaves no copy in the write-ahead log. */
-export function dropAllData(tables: ObservationTables, nowMs: number): void {
+export function deleteAllData(tables: ObservationTables, nowMs: number): void {
   tables.transaction(() => {
     tables.observations.clear();
     tables.localSignal.clear(nowMs);

@@ -71,7 +71,7 @@ export class LocalVectorTable {
     this.database.run('DELETE FROM local_vector WHERE taken_by = ?', roundKey);
   }
 
-  dropOlder(beforeMs: number): void {
+  deleteOlderThan(beforeMs: number): void {
     this.database.run('DELETE FROM local_vector WHERE taken_by IS NULL AND received_at_ms < ?', beforeMs);
   }
 

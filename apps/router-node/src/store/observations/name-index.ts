@@ -38,7 +38,7 @@ export class NameIndex {
   /** The position of each bucket's latest entry. A busy node exceeds 2^32 positions within weeks. */
   private readonly heads: Float64Array;
   private readonly blocks: Block[] = [];
-  /** The position of the first block's first entry. Position 0 marks an empty bucket. */
+  /** The position of the first block's first entry. Position 0 means an empty bucket. */
   private start = 1;
 
   constructor(buckets: number) {

@@ -45,8 +45,8 @@ it.each([1, 2, 3])('finds the latest stored row of each name (seed %i)', (seed) 
   }
   function expire(): void {
     const [beforeMs, beforeId] = [nowMs + 5 - random.below(60), latest - random.below(150)];
-    while (!log.dropSomeBelow('at_ms', beforeMs, 5));
-    while (!log.dropSomeBelow('observation', beforeId, 5));
+    while (!log.deleteChunkBelow('at_ms', beforeMs, 5));
+    while (!log.deleteChunkBelow('observation', beforeId, 5));
     model = model.filter(({ atMs, observation }) => atMs >= beforeMs && observation >= beforeId);
   }
   function compare(): void {

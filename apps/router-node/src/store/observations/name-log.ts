@@ -11,7 +11,7 @@ import { nextId } from '@secagg/node-feature/sealed-rows';
 import { NameIndex } from './name-index';
 
 /** The prefix of hashes in the current format. Hashes in the format of earlier releases never start with it. */
-export const MARK = '~';
+export const HASH_PREFIX = '~';
 
 const ROWS_PER_READ = 250;
 const MAX_BUCKETS = 2 ** 23;
@@ -77,7 +77,7 @@ export class NameLog {
   }
 
   /** Deletes up to `limit` rows whose value in `column` is below `bound`. @returns whether none remain */
-  dropSomeBelow(column: 'at_ms' | 'observation', bound: number, limit: number): boolean {
+  deleteChunkBelow(column: 'at_ms' | 'observation', bound: number, limit: number): boolean {
     const sql = `DELETE FROM request_names WHERE id IN (SELECT id FROM request_names WHERE ${column} < ? LIMIT ?)`;
     return this.database.run(sql, bound, limit) < limit;
   }
@@ -99,7 +99,7 @@ export class NameLog {
         if (observation < minObservation) continue;
         for (const name of names.split(',')) {
           this.index.add(name, id);
-          if (!name.startsWith(MARK)) this.lastLegacyRow = id;
+          if (!name.startsWith(HASH_PREFIX)) this.lastLegacyRow = id;
         }
       }
     }

@@ -214,7 +214,7 @@ class Renaming {
       const text = JSON.stringify(this.rules);
       if (this.database.get('SELECT aliases FROM state')?.[0] === text) return true;
       this.names ??= this.begin(text);
-      const isDone = this.observations.renameSome(this.names, this.until, (old, id) => this.requests.move(old, id));
+      const isDone = this.observations.renameChunk(this.names, this.until, (old, id) => this.requests.move(old, id));
       if (isDone) this.database.run('UPDATE state SET aliases = ?, renaming_by = NULL, renaming_until = NULL', text);
       return isDone;
     });

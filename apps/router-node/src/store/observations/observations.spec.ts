@@ -49,7 +49,7 @@ const fill = (rows: number, key: string, requester: string | null): void =>
   });
 
 /** Runs `act`, counting the rows that the database returns and recording the statements. */
-function watched<T>(act: () => T): { result: T; rows: number; statements: Map<string, SqlValue[]> } {
+function recordStatements<T>(act: () => T): { result: T; rows: number; statements: Map<string, SqlValue[]> } {
   const statements = new Map<string, SqlValue[]>();
   let rows = 0;
   const spies = (['all', 'rows', 'run'] as const).map((name) => {
@@ -95,7 +95,7 @@ describe('preparing a round', () => {
   it('passes only a few rows through the driver, however many it takes', () => {
     const store = open(1000);
     for (let requester = 0; requester < 50; requester++) add(store, 200, `user ${requester}`);
-    const { result, rows } = watched(() => prepare(store, 5000));
+    const { result, rows } = recordStatements(() => prepare(store, 5000));
     expect(result).toBe(5000);
     expect(rows).toBeLessThan(20);
   });
@@ -113,12 +113,12 @@ describe('preparing a round', () => {
   it('never scans the table of observations', () => {
     const store = open(2);
     add(store, 10, 'ann');
-    const { statements } = watched(() => {
+    const { statements } = recordStatements(() => {
       prepare(store, 8);
       settleClaim(store, 'c/1', 'unused');
       claim(store, 'c/2', ['m:t']);
       settleClaim(store, 'c/2', 'published');
-      store.observations.dropSomeOlder(2);
+      store.observations.deleteChunkOlderThan(2);
       store.observations.countListed();
     });
     store.close();

@@ -217,7 +217,7 @@ export class ObservationTable {
    * @param keys the {@link ClaimedKeys} as JSON
    * @returns the highest id that was examined
    */
-  claimBatch(keys: string, { after, until }: IdRange, roundKey: string): number {
+  assignChunk(keys: string, { after, until }: IdRange, roundKey: string): number {
     const end = this.database.get('SELECT id FROM observation WHERE id > ? ORDER BY id LIMIT 1 OFFSET ?', after, CHUNK);
     const last = Math.min(until, (end?.[0] as number | undefined) ?? until);
     const listed = JSON.parse(keys) as ClaimedKeys;
@@ -234,13 +234,13 @@ export class ObservationTable {
   }
 
   /** Deletes some of a round's observations. @returns whether none remain */
-  removeSome(roundKey: string): boolean {
+  deleteClaimedChunk(roundKey: string): boolean {
     const sql = 'DELETE FROM observation WHERE id IN (SELECT id FROM observation WHERE taken_by = ? LIMIT ?)';
     return this.database.run(sql, roundKey, CHUNK) < CHUNK;
   }
 
   /** Returns some of a round's observations to the waiting state. @returns whether none remain */
-  requeueSome(roundKey: string): boolean {
+  requeueClaimedChunk(roundKey: string): boolean {
     const sql =
       'UPDATE observation SET taken_by = NULL WHERE id IN (SELECT id FROM observation WHERE taken_by = ? LIMIT ?)';
     return this.database.run(sql, roundKey, CHUNK) < CHUNK;
@@ -271,7 +271,7 @@ export class ObservationTable {
    * @param onClaimed called with the number of rows that each claim loses
    * @returns whether none remain
    */
-  dropSomeOlder(beforeMs: number, onClaimed?: (roundKey: string, rows: number) => void): boolean {
+  deleteChunkOlderThan(beforeMs: number, onClaimed?: (roundKey: string, rows: number) => void): boolean {
     const deleted = ['IS NULL', 'IS NOT NULL'].map((state) => {
       const old = `SELECT id FROM observation WHERE taken_by ${state} AND received_at_ms < ? LIMIT ?`;
       const byClaim = `SELECT taken_by, count(*) FROM observation NOT INDEXED WHERE id IN (${old}) GROUP BY taken_by`;
@@ -289,7 +289,7 @@ export class ObservationTable {
    * @param move called with the old and the new id of each row
    * @returns whether none remain
    */
-  renameSome(names: ReadonlyMap<string, PairName>, until: number, move: (from: number, to: number) => void): boolean {
+  renameChunk(names: ReadonlyMap<string, PairName>, until: number, move: (from: number, to: number) => void): boolean {
     const rows = this.database.rows<
       Omit<ObservationRow, 'body'> & { id: number; body: SqlValue; receivedAtMs: number }
     >(

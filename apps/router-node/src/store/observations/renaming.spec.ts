@@ -118,7 +118,7 @@ it('retains requesters and request ids', () => {
     Array(4).fill('hash of somebody'),
   );
   expect(waiting()).toEqual({ 'b:t': 4 });
-  expect(store.requests.reports([ids]).isAgain(ids)).toBe(true);
+  expect(store.requests.reports([ids]).linkIfDuplicate(ids)).toBe(true);
   expect(store.requests.score(scoredRequest({ response: 'x' }), 0.5, 1000)).toBe('accepted');
 });
 

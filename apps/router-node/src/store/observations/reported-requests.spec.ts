@@ -43,12 +43,12 @@ it('finds requests stored in the hash format of earlier releases', () => {
   );
   withTables(({ requests, observations }) => {
     observations.add([observations.rowOf(observation)], HOUR_MS);
-    expect(requests.reports([ids]).isAgain(ids)).toBe(true);
-    expect(requests.reports([idsOfPlain('other')]).isAgain(idsOfPlain('other'))).toBe(false);
+    expect(requests.reports([ids]).linkIfDuplicate(ids)).toBe(true);
+    expect(requests.reports([idsOfPlain('other')]).linkIfDuplicate(idsOfPlain('other'))).toBe(false);
     expect(requests.score(scoredRequest({ response: 'before' }), 0.5, HOUR_MS)).toBe('accepted');
     expect([...observations.read([first])]).toEqual([{ ...observation, quality: 0.5 }]);
-    expect(requests.dropSomeOlder(HOUR_MS + 1)).toBe(true);
-    expect(requests.reports([ids]).isAgain(ids)).toBe(false);
+    expect(requests.deleteChunkOlderThan(HOUR_MS + 1)).toBe(true);
+    expect(requests.reports([ids]).linkIfDuplicate(ids)).toBe(false);
   });
 });
 
@@ -58,7 +58,7 @@ it("stores a request's names hashed and in one row", () => {
     const reports = requests.reports(all);
     all.forEach((ids, i) => reports.put(ids, i));
     reports.write(HOUR_MS);
-    for (const ids of all) expect(requests.reports([ids]).isAgain(ids)).toBe(true);
+    for (const ids of all) expect(requests.reports([ids]).linkIfDuplicate(ids)).toBe(true);
   });
   const rows = withDatabase((database) => database.all('SELECT names FROM request_names'));
   expect(rows).toEqual(all.map(() => [expect.stringMatching(/^(~[\w-]{22},?){3}$/) as string]));

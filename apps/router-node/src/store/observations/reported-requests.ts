@@ -3,7 +3,7 @@ import { hash as digestOf } from 'node:crypto';
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
-import { MARK, NameLog } from './name-log';
+import { HASH_PREFIX, NameLog } from './name-log';
 import { type ObservationTable } from './observations';
 import { type RoutedRequests } from './routed-requests';
 import { type RequesterHash } from './row-seal';
@@ -35,7 +35,7 @@ export class ReportedRequests {
   ) {
     this.oldestId = this.getOldestId(observations.nextId);
     this.log = new NameLog(database, maxRemembered, this.oldestId);
-    this.recount();
+    this.checkWaitingScores();
   }
 
   /**
@@ -46,8 +46,8 @@ export class ReportedRequests {
     this.oldestId = this.getOldestId(nextObservationId);
     if (this.oldestId < this.deletedBeforeId + MIN_DELETED_REQUESTS) return;
     const limit = CHUNK + DELETED_ROWS_PER_REPORT * batchSize;
-    this.observations.unsampled.dropSomeBefore(this.oldestId, limit);
-    if (this.log.dropSomeBelow('observation', this.oldestId, limit)) this.deletedBeforeId = this.oldestId;
+    this.observations.unsampled.deleteChunkBeforeId(this.oldestId, limit);
+    if (this.log.deleteChunkBelow('observation', this.oldestId, limit)) this.deletedBeforeId = this.oldestId;
   }
 
   /** Frees the memory of deleted names. Call this between transactions. */
@@ -118,19 +118,20 @@ export class ReportedRequests {
   }
 
   /** Deletes some of the entries that arrived before `beforeMs`. @returns whether none remain */
-  dropSomeOlder(beforeMs: number): boolean {
+  deleteChunkOlderThan(beforeMs: number): boolean {
     const sql = 'DELETE FROM waiting_score WHERE id IN (SELECT id FROM waiting_score WHERE at_ms < ? LIMIT ?)';
     const scores = this.database.run(sql, beforeMs, CHUNK);
-    this.recount();
-    return this.log.dropSomeBelow('at_ms', beforeMs, CHUNK) && scores < CHUNK;
+    this.checkWaitingScores();
+    return this.log.deleteChunkBelow('at_ms', beforeMs, CHUNK) && scores < CHUNK;
   }
 
   /** Forgets some of the ids of requests whose observation id is below `beforeId`. @returns whether none remain */
-  dropSomeBefore(beforeId: number): boolean {
-    return this.log.dropSomeBelow('observation', beforeId, CHUNK);
+  deleteChunkBeforeId(beforeId: number): boolean {
+    return this.log.deleteChunkBelow('observation', beforeId, CHUNK);
   }
 
-  recount(): void {
+  /** Checks whether any score waits for its request, so that {@link takeScore} can otherwise skip its queries. */
+  checkWaitingScores(): void {
     this.mayHaveWaitingScores = this.database.get('SELECT 1 FROM waiting_score LIMIT 1') !== undefined;
   }
 
@@ -224,11 +225,11 @@ class Reports {
   }
 
   /**
-   * Returns whether the call was reported before. If this report connects several observations, as the middle of three
-   * nested spans can, `write` withdraws all but one.
+   * If the call was reported before, links this report to the call's observation and returns true. If the report
+   * connects several observations, as the middle of three nested spans can, `write` withdraws all but one.
    * @param quality the score that this report carries, which is passed on to the observation of the call
    */
-  isAgain(ids: RequestIds, quality?: number): boolean {
+  linkIfDuplicate(ids: RequestIds, quality?: number): boolean {
     const earlier = this.first([ids.own]);
     if (earlier !== undefined) {
       this.addMissingNames(ids, earlier);
@@ -315,7 +316,7 @@ class Reports {
       this.idHashes.set(id, hash);
     }
     const rest = digestOf('sha256', `${hash.slice(6)}${name.slice(0, idAt)}${time}`, 'base64url');
-    const hashed = `${MARK}${hash.slice(0, 6)}${rest.slice(0, 16)}`;
+    const hashed = `${HASH_PREFIX}${hash.slice(0, 6)}${rest.slice(0, 16)}`;
     this.nameHashes.set(name, hashed);
     return hashed;
   }

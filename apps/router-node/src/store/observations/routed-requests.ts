@@ -15,10 +15,10 @@ export class RoutedRequests {
   }
 
   /**
-   * Marks a request as routed. Unless the request is in the trial, it then teaches only this node.
+   * Records that a request was routed. Unless the request is in the trial, it then teaches only this node.
    * @returns true if the request was drawn for a comparison, whose row is withdrawn if it still waits
    */
-  mark(id: number): boolean {
+  add(id: number): boolean {
     if (this.database.get('SELECT 1 FROM observation WHERE id = ? AND draw >= 0 AND taken_by IS NULL', id))
       this.observations.evict([id]);
     this.database.run('UPDATE unsampled_request SET is_routed = 1 WHERE id = ?', id);
@@ -33,7 +33,7 @@ export class RoutedRequests {
    */
   replace(id: number, comparison: number): boolean {
     if (this.has(id) || this.precedesClaim(id)) return false;
-    this.mark(id);
+    this.add(id);
     return this.database.run('UPDATE unsampled_request SET comparison = ? WHERE id = ?', comparison, id) > 0;
   }
 
@@ -42,7 +42,7 @@ export class RoutedRequests {
     const comparison = this.findComparison(id);
     if (comparison !== undefined && this.replace(kept, comparison)) return;
     if (comparison !== undefined) this.observations.withdraw(comparison);
-    if (this.has(id) || (this.precedesClaim(id) && this.findComparison(kept) !== undefined)) this.mark(kept);
+    if (this.has(id) || (this.precedesClaim(id) && this.findComparison(kept) !== undefined)) this.add(kept);
   }
 
   /** Compares only ids, because whether the round really sampled a row depends on other requests. */

@@ -1,6 +1,7 @@
 /**
- * Replaces the ordinary row of a drawn request with a row of a watched pair. That row receives its place at intake and
- * counts as zero until it has a verdict, so that the outcome of a comparison never decides whether another row counts.
+ * Replaces the ordinary row of a drawn request with a row of a watched pair. That row receives its place when the
+ * report arrives, and counts as zero until it has a verdict, so that the outcome of a comparison never decides whether
+ * another row counts.
  *
  * A draw for a pair that the fleet does not watch is dropped. Redistributing such draws would let the fleet's operator
  * concentrate them on the most expensive pair.

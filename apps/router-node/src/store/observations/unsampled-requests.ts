@@ -49,7 +49,7 @@ export class UnsampledRequests {
    * arrival, so only the lowest ids are examined.
    * @returns whether none remain
    */
-  dropSomeOlder(beforeMs: number, beforeId: number): boolean {
+  deleteChunkOlderThan(beforeMs: number, beforeId: number): boolean {
     const sql = `DELETE FROM unsampled_request WHERE id IN (
                    SELECT id FROM (SELECT id, received_at_ms FROM unsampled_request ORDER BY id LIMIT ?)
                    WHERE received_at_ms < ? OR id < ?
@@ -58,7 +58,7 @@ export class UnsampledRequests {
   }
 
   /** Deletes up to `limit` requests whose id is below `beforeId`. */
-  dropSomeBefore(beforeId: number, limit: number): void {
+  deleteChunkBeforeId(beforeId: number, limit: number): void {
     const sql = 'DELETE FROM unsampled_request WHERE id IN (SELECT id FROM unsampled_request WHERE id < ? LIMIT ?)';
     this.database.run(sql, beforeId, limit);
   }

@@ -18,7 +18,7 @@ afterEach(() => {
 });
 
 /** Creates a fake store that fails the given number of times before it succeeds. */
-function releasesOver(failures: number) {
+function createSettler(failures: number) {
   const done: string[] = [];
   let left = failures;
   const settleClaim = async ({ roundKey, outcome: how }: EndedClaim): Promise<void> => {
@@ -28,9 +28,9 @@ function releasesOver(failures: number) {
   return { done, claims: new ClaimSettler(table, { settleClaim }, pino({ level: 'silent' })) };
 }
 
-describe('a data release', () => {
+describe('the outcome of a claim', () => {
   it('runs after its transaction commits and is then removed', async () => {
-    const { done, claims } = releasesOver(0);
+    const { done, claims } = createSettler(0);
     database.transaction(() => {
       claims.settle('c/1', 'published');
       expect(done).toEqual([]);
@@ -42,7 +42,7 @@ describe('a data release', () => {
 
   it('is retried until the store succeeds', async () => {
     jest.useFakeTimers();
-    const { done, claims } = releasesOver(2);
+    const { done, claims } = createSettler(2);
     claims.settle('c/1', 'unused');
     claims.settle('c/2', 'published');
     await jest.advanceTimersByTimeAsync(1);
@@ -52,9 +52,9 @@ describe('a data release', () => {
   });
 
   it('is resumed after a restart', async () => {
-    releasesOver(1).claims.settle('c/1', 'published');
+    createSettler(1).claims.settle('c/1', 'published');
     await new Promise(setImmediate);
-    const { done, claims } = releasesOver(0);
+    const { done, claims } = createSettler(0);
     await claims.settlePending();
     expect(done).toEqual(['c/1 published']);
   });

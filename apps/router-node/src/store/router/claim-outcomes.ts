@@ -1,4 +1,8 @@
-/** Notifies the observation store of finished rounds, and retries until it has released their data. */
+/**
+ * Tells the observation store how rounds have ended, so that it deletes or requeues the data that they claimed. The two
+ * databases cannot share a transaction. Each outcome is therefore stored in `router.db` first, and is removed only
+ * after the observation store has settled the claim.
+ */
 import { type Database } from '@secagg/journal/sqlite';
 import { type Logger } from 'pino';
 import { type ClaimOutcome } from '../observations/claims';
@@ -16,9 +20,7 @@ export class ClaimSettler {
     private readonly log: Logger,
   ) {}
 
-  /**
-   * Records a release, inside the transaction that settles the round or on its own. The store is notified afterwards.
-   */
+  /** Records an outcome, in the transaction that settles the round or on its own. The store is notified afterwards. */
   settle(roundKey: string, outcome: ClaimOutcome): void {
     this.table.put(roundKey, outcome);
     queueMicrotask(() => void this.drain());
@@ -43,7 +45,7 @@ export class ClaimSettler {
       await this.settlePending();
       this.isBusy = false;
     } catch (error) {
-      // The release is stored, so the next start repeats it.
+      // The outcome is stored, so the next start settles the claim.
       if (this.isStopped) return;
       this.log.error({ error }, "failed to release a round's data; retrying");
       this.retry = setTimeout(() => {
@@ -59,7 +61,7 @@ export interface EndedClaim {
   readonly outcome: ClaimOutcome;
 }
 
-/** Lists the rounds whose data the observation store has yet to release. A row is written when its round is settled. */
+/** Lists the ended rounds whose claims the observation store has yet to settle. */
 export class ClaimOutcomeTable {
   constructor(private readonly database: Database) {}
 

@@ -22,8 +22,8 @@ const open = (): RouterStore =>
 const learn = ({ journal }: RouterStore) =>
   journal.append([{ type: 'fleet-updated', documents: fleet.view.documents }]);
 
-/** Marks the database as `secagg backup` does, with the spending that `secagg restore` would record. */
-function mark(assumedUnits: number | null = null): void {
+/** Flags the database as `secagg backup` does, with the spending that `secagg restore` would record. */
+function setRestoreFlag(assumedUnits: number | null = null): void {
   const backup = new Libsql(join(directory(), 'router.db'));
   backup
     .prepare('INSERT INTO backup_mark (id, made_at_ms, assumed_units) VALUES (1, ?, ?)')
@@ -31,7 +31,7 @@ function mark(assumedUnits: number | null = null): void {
   backup.close();
 }
 
-const standing = ({ journal: { state } }: RouterStore) => ({
+const describeLimits = ({ journal: { state } }: RouterStore) => ({
   left: ledgerBalance(state.ledger, { units: BUDGET, window: 'lifetime' }, restoredAtMs + DAY_MS).remainingUnits,
   sitsOutUntilMs: state.restoredAtMs,
 });
@@ -43,16 +43,16 @@ it.each([
   const first = open();
   if (isKnown) learn(first);
   first.close();
-  mark();
+  setRestoreFlag();
 
   const restored = open();
-  restored.compensateForRestore(restored.mark!, BUDGET, restoredAtMs);
+  restored.compensateForRestore(restored.restoreFlag!, BUDGET, restoredAtMs);
   restored.close();
   // A restart before the documents arrive must not repeat the recovery, which would delete new observations.
   const again = open();
-  expect(again.mark).toBeUndefined();
+  expect(again.restoreFlag).toBeUndefined();
   if (!isKnown) learn(again);
-  expect(standing(again)).toEqual({ left: 0, sitsOutUntilMs: restoredAtMs });
+  expect(describeLimits(again)).toEqual({ left: 0, sitsOutUntilMs: restoredAtMs });
   again.close();
   const later = open();
   expect(later.journal.state).toEqual(again.journal.state);
@@ -62,13 +62,13 @@ it.each([
 it('sums the charges of several restores that precede the first documents', () => {
   open().close();
   for (const units of [300, 100]) {
-    mark(units);
+    setRestoreFlag(units);
     const restored = open();
-    restored.compensateForRestore(restored.mark!, BUDGET, restoredAtMs);
+    restored.compensateForRestore(restored.restoreFlag!, BUDGET, restoredAtMs);
     restored.close();
   }
   const store = open();
   learn(store);
-  expect(standing(store).left).toBe(BUDGET - 400);
+  expect(describeLimits(store).left).toBe(BUDGET - 400);
   store.close();
 });

@@ -44,12 +44,12 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   decided: new DecidedRoundTable(database),
   budgetHistory: journal.history,
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
-  mark: backupMark(database),
+  restoreFlag: readRestoreFlag(database),
   /** The ledger begins with the first fleet documents, or with a charge that is deferred until they arrive. */
   hasLedger: () => journal.hasBegun || database.get('SELECT 1 FROM restored') !== undefined,
   /** @returns the number of ledger units that are assumed to be spent */
-  compensateForRestore: (mark: BackupMark, budgetUnits: number, nowMs: number) =>
-    compensateForRestore(database, journal, mark, budgetUnits, nowMs),
+  compensateForRestore: (restoreFlag: RestoreFlag, budgetUnits: number, nowMs: number) =>
+    compensateForRestore(database, journal, restoreFlag, budgetUnits, nowMs),
   /** Runs `work` atomically. Its changes are durable when this returns. */
   transaction: <T>(work: () => T): T => database.transaction(work),
   /** Like `transaction`, with failpoints. */
@@ -60,10 +60,10 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   close: () => database.close(),
 });
 /**
- * The mark that `secagg backup` puts in a backup. A restored node must compensate for the state that it has lost before
+ * The flag that `secagg backup` puts in a backup. A restored node must compensate for the state that it has lost before
  * it does anything else (docs/design/protocol.md, "Epochs" and "Privacy cost and ledger").
  */
-export interface BackupMark {
+export interface RestoreFlag {
   /** Undefined if the ledger was lost, and there is no backup. */
   readonly madeAtMs?: number;
   /** The operator's upper bound on spending since the backup. If undefined, the whole budget is assumed to be spent. */
@@ -72,25 +72,25 @@ export interface BackupMark {
   readonly charges?: readonly AssumedCharge[];
 }
 
-function backupMark(database: Database): BackupMark | undefined {
+function readRestoreFlag(database: Database): RestoreFlag | undefined {
   const row = database.get('SELECT made_at_ms, assumed_units FROM backup_mark WHERE id = 1');
   return row && { madeAtMs: row[0] as number, ...(row[1] === null ? {} : { assumedUnits: row[1] as number }) };
 }
 
 /**
- * Atomically charges the budget that may have been spent, skips the rounds announced so far, and removes the mark. A
+ * Atomically charges the budget that may have been spent, skips the rounds announced so far, and removes the flag. A
  * backup can predate the first fleet documents, which start the journal. In that case the charge is deferred until they
  * arrive.
  */
 function compensateForRestore(
   database: Database,
   journal: RouterJournal,
-  mark: BackupMark,
+  restoreFlag: RestoreFlag,
   budget: number,
   nowMs: number,
 ) {
-  const charges: readonly { units: number; datedMs?: number }[] = mark.charges ?? [
-    { units: mark.assumedUnits ?? budget },
+  const charges: readonly { units: number; datedMs?: number }[] = restoreFlag.charges ?? [
+    { units: restoreFlag.assumedUnits ?? budget },
   ];
   const isKnown = journal.hasBegun;
   journal.append(isKnown ? charges.map((charge) => ({ type: 'restored', atMs: nowMs, ...charge })) : [], () => {

@@ -1,9 +1,10 @@
 /**
- * Marks the calls that the node makes through its gateway. They depend on private state, so their reports must never
- * enter a round. A mark is authenticated, so that a caller cannot invent one to hide its own requests.
+ * Tags the calls that the node makes through its gateway. They depend on private state, so their reports must never
+ * enter a round. A tag is authenticated, so that a caller cannot invent one to hide its own requests. The status calls
+ * these tags marks, as in `unverified_marks`.
  *
- * The hash of the node's key could not replace a mark, because an application may share that key. A person who can read
- * the gateway's log can still copy a mark.
+ * The hash of the node's key could not replace a tag, because an application may share that key. A person who can read
+ * the gateway's log can still copy a tag.
  */
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
 import { CALL_TAG } from '@secagg/gateway-formats/internal-calls';
@@ -20,7 +21,7 @@ export class CallTags {
     return `secagg-${nonce}-${this.sign(nonce)}`;
   };
 
-  /** Returns true if the value is a text that contains one of this node's marks. */
+  /** Returns true if the value is a text that contains one of this node's tags. */
   readonly isTagged = (value: unknown): boolean => {
     const match = typeof value === 'string' ? CALL_TAG.exec(value) : null;
     return match !== null && timingSafeEqual(Buffer.from(match[2]), Buffer.from(this.sign(match[1])));

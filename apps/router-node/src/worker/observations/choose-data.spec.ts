@@ -98,7 +98,7 @@ describe('the data of a round', () => {
     expect(waiting()).toEqual(rows);
   });
 
-  it('stays out of later rounds if the node restarts before marking it', () => {
+  it('stays out of later rounds if the node restarts before assigning it', () => {
     put(rows);
     chooseData(store, roundOf('request')).take('c/1');
     store.close();
@@ -154,7 +154,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
     fc.record({ kind: fc.constant('put'), keys: fc.array(fc.constantFrom(...KEYS), { minLength: 1, maxLength: 6 }) }),
     fc.record({ kind: fc.constant('round'), keys: fc.subarray(KEYS, { minLength: 1 }) }),
     fc.record({ kind: fc.constantFrom('publish', 'requeue'), which: fc.nat() }),
-    fc.record({ kind: fc.constantFrom('restart', 'mark') }),
+    fc.record({ kind: fc.constantFrom('restart', 'assign') }),
   );
 
   it('never puts an observation into two rounds that can be published', () => {
@@ -168,7 +168,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
         const openRounds = new Map<string, number[]>();
         steps.forEach((one, index) => {
           if (one.kind === 'put') put(one.keys.map((key) => row(key[0], key[2], 1)));
-          else if (one.kind === 'mark') store.claims.assignNextChunk();
+          else if (one.kind === 'assign') store.claims.assignNextChunk();
           else if (one.kind === 'restart') {
             store.close();
             open();

@@ -19,7 +19,7 @@ it('counts nothing for a transaction that is rolled back', async () => {
   const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
   tables.periods.setTerms({ minMs: 60_000, layout });
   tables.reservoir.setSignedPairs(layout.pairs, LIMITS);
-  const intake = new GroupCommit(tables, LIMITS, () => NOW_MS);
+  const commits = new GroupCommit(tables, LIMITS, () => NOW_MS);
   const rows = [
     createRow('m', { endedAtMs: 0 }),
     createRow('m', { unknownReasons: ['odd'], unknownErrorType: 'OddError' }),
@@ -27,15 +27,15 @@ it('counts nothing for a transaction that is rolled back', async () => {
     ...Array.from({ length: 50 }, () => createRow('unlisted')),
   ];
   const listCounts = (): unknown[] => [
-    { ...intake.rows.counts },
-    intake.rows.unknownNames.counts,
-    intake.rows.misnamed.check(NOW_MS),
+    { ...commits.rows.counts },
+    commits.rows.unknownNames.counts,
+    commits.rows.misnamed.check(NOW_MS),
     tables.reservoir.unlistedDiscarded,
     tables.periods.expiredSinceStart,
   ];
   const commit = (): Promise<unknown> => {
-    const accepted = intake.acceptRows(rows);
-    intake.flush();
+    const accepted = commits.acceptRows(rows);
+    commits.flush();
     return accepted;
   };
   try {

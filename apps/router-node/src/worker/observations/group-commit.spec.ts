@@ -6,7 +6,7 @@ import { useTestFolder } from '../../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { GroupCommit } from './group-commit';
 import { type RawBatch } from './messages';
-import { type IntakeLimits } from './row-adder';
+import { type RowAdderLimits } from './row-adder';
 
 const directory = useTestFolder();
 let store: ObservationTables;
@@ -26,7 +26,7 @@ const batch = (observations: readonly unknown[], idempotencyKey?: string, atomic
   bounds: DEFAULT_BOUNDS,
   ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
 });
-const intake = (limits: Partial<IntakeLimits> = {}) =>
+const createCommits = (limits: Partial<RowAdderLimits> = {}) =>
   new GroupCommit(store, { maxObservations: 100, maxUnlistedObservations: 3, ...limits }, () => nowMs);
 /** Accepts one batch and commits it immediately. */
 const accept = (subject: GroupCommit, ...args: Parameters<typeof batch>) => {
@@ -46,9 +46,9 @@ const kept = (accepted: number, unlisted = 0) => ({
   rejected: [],
 });
 
-describe('intake', () => {
+describe('the group commit', () => {
   it('accepts concurrent batches independently', async () => {
-    const subject = intake();
+    const subject = createCommits();
     const all = [4, 7, 6, 1].map((count, i) => subject.accept(batch(rows(count), `${i}`)));
     const results = Promise.allSettled(all);
     expect(subject.flush()).toBe(true);
@@ -72,7 +72,7 @@ describe('intake', () => {
   });
 
   it('limits each commit to a few megabytes', async () => {
-    const subject = intake({ maxObservations: 1_000_000 });
+    const subject = createCommits({ maxObservations: 1_000_000 });
     const padding = ' '.repeat(1_500_000);
     const large = () => ({
       contentType: 'application/json',
@@ -85,7 +85,7 @@ describe('intake', () => {
   });
 
   it('counts a batch once per idempotency key', async () => {
-    const subject = intake();
+    const subject = createCommits();
     const both = [subject.accept(batch(rows(3), 'k')), subject.accept(batch(rows(3), 'k'))];
     subject.flush();
     expect((await Promise.all(both)).map(({ answer }) => answer)).toEqual([kept(3), kept(3)]);
@@ -98,12 +98,12 @@ describe('intake', () => {
   });
 
   it('deletes expired rows, including those of an unsettled round', async () => {
-    const subject = intake();
+    const subject = createCommits();
     await accept(subject, rows(2));
     take([1], 'c/1');
     nowMs += 1000;
     await accept(subject, rows(1));
-    expect(store.observations.dropSomeOlder(nowMs)).toBe(true);
+    expect(store.observations.deleteChunkOlderThan(nowMs)).toBe(true);
     expect(store.observations.counts()).toEqual({ waiting: 1, taken: 0 });
     expect([...store.observations.waiting.ready(['m:t'])].map(({ id }) => id)).toEqual([3]);
   });
@@ -111,17 +111,17 @@ describe('intake', () => {
 
 describe('observations outside the catalogue', () => {
   it('do not displace listed observations once a catalogue is known', async () => {
-    const subject = intake({ maxObservations: 10 });
+    const subject = createCommits({ maxObservations: 10 });
     expect(await accept(subject, rows(10, 'other'))).toEqual(kept(10));
     expect(store.catalogue.learn(['m:t'])).toBe(true);
-    subject.rows.recount();
+    subject.rows.resetSample();
     expect(await accept(subject, rows(11))).toEqual(kept(11));
     expect(Object.fromEntries(store.observations.waitingByKey(2))).toEqual({ 'm:t': 10, 'other:t': 10 });
   });
 
   it('are skipped and counted beyond their own quota', async () => {
     store.catalogue.learn(['m:t']);
-    const subject = intake();
+    const subject = createCommits();
     expect(await accept(subject, [...rows(2), ...rows(2, 'other')])).toEqual(kept(4));
     expect(subject.rows.isFullOfUnlisted).toBe(false);
     expect(await accept(subject, [...rows(2, 'other'), ...rows(2)])).toEqual(kept(3, 1));
@@ -133,7 +133,7 @@ describe('observations outside the catalogue', () => {
     expect(store.observations.listUnlisted(5)).toEqual([['other:t', 3]]);
     // The stored rows become usable if the next catalogue lists them.
     store.catalogue.learn(['m:t', 'other:t']);
-    subject.rows.recount();
+    subject.rows.resetSample();
     expect(subject.rows.isFullOfUnlisted).toBe(false);
     expect(store.observations.countListed()).toBe(8);
   });
@@ -143,7 +143,7 @@ describe('a batch of rows', () => {
   const bad = { ...rows(1)[0], latency_s: -1 };
 
   it('stores the valid rows and rejects the invalid ones', async () => {
-    const subject = intake();
+    const subject = createCommits();
     const rejected = [{ index: 1, code: 'invalid', message: expect.any(String), path: 'latency_s' }];
     expect(await accept(subject, [...rows(1), bad, ...rows(1)])).toEqual({ accepted: 2, skipped: {}, rejected });
     for (let i = 0; i < 2; i++)
@@ -152,7 +152,7 @@ describe('a batch of rows', () => {
   });
 
   it('stores nothing if it is atomic and a row is invalid', async () => {
-    const subject = intake({ maxObservations: 3 });
+    const subject = createCommits({ maxObservations: 3 });
     await expect(accept(subject, [...rows(1), bad], undefined, true)).rejects.toMatchObject({
       code: 'invalid',
       details: { index: 1, path: 'latency_s' },
@@ -161,7 +161,7 @@ describe('a batch of rows', () => {
   });
 
   it('reports clipped and dropped values', async () => {
-    const { clipped, dropped } = await accept(intake(), [{ ...rows(1)[0], latency_s: 1500, cost_usd: 1 }]);
+    const { clipped, dropped } = await accept(createCommits(), [{ ...rows(1)[0], latency_s: 1500, cost_usd: 1 }]);
     expect([clipped, dropped]).toEqual([{ latency_s: { 'm:t': 1 } }, { cost_usd: { 'm:t': 1 } }]);
   });
 });
@@ -185,7 +185,7 @@ describe('requests with an id', () => {
     );
 
   it('count once across batches, rounds and restarts', async () => {
-    const subject = intake();
+    const subject = createCommits();
     expect(await acceptRows(subject, named(), named(), named(payload('b')))).toEqual([
       'accepted',
       'duplicate',
@@ -193,14 +193,14 @@ describe('requests with an id', () => {
     ]);
     take([1], 'c/1');
     store.claims.settleNextChunk('c/1', 'published');
-    expect(await acceptRows(intake(), named())).toEqual(['duplicate']);
+    expect(await acceptRows(createCommits(), named())).toEqual(['duplicate']);
     // The same id from another source is a different request.
     expect(await acceptRows(subject, named(idsOfPlain('a')))).toEqual(['accepted']);
     expect(store.observations.counts().waiting).toBe(2);
   });
 
   const outcomes = async (...ids: ReturnType<typeof span>[]) =>
-    (await acceptRows(intake(), ...ids.map((each) => named(each)))).map((outcome) => outcome === 'accepted');
+    (await acceptRows(createCommits(), ...ids.map((each) => named(each)))).map((outcome) => outcome === 'accepted');
 
   it('count separately if the same ids recur at different times', async () => {
     const calls = [0, 3, 60].flatMap((seconds) => [
@@ -240,12 +240,12 @@ describe('requests with an id', () => {
 
   it('accept a score under the name of any report', async () => {
     await outcomes(payload('r'), span('a', { response: 'r' }));
-    expect(await acceptRows(intake(), score(scoredRequest({ span: ['t', 'a'] }), 0.25))).toEqual(['accepted']);
+    expect(await acceptRows(createCommits(), score(scoredRequest({ span: ['t', 'a'] }), 0.25))).toEqual(['accepted']);
     expect(qualities()).toEqual([0.25]);
   });
 
   it('deduplicate plain observations by id without storing the id', async () => {
-    const subject = intake();
+    const subject = createCommits();
     expect(
       await accept(subject, [
         { ...observation, id: 'x1' },
@@ -265,11 +265,11 @@ describe('requests with an id', () => {
   });
 
   it('are forgotten after the request window', async () => {
-    const subject = intake();
+    const subject = createCommits();
     await acceptRows(subject, named(), score(scoredRequest({ response: 'later' })));
-    expect(store.requests.dropSomeOlder(nowMs)).toBe(true);
+    expect(store.requests.deleteChunkOlderThan(nowMs)).toBe(true);
     expect(await acceptRows(subject, named())).toEqual(['duplicate']);
-    expect(store.requests.dropSomeOlder(nowMs + 1)).toBe(true);
+    expect(store.requests.deleteChunkOlderThan(nowMs + 1)).toBe(true);
     expect(await acceptRows(subject, named(), named(payload('later')))).toEqual(['accepted', 'accepted']);
     expect(qualities()).toEqual([undefined, undefined, undefined]);
   });
@@ -286,25 +286,25 @@ describe('requests with an id', () => {
       scoredRequest({ response: 'a', span: ['t', 's'] }),
     ],
   ])('are matched to scores in either order by %s', async (_, request, names) => {
-    expect(await acceptRows(intake(), request, score(names, 0.25))).toEqual(['accepted', 'accepted']);
+    expect(await acceptRows(createCommits(), request, score(names, 0.25))).toEqual(['accepted', 'accepted']);
     expect(qualities()).toEqual([0.25]);
     // A later score replaces the earlier one, and a score for another request has no effect.
     await acceptRows(
-      intake(),
+      createCommits(),
       score(names, 0.75),
       score(scoredRequest({ response: 'other', span: ['t', 'other'] }), 1),
     );
     expect(qualities()).toEqual([0.75]);
     store.observations.clear();
-    store.requests.dropSomeOlder(Infinity);
-    expect(await acceptRows(intake(), score(names, 0.25), score(names, 0.5), request)).toEqual(
+    store.requests.deleteChunkOlderThan(Infinity);
+    expect(await acceptRows(createCommits(), score(names, 0.25), score(names, 0.5), request)).toEqual(
       Array(3).fill('accepted'),
     );
     expect(qualities()).toEqual([0.5]);
   });
 
   it('prefer their own quality and ignore scores once claimed', async () => {
-    const subject = intake();
+    const subject = createCommits();
     const names = scoredRequest({ response: 'a' });
     await acceptRows(subject, score(names), named(payload('a'), { quality: 1 }));
     expect(qualities()).toEqual([1]);

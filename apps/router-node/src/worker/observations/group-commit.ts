@@ -8,7 +8,7 @@ import { SecaggError } from '@secagg/schema';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type BatchOutcome, type RawBatch } from './messages';
-import { type IntakeLimits, type IntakeTables, RowAdder } from './row-adder';
+import { type RowAdderLimits, type RowAdderTables, RowAdder } from './row-adder';
 
 /** The size limit of one commit, which bounds how long other jobs wait behind it. */
 const BYTES_PER_COMMIT = 2 * 1024 * 1024;
@@ -29,8 +29,8 @@ export class GroupCommit {
   private pending: Pending[] = [];
 
   constructor(
-    private readonly tables: IntakeTables & Pick<ObservationTables, 'batches' | 'durably'>,
-    limits: IntakeLimits,
+    private readonly tables: RowAdderTables & Pick<ObservationTables, 'batches' | 'durably'>,
+    limits: RowAdderLimits,
     private readonly now: () => number,
     private readonly aliases?: Aliases,
   ) {
@@ -87,7 +87,7 @@ export class GroupCommit {
       for (const reply of replies) reply();
     } catch (error) {
       restoreCounts();
-      this.rows.recount();
+      this.rows.resetSample();
       this.tables.features.notify({ kind: 'rolledBack' });
       // If the transaction could not begin, reject everything pending. Otherwise the caller would retry forever.
       for (const { reject } of group.length > 0 ? group : this.pending.splice(0)) reject(error);

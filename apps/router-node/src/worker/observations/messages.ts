@@ -143,7 +143,7 @@ export interface IngestStep {
 }
 
 /** The fields that the store returns for every kind of report. */
-export interface IntakeState {
+export interface IngestState {
   readonly isFullOfUnlisted: boolean;
   /** The number of reports that have arrived more than a period late since startup. */
   readonly stale: number;
@@ -152,7 +152,7 @@ export interface IntakeState {
   readonly failures?: readonly string[];
 }
 
-export interface IngestProgress extends IntakeState {
+export interface IngestProgress extends IngestState {
   /** Notes on the rows that have become durable since the previous step. */
   readonly notes: readonly ValueNotes[];
   /** Present after the body has been read or has failed. Every row counted as accepted is durable. */
@@ -168,7 +168,7 @@ export interface RawBatch {
   readonly bounds: ValueBounds;
 }
 
-export interface BatchOutcome extends Pick<IntakeState, 'summaries'> {
+export interface BatchOutcome extends Pick<IngestState, 'summaries'> {
   readonly answer: IngestAnswer;
   readonly notes: ValueNotes;
   /** True if the batch was accepted earlier under its idempotency key. */

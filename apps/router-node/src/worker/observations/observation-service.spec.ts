@@ -128,13 +128,13 @@ describe('the observation store', () => {
     expect(await held()).toEqual({ waiting: 0, taken: 3 });
     await service.settleClaim({ roundKey: rounds[1].key, outcome: 'unused' });
     expect(await held()).toEqual({ waiting: 3, taken: 0 });
-    // Releasing is idempotent.
+    // Settling is idempotent.
     await service.settleClaim({ roundKey: rounds[1].key, outcome: 'unused' });
     await service.settleClaim({ roundKey: roundKey('ab', 99), outcome: 'published' });
     expect(await held()).toEqual({ waiting: 3, taken: 0 });
   });
 
-  it('releases only the claims of unanswered rounds after a restart', async () => {
+  it('cancels only the claims of unanswered rounds after a restart', async () => {
     await service.accept(batch(8));
     await prepare();
     await service.accept(batch(3));

@@ -14,7 +14,7 @@ import { acceptSignal } from '../signals/accept-signal';
 import { describeSignals, type SignalState, type WaitingReport } from '../signals/describe-signals';
 import { type SignalSubmission } from '../../store/observations/accepted-signals';
 import { type ClaimOutcome } from '../../store/observations/claims';
-import { dropAllData, deleteExpiredChunk } from '../../store/observations/expiry';
+import { deleteAllData, deleteExpiredChunk } from '../../store/observations/expiry';
 import { type LocalVector, type StoredVectorStatus } from '../../store/observations/local-vector';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PeriodTerms, type StoreAge, isSignedTask } from '../../store/observations/periods';
@@ -26,7 +26,7 @@ import {
   type BatchOutcome,
   type IngestProgress,
   type IngestStep,
-  type IntakeState,
+  type IngestState,
   type ObservationSettings,
   type ObservationStoreOptions,
   type Preparation,
@@ -51,7 +51,7 @@ const ignore = (): void => undefined;
 export class ObservationService {
   private readonly jobs = new Jobs();
   private readonly aliases: Aliases;
-  private readonly intake: GroupCommit;
+  private readonly commits: GroupCommit;
   private readonly batches: OpenBatches;
   private readonly waitingNames: WaitingNames;
   private readonly requests: RequestForecast;
@@ -76,7 +76,7 @@ export class ObservationService {
     if (openFeatures)
       tables.features.add(openFeatures({ ...tables.shared, listRounds: () => this.verified }, options.config));
     this.limits = getSampleLimits(options.config);
-    this.intake = new GroupCommit(
+    this.commits = new GroupCommit(
       tables,
       { ...this.limits, maxUnlistedObservations: options.config.maxUnlistedObservations },
       () => tables.periods.stamp(),
@@ -84,7 +84,7 @@ export class ObservationService {
     );
     this.waitingNames = new WaitingNames(tables);
     this.ownRounds = new OwnRounds(tables);
-    this.requests = new RequestForecast(tables, this.intake.rows, this.waitingNames, {
+    this.requests = new RequestForecast(tables, this.commits.rows, this.waitingNames, {
       maxRequests: countRoundRows(this.limits),
       requestsPerRequester: options.config.requestsPerRequester ?? Infinity,
     });
@@ -97,10 +97,10 @@ export class ObservationService {
       { ...options.config, hasOwnTag: new CallTags(options.identity.secretKey).isTagged },
       names,
       {
-        acceptRows: (rows) => this.flush(this.intake.acceptRows(rows)),
-        withdraw: (attempts) => this.flush(this.intake.withdraw(attempts)),
+        acceptRows: (rows) => this.flush(this.commits.acceptRows(rows)),
+        withdraw: (attempts) => this.flush(this.commits.withdraw(attempts)),
         readReport: (report) => {
-          if (report.row.kind === 'skip') this.intake.rows.unknownNames.add(report.row);
+          if (report.row.kind === 'skip') this.commits.rows.unknownNames.add(report.row);
           tables.pairDraws.read(report);
         },
       },
@@ -118,24 +118,24 @@ export class ObservationService {
     const service = new ObservationService(tables, options, now, openFeatures);
     // A round must neither select rows by their old names nor wait for the renaming, so the store opens afterwards.
     const renaming = tables.renaming(options.aliases);
-    // Renaming gives rows new ids, which would move them out of a claim that is not marked yet.
-    await service.repeat('other', () => tables.claims.assignNextChunk() && renaming.step()).catch(ignore);
+    // Renaming gives rows new ids, which would move them out of a claim whose rows are not assigned yet.
+    await service.repeat('routine', () => tables.claims.assignNextChunk() && renaming.step()).catch(ignore);
     return service;
   }
 
   /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `GroupCommit.accept`. */
-  async accept(batch: RawBatch): Promise<BatchOutcome & IntakeState> {
-    return { ...(await this.flush(this.intake.accept(batch))), ...this.describeIntake() };
+  async accept(batch: RawBatch): Promise<BatchOutcome & IngestState> {
+    return { ...(await this.flush(this.commits.accept(batch))), ...this.describeIngestState() };
   }
 
   /** Processes the next part of a streamed body. A storage error becomes the result's `problem`. */
   async ingest(step: IngestStep): Promise<IngestProgress> {
     const progress = await this.batches.step(step);
-    return { ...progress, ...this.describeIntake() };
+    return { ...progress, ...this.describeIngestState() };
   }
 
-  private describeIntake(): IntakeState {
-    const { isFullOfUnlisted, counts } = this.intake.rows;
+  private describeIngestState(): IngestState {
+    const { isFullOfUnlisted, counts } = this.commits.rows;
     return { isFullOfUnlisted, stale: counts.stale };
   }
 
@@ -143,8 +143,8 @@ export class ObservationService {
   private flush<T>(pending: Promise<T>): Promise<T> {
     if (this.isFlushing) return pending;
     this.isFlushing = true;
-    void this.jobs.do('other', () => {
-      this.isFlushing = !this.intake.flush();
+    void this.jobs.do('routine', () => {
+      this.isFlushing = !this.commits.flush();
       return this.isFlushing ? undefined : { done: undefined };
     });
     return pending;
@@ -155,8 +155,8 @@ export class ObservationService {
    * @throws SecaggError `invalid` or `malformed` if the aliases are invalid
    */
   async names(as?: { readonly aliases: Uint8Array }): Promise<Uint8Array> {
-    const step = await this.once('other', () => this.waitingNames.report(as?.aliases));
-    return this.jobs.do('other', step);
+    const step = await this.once('routine', () => this.waitingNames.report(as?.aliases));
+    return this.jobs.do('routine', step);
   }
 
   /**
@@ -164,7 +164,7 @@ export class ObservationService {
    * display.
    */
   plan(keys: readonly string[]): Promise<void> {
-    return this.once('other', () => {
+    return this.once('routine', () => {
       this.waitingNames.planned = new Set(keys);
     });
   }
@@ -172,49 +172,49 @@ export class ObservationService {
   /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
   putSignal(submission: SignalSubmission): Promise<number | 'retry'> {
     const rules = { ...this.options.config, aliases: this.aliases };
-    return this.once('other', () => acceptSignal(this.tables, submission, rules, this.now()));
+    return this.once('routine', () => acceptSignal(this.tables, submission, rules, this.now()));
   }
 
   recordRejectedSignal(message: string): Promise<void> {
     const { localSignal, transaction } = this.tables;
-    return this.once('other', () => transaction(() => localSignal.records.addRejection(message, this.now())));
+    return this.once('routine', () => transaction(() => localSignal.records.addRejection(message, this.now())));
   }
 
   describeSignals(layout?: SignalLayout): Promise<SignalState | undefined> {
-    return this.once('other', () => describeSignals(this.tables, layout, this.now(), this.signalReport));
+    return this.once('routine', () => describeSignals(this.tables, layout, this.now(), this.signalReport));
   }
 
   /** Returns what a recent round did with this node's signals, or undefined if it used none. */
   findSignalReport(key: string): Promise<SignalReport | undefined> {
-    return this.once('other', () => this.tables.localSignal.records.getRound(key));
+    return this.once('routine', () => this.tables.localSignal.records.getRound(key));
   }
 
   /** Takes ownership of the body. Throws like {@link parseVectorBody}. */
   parseVectorBody(body: VectorBody): Promise<Float64Array> {
-    return this.once('other', () => parseVectorBody(body));
+    return this.once('routine', () => parseVectorBody(body));
   }
 
   formatVectorJson(fields: VectorFields): Promise<Uint8Array> {
-    return this.once('other', () => formatVectorJson(fields));
+    return this.once('routine', () => formatVectorJson(fields));
   }
 
   /** Stores a validated vector for the next vector round. */
   putVector(vector: LocalVector): Promise<StoredVectorStatus> {
-    return this.once('other', () => this.tables.localVector.put(vector, this.now()));
+    return this.once('routine', () => this.tables.localVector.put(vector, this.now()));
   }
 
   /** Applies the policy's terms to later reports, and returns how far back the store's data reaches. */
   setPeriodTerms(terms: PeriodTerms | undefined): Promise<StoreAge> {
     return this.once('round', () => {
       this.tables.periods.setTerms(terms);
-      this.intake.rows.recount();
+      this.commits.rows.resetSample();
       return this.tables.periods.age;
     });
   }
 
   setSignedPairs(pairs: SignedPairs | undefined): Promise<void> {
     return this.once('round', () => {
-      this.intake.rows.recount();
+      this.commits.rows.resetSample();
       this.tables.reservoir.setSignedPairs(pairs, this.limits);
     });
   }
@@ -223,11 +223,11 @@ export class ObservationService {
   async prepare(preparation: Preparation): Promise<Prepared> {
     const built = await this.once('round', () => prepareRound(this.tables, this.options, preparation, this.now));
     const { catalogue, claims, features, routed } = this.tables;
-    void this.repeat('release', () => claims.assignNextChunk()).catch(ignore);
-    void this.once('release', () => {
+    void this.repeat('claim', () => claims.assignNextChunk()).catch(ignore);
+    void this.once('claim', () => {
       if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
       if (!catalogue.followsPolicy()) this.tables.transaction(() => routed.evictUnlistedTrialRows());
-      this.intake.rows.recount();
+      this.commits.rows.resetSample();
       this.requests.restart();
     }).catch(ignore);
     return built;
@@ -241,7 +241,7 @@ export class ObservationService {
     readonly roundKey: string;
     readonly outcome: ClaimOutcome;
   }): Promise<void> {
-    return this.repeat('release', () => {
+    return this.repeat('claim', () => {
       const claim = this.tables.claims.all().find(({ roundKey }) => roundKey === key);
       const isDone = this.tables.claims.settleNextChunk(key, outcome);
       if (isDone && outcome === 'published') this.published += claim?.observations ?? 0;
@@ -251,7 +251,7 @@ export class ObservationService {
     });
   }
 
-  /** Releases the claims of all other rounds, which the node never answered, so that their data can be used again. */
+  /** Cancels the claims of all other rounds, which the node never answered, so that their data can be used again. */
   async cancelClaimsExcept(roundKeys: readonly string[]): Promise<void> {
     for (const claim of this.tables.claims.all())
       if (!roundKeys.includes(claim.roundKey)) await this.settleClaim({ roundKey: claim.roundKey, outcome: 'unused' });
@@ -264,47 +264,47 @@ export class ObservationService {
 
   /** Computes the priors that steer the trial. Other jobs run between the steps. */
   async publishedPriors(options: PriorOptions): Promise<PublishedPriors> {
-    const steps = await this.once('other', () => computePublishedPriorsInSteps(this.verified.rounds, options));
+    const steps = await this.once('routine', () => computePublishedPriorsInSteps(this.verified.rounds, options));
     for (;;) {
-      const step = await this.once('other', () => steps.next());
+      const step = await this.once('routine', () => steps.next());
       if (step.done) return step.value;
     }
   }
 
   learnRounds(change: RoundsChange): Promise<void> {
-    return this.once('other', () => this.verified.learn(change));
+    return this.once('routine', () => this.verified.learn(change));
   }
 
   runFeatureJob(call: readonly [feature: string, job: string, argument: unknown]): Promise<unknown> {
-    return this.once('other', () => this.tables.features.runJob(...call));
+    return this.once('routine', () => this.tables.features.runJob(...call));
   }
 
   /**
    * Deletes all data. This is used after a restore, because a backup cannot know which data has since been published.
    */
   clear(): Promise<void> {
-    return this.once('other', () => {
-      dropAllData(this.tables, this.now());
-      this.intake.rows.recount();
+    return this.once('routine', () => {
+      deleteAllData(this.tables, this.now());
+      this.commits.rows.resetSample();
     });
   }
 
   /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
   async deleteExpired(nowMs = this.now()): Promise<void> {
     for (let isDone = false; !isDone;)
-      isDone = await this.once('other', () => {
+      isDone = await this.once('routine', () => {
         const unlistedBefore = this.waitingNames.countUnlisted();
         const step = deleteExpiredChunk(this.tables, this.options.config, nowMs);
         this.expired += step.observations;
         if (step.observations > 0) this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlisted();
-        if (step.observations > 0) this.intake.rows.recount();
+        if (step.observations > 0) this.commits.rows.resetSample();
         if (step.isDone) this.tables.checkpoint();
         return step.isDone;
       });
   }
 
   status(): Promise<StoreStatus> {
-    return this.once('other', () => {
+    return this.once('routine', () => {
       const { observations, claims } = this.tables;
       const { waiting, taken } = observations.counts();
       const { warnings, notes } = this.ownRounds.review(this.verified.rounds);
@@ -313,11 +313,11 @@ export class ObservationService {
         taken,
         sampling: this.tables.reservoir.describe(countRoundRows(this.limits)),
         trial: this.tables.trial.describe(),
-        isFullOfUnlisted: this.intake.rows.isFullOfUnlisted,
-        unlistedSkipped: this.intake.rows.counts.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
-        rowCounts: { ...this.intake.rows.counts },
+        isFullOfUnlisted: this.commits.rows.isFullOfUnlisted,
+        unlistedSkipped: this.commits.rows.counts.unlistedSkipped + this.tables.reservoir.unlistedDiscarded,
+        rowCounts: { ...this.commits.rows.counts },
         contributed: claims.all().reduce((sum, claim) => sum + claim.observations, this.published),
-        unknownNames: this.intake.rows.unknownNames.counts,
+        unknownNames: this.commits.rows.unknownNames.counts,
         expired: this.expired + this.tables.periods.expiredSinceStart,
         unlistedExpired: this.unlistedExpired + this.tables.periods.unlistedSinceStart,
         expiry: this.tables.periods.describeExpiry(),
@@ -327,7 +327,7 @@ export class ObservationService {
         warnings: [
           ...warnings,
           ...checkAliasPatterns(this.tables, this.options.aliases, this.aliases),
-          ...this.intake.rows.misnamed.check(this.now()),
+          ...this.commits.rows.misnamed.check(this.now()),
         ],
       };
     });
@@ -335,15 +335,15 @@ export class ObservationService {
 
   /** Takes the times that {@link RequestForecast.describe} explains. */
   forecast({ markMs, announcedMs }: { readonly markMs?: number; readonly announcedMs?: number }): Promise<Forecast> {
-    return this.once('other', () => this.requests.describe(markMs, this.verified.rounds.at(0), announcedMs));
+    return this.once('routine', () => this.requests.describe(markMs, this.verified.rounds.at(0), announcedMs));
   }
 
   check(): Promise<void> {
-    return this.once('other', () => this.tables.check());
+    return this.once('routine', () => this.tables.check());
   }
 
   close(): Promise<void> {
-    return this.once('other', () => {
+    return this.once('routine', () => {
       try {
         this.tables.trial.save();
       } catch {
@@ -358,7 +358,7 @@ export class ObservationService {
   private repeat(urgency: Urgency, step: () => boolean): Promise<void> {
     return this.jobs.do(urgency, () => {
       const isDone = step();
-      this.intake.rows.recount();
+      this.commits.rows.resetSample();
       return isDone ? { done: undefined } : undefined;
     });
   }

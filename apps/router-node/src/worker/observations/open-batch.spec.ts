@@ -1,11 +1,16 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { mapScore, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { createRowReader } from '@secagg/gateway-formats/sources';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { IngestSession, type IngestStore } from './open-batch';
 
 const begin = (store: IngestStore) =>
-  new IngestSession(createRowReader({ source: 'scores', format: 'json' }, nextTurn), mapScore, store, DEFAULT_BOUNDS);
+  new IngestSession(
+    createRowReader({ source: 'scores', format: 'json' }, yieldToEventLoop),
+    mapScore,
+    store,
+    DEFAULT_BOUNDS,
+  );
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 const scores = (count: number) => JSON.stringify(Array.from({ length: count }, (_, i) => ({ id: `${i}`, quality: 1 })));
 
@@ -78,7 +83,7 @@ it('reports a disk error', async () => {
 
 it('passes no skipped row to the features if a write fails', async () => {
   const session = new IngestSession(
-    createRowReader({ source: 'scores', format: 'json' }, nextTurn),
+    createRowReader({ source: 'scores', format: 'json' }, yieldToEventLoop),
     (value) => [{ kind: 'skip', reason: 'judge_call' }, mapScore(value)],
     { acceptRows: () => Promise.reject(new Error('database or disk is full')) },
     DEFAULT_BOUNDS,

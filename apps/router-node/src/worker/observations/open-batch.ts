@@ -1,5 +1,5 @@
 /** Reads request bodies as they stream in, holding only one chunk of each in memory. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
 import { type ParsedRow, type RowReader } from '@secagg/gateway-formats/json/json-rows';
 import { type Names } from '@secagg/gateway-formats/names';
@@ -58,7 +58,7 @@ export class OpenBatches {
       store.readReport?.(report);
       return features.readReport(report);
     };
-    return new IngestSession(openReader(start, settings, nextTurn), map, store, bounds, readNotes);
+    return new IngestSession(openReader(start, settings, yieldToEventLoop), map, store, bounds, readNotes);
   }
 }
 
@@ -139,7 +139,7 @@ export class IngestSession {
       rows.forEach(({ row, note }, i) => this.settled.push({ row, note, outcome: outcomes[i] }));
       this.notes.push(this.answer.settle(rows, outcomes, this.bounds));
       // A round that is waiting for this thread has priority.
-      if (this.pending.length > 0) await nextTurn();
+      if (this.pending.length > 0) await yieldToEventLoop();
     }
     while (this.withdrawn.length > 0) {
       const attempts = this.withdrawn.splice(0, ROWS_PER_COMMIT);

@@ -47,7 +47,7 @@ let tables: RoutingTables;
 let batches: OpenBatches;
 beforeEach(() => {
   tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}` });
-  const intake = new GroupCommit(
+  const commits = new GroupCommit(
     tables,
     { maxObservations: 1000, maxUnlistedObservations: 0 },
     () => 1_800_000_000_000,
@@ -56,8 +56,8 @@ beforeEach(() => {
   const names = createNames(createAliases(NO_ALIASES), config, () => false);
   batches = new OpenBatches(config as Partial<ObservationStoreOptions['config']> as never, names, {
     acceptRows: (rows) => {
-      const accepted = intake.acceptRows(rows);
-      while (!intake.flush());
+      const accepted = commits.acceptRows(rows);
+      while (!commits.flush());
       return accepted;
     },
   });

@@ -23,11 +23,11 @@ import { readServedColumns } from '../../store/observations/served-keys';
 import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
 import { MisnamedModels } from './name-warnings';
 
-export interface IntakeLimits extends SampleLimits {
+export interface RowAdderLimits extends SampleLimits {
   readonly maxUnlistedObservations: number;
 }
 
-export type IntakeTables = Pick<
+export type RowAdderTables = Pick<
   ObservationTables,
   | 'observations'
   | 'reservoir'
@@ -44,7 +44,7 @@ export type IntakeTables = Pick<
 const NO_ROWS = {
   /** The observations that the quota for unlisted keys had no space for. */
   unlistedSkipped: 0,
-  /** The calls that stay out of rounds because of an unverified mark. */
+  /** The calls that stay out of rounds because of a call tag that the node cannot verify. */
   unverifiedTags: 0,
   /** The retries and fallbacks that stay out of rounds. */
   laterAttempts: 0,
@@ -66,8 +66,8 @@ export class RowAdder {
   private cachedCounts: { listed: number; unlisted: number } | undefined;
 
   constructor(
-    private readonly tables: IntakeTables,
-    private readonly limits: IntakeLimits,
+    private readonly tables: RowAdderTables,
+    private readonly limits: RowAdderLimits,
     private readonly now: () => number,
   ) {}
 
@@ -76,10 +76,10 @@ export class RowAdder {
   }
 
   /** Discards cached counts. Call this after a rollback, or if the waiting rows or the catalogue change otherwise. */
-  recount(): void {
+  resetSample(): void {
     this.cachedCounts = undefined;
     this.tables.reservoir.reset();
-    this.tables.requests.recount();
+    this.tables.requests.checkWaitingScores();
   }
 
   /** Call this before a transaction. After a rollback, the returned function resets every count that is in memory. */
@@ -132,7 +132,7 @@ export class RowAdder {
         return outcome;
       }
       const { ids } = row;
-      if (ids && reports.isAgain(ids, row.observation.quality)) {
+      if (ids && reports.linkIfDuplicate(ids, row.observation.quality)) {
         if (row.observation.ranking_id !== undefined) routedDuplicates.push([ids, row]);
         return 'duplicate';
       }
@@ -151,7 +151,7 @@ export class RowAdder {
         if (draw !== undefined) stale += 1;
         else this.countRouted(row);
         if (ids) {
-          // The mark also prevents another report of a stale call from being drawn for a comparison.
+          // `isRouted` also prevents another report of a stale call from being drawn for a comparison.
           unwritten.push({ key, quality: observation.quality, caller, isRouted: true });
           reports.put(ids, id++);
         }
@@ -178,7 +178,7 @@ export class RowAdder {
       return isListed || isStored ? 'accepted' : 'unlisted';
     });
     write();
-    for (const [{ own: name }, row] of routedDuplicates) this.markRouted(reports.first([name]), row);
+    for (const [{ own: name }, row] of routedDuplicates) this.applyLateRankingId(reports.first([name]), row);
     const { later, removed } = excludeLaterAttempts(this.tables, rows, nowMs);
     this.counts.laterAttempts += removed;
     this.counts.stale += stale;
@@ -200,7 +200,7 @@ export class RowAdder {
     this.cachedCounts = undefined;
   }
 
-  /** Counts a request that its ranking id keeps out of rounds. An unverified mark acts as a ranking id. */
+  /** Counts a request that its ranking id keeps out of rounds. An unverified call tag acts as a ranking id. */
   private countRouted({ hasUnverifiedTag }: ReportedRow): void {
     if (hasUnverifiedTag) this.counts.unverifiedTags += 1;
     else this.counts.routed += 1;
@@ -214,12 +214,12 @@ export class RowAdder {
   }
 
   /** Applies the ranking id of a call's later report, such as a callback whose span arrived first without an id. */
-  private markRouted(id: number | undefined, report: ReportedRow): void {
+  private applyLateRankingId(id: number | undefined, report: ReportedRow): void {
     const { observation, endedAtMs } = report;
     const { observations, requests, routed, periods } = this.tables;
     if (id === undefined) return;
     const wasRouted = routed.has(id);
-    const isCompared = routed.mark(id);
+    const isCompared = routed.add(id);
     // The score may have arrived before this report.
     const quality = observations.unsampled.find(id)?.before ?? observation.quality;
     this.tables.features.notify({ kind: 'routed', id, observation: { ...observation, quality }, nowMs: this.now() });

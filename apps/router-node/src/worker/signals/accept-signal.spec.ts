@@ -152,8 +152,8 @@ it('reports the scaling of a large signal, also after its round', () => {
   expect(explain('signal_scaled_down')).toContain('5000 requests are scaled down to 1000');
 });
 
-it.each([{ ranking_id: 'private' }, { fallback_of: 'ranking' }])('omits and reports requests with %j', (mark) => {
-  put(takeSignal(5, mark));
+it.each([{ ranking_id: 'private' }, { fallback_of: 'ranking' }])('omits and reports requests with %j', (ranking) => {
+  put(takeSignal(5, ranking));
   expect(contribute('c/1')).toBe(0);
   expect(explain('signal_routed_omitted')).toContain('5 requests');
 });

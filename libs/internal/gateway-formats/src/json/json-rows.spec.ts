@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { SecaggError } from '@secagg/schema';
@@ -9,7 +9,7 @@ import * as fc from 'fast-check';
 /** Feeds a body to the reader in chunks of the given size, and yields the rows. */
 async function* streamRows(body: string | Uint8Array, options: JsonRowsOptions | undefined, size: number) {
   const bytes = Buffer.from(body as string);
-  const read = jsonReader(nextTurn, options);
+  const read = jsonReader(yieldToEventLoop, options);
   if (size >= bytes.length) return yield* read(bytes, true);
   for (let at = 0; at < bytes.length; at += size) yield* read(bytes.subarray(at, at + size), false);
   yield* read(new Uint8Array(), true);
@@ -182,7 +182,7 @@ it('retains no memory for each line of a row', async () => {
     return process.memoryUsage().heapUsed;
   };
   const lines = 500_000;
-  const reader = jsonReader(nextTurn);
+  const reader = jsonReader(yieldToEventLoop);
   const before = measureHeap();
   for await (const rows of reader(Buffer.from(`{"a":[${'0,\n'.repeat(lines)}`), false)) expect(rows).toEqual([]);
   // One Buffer object for each line would need about 50 MB.

@@ -34,15 +34,15 @@ const MAX_ROW_BYTES = 32 * 1024 * 1024;
 export type RowReader = (piece: Uint8Array, isLast: boolean) => AsyncIterable<readonly ParsedRow[]>;
 
 /** Lets other work run between the slices of a body. */
-export type NextTurn = () => Promise<void>;
+export type YieldToEventLoop = () => Promise<void>;
 
-export function jsonReader(nextTurn: NextTurn, options: JsonRowsOptions = {}): RowReader {
+export function jsonReader(yieldToEventLoop: YieldToEventLoop, options: JsonRowsOptions = {}): RowReader {
   const body = new JsonBody(options);
   return async function* (piece, isLast) {
     let slices = 0;
     for (const rows of body.read(piece, isLast)) {
       yield rows;
-      if (++slices * SLICE_BYTES < piece.length) await nextTurn();
+      if (++slices * SLICE_BYTES < piece.length) await yieldToEventLoop();
     }
   };
 }

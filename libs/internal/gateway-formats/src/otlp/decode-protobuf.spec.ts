@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { SecaggError } from '@secagg/schema';
 import { decodeAll } from '../../test/decode-all';
 import { protobufRows } from './decode-protobuf';
@@ -23,7 +23,7 @@ const request = (...groups: string[][]) =>
   });
 
 it('yields the spans of all groups in order, in JSON form', async () => {
-  const rows = await decodeAll(protobufRows(request(['a', 'b'], [], ['c']), TRACES, nextTurn));
+  const rows = await decodeAll(protobufRows(request(['a', 'b'], [], ['c']), TRACES, yieldToEventLoop));
   expect(rows.map((row) => 'value' in row && (row.value as { name: string }).name)).toEqual(['a', 'b', 'c']);
   expect(rows.map(({ index }) => index)).toEqual([0, 1, 2]);
   expect(rows[0]).toMatchObject({
@@ -38,7 +38,7 @@ it('yields log records', async () => {
   const body = encode('ExportLogsServiceRequest', {
     resourceLogs: [{ scopeLogs: [{ logRecords: [{ eventName: 'x' }] }] }],
   });
-  expect(await decodeAll(protobufRows(body, LOGS, nextTurn))).toMatchObject([{ value: { eventName: 'x' } }]);
+  expect(await decodeAll(protobufRows(body, LOGS, yieldToEventLoop))).toMatchObject([{ value: { eventName: 'x' } }]);
 });
 
 it('skips unknown fields', async () => {
@@ -52,7 +52,7 @@ it('skips unknown fields', async () => {
     Buffer.from([0xd0, 0x05, 7]),
   ]);
   const body = Buffer.concat([Buffer.from([0x0a, group.length]), group]);
-  expect(await decodeAll(protobufRows(body, TRACES, nextTurn))).toHaveLength(1);
+  expect(await decodeAll(protobufRows(body, TRACES, yieldToEventLoop))).toHaveLength(1);
 });
 
 it('yields the items before invalid bytes and then throws', async () => {
@@ -60,7 +60,11 @@ it('yields the items before invalid bytes and then throws', async () => {
   const seen: unknown[] = [];
   await expect(
     (async () => {
-      for await (const rows of protobufRows(Buffer.concat([good, Buffer.from([0x0a, 0x7f, 0x12])]), TRACES, nextTurn))
+      for await (const rows of protobufRows(
+        Buffer.concat([good, Buffer.from([0x0a, 0x7f, 0x12])]),
+        TRACES,
+        yieldToEventLoop,
+      ))
         seen.push(...rows);
     })(),
   ).rejects.toMatchObject({ code: 'malformed' });
@@ -80,7 +84,7 @@ it('either decodes arbitrary bytes or rejects them as malformed', async () => {
         }),
       ),
       async (bytes) => {
-        const outcome = await decodeAll(protobufRows(bytes, TRACES, nextTurn)).catch((error: unknown) => error);
+        const outcome = await decodeAll(protobufRows(bytes, TRACES, yieldToEventLoop)).catch((error: unknown) => error);
         if (!Array.isArray(outcome) && !(outcome instanceof SecaggError && outcome.code === 'malformed')) throw outcome;
       },
     ),

@@ -1,5 +1,5 @@
 /** Decodes the items of a protobuf export request one at a time, so that only one is in memory besides the body. */
-import { type NextTurn, type ParsedRow } from '../json/json-rows';
+import { type YieldToEventLoop, type ParsedRow } from '../json/json-rows';
 import { messageType } from './definitions';
 import { type Signal } from './format';
 import { decodeItem, LENGTH_DELIMITED, toProblem } from './protobuf-item';
@@ -17,7 +17,11 @@ type Range = readonly [start: number, end: number, scope: string | undefined];
  * is rejected.
  * @throws SecaggError `malformed` or `too_large` if the next item cannot be located, after yielding the earlier ones
  */
-export async function* protobufRows(body: Uint8Array, signal: Signal, nextTurn: NextTurn): AsyncGenerator<ParsedRow[]> {
+export async function* protobufRows(
+  body: Uint8Array,
+  signal: Signal,
+  yieldToEventLoop: YieldToEventLoop,
+): AsyncGenerator<ParsedRow[]> {
   const item = messageType(signal.groups[signal.groups.length - 1].type);
   let rows: ParsedRow[] = [];
   let count = 0;
@@ -39,7 +43,7 @@ export async function* protobufRows(body: Uint8Array, signal: Signal, nextTurn: 
       yield rows;
       rows = [];
       sliceFrom = end;
-      await nextTurn();
+      await yieldToEventLoop();
     }
   }
   if (rows.length > 0) yield rows;

@@ -159,9 +159,7 @@ describe('a span of a model call', () => {
   it.each([
     { 'metadata.spend_logs_metadata': "{'secagg_judge': True}" },
     { 'metadata.user_api_key_auth_metadata': "{'secagg_judge': True}", 'llm.request.type': 'aresponses' },
-  ])("counts despite the caller's mark in %j", (values) =>
-    expect(map(values)).toMatchObject([{ kind: 'observation' }]),
-  );
+  ])("counts despite the caller's tag in %j", (values) => expect(map(values)).toMatchObject([{ kind: 'observation' }]));
 
   it.each([
     ['{}', false],

@@ -67,7 +67,7 @@ function judgeError(error: ReportedError, attributes: Attributes, settings: Outc
 const isQueued = (call: CallSpan, rules: SpanRules): boolean =>
   rules.isQueued?.(call) === true || (!call.usage.output && requestsBackground(call.attributes));
 
-/** LiteLLM's two span formats mark a cached response differently. */
+/** LiteLLM's two span formats indicate a cached response differently. */
 const isCacheHit = (attributes: Attributes): boolean =>
   isTrue(attributes.get('litellm.cache_hit')) ||
   asText(asObject(readStructure(attributes, 'hidden_params'))?.cache_key) !== undefined;

@@ -14,14 +14,14 @@ describe('jobs', () => {
     };
     let urgent: Promise<unknown> | undefined;
     const all = [
-      jobs.do('other', job('a', 2)),
+      jobs.do('routine', job('a', 2)),
       jobs.do(
-        'other',
+        'routine',
         job('b', 2, () => {
-          urgent = Promise.all([jobs.do('release', job('r', 2)), jobs.do('round', job('p', 1))]);
+          urgent = Promise.all([jobs.do('claim', job('r', 2)), jobs.do('round', job('p', 1))]);
         }),
       ),
-      jobs.do('other', job('c', 1)),
+      jobs.do('routine', job('c', 1)),
     ];
     expect(await Promise.all(all)).toEqual(['a', 'b', 'c']);
     await urgent;
@@ -30,10 +30,10 @@ describe('jobs', () => {
 
   it('continue after a job fails', async () => {
     const jobs = new Jobs();
-    const failed = jobs.do('other', () => {
+    const failed = jobs.do('routine', () => {
       throw new Error('as it may');
     });
     await expect(failed).rejects.toThrow('as it may');
-    expect(await jobs.do('other', () => ({ done: 7 }))).toBe(7);
+    expect(await jobs.do('routine', () => ({ done: 7 }))).toBe(7);
   });
 });

@@ -1,6 +1,14 @@
 /** Runs jobs one step at a time in priority order, so that a round waits for at most the step in progress. */
 
-export type Urgency = 'round' | 'release' | 'other';
+/**
+ * The priority of a job, from the highest to the lowest:
+ *
+ * - `round` prepares a contribution, or applies the terms that a round depends on.
+ * - `claim` updates the rows that a round has claimed. The observation store relies on these jobs finishing before its
+ *   next commit of reports.
+ * - `routine` is all other work, such as storing reports or describing the status.
+ */
+export type Urgency = 'round' | 'claim' | 'routine';
 
 /**
  * Runs one step of a job, which must take well under a second.
@@ -8,10 +16,10 @@ export type Urgency = 'round' | 'release' | 'other';
  */
 export type Step<T> = () => { readonly done: T } | undefined;
 
-const ORDER: readonly Urgency[] = ['round', 'release', 'other'];
+const ORDER: readonly Urgency[] = ['round', 'claim', 'routine'];
 
 export class Jobs {
-  private readonly waiting: Readonly<Record<Urgency, (() => boolean)[]>> = { round: [], release: [], other: [] };
+  private readonly waiting: Readonly<Record<Urgency, (() => boolean)[]>> = { round: [], claim: [], routine: [] };
   private isRunning = false;
 
   do<T>(urgency: Urgency, step: Step<T>): Promise<T> {

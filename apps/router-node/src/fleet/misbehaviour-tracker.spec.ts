@@ -8,7 +8,7 @@ import { useTestFolder } from '../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
 import { MisbehaviourTable } from '../store/router/evidence';
 import { routerMigrations } from '../store/router/router-migrations';
-import { Standing } from './standing';
+import { MisbehaviourTracker } from './misbehaviour-tracker';
 
 const random = (length: number) => new Uint8Array(randomBytes(length));
 const nowMs = 1_800_000_000_000;
@@ -37,7 +37,11 @@ it('persists valid evidence once and excludes parties according to the policy', 
   const open = () => {
     const database = Database.open(join(directory(), 'router.db'), routerMigrations);
     const table = new MisbehaviourTable(database);
-    return { database, table, standing: new Standing(table, metrics, pino({ level: 'silent' }), () => nowMs) };
+    return {
+      database,
+      table,
+      misbehaviour: new MisbehaviourTracker(table, metrics, pino({ level: 'silent' }), () => nowMs),
+    };
   };
   // Evidence is stored after a temporary lock is released.
   jest.useFakeTimers();
@@ -45,7 +49,7 @@ it('persists valid evidence once and excludes parties according to the policy', 
   put.mockImplementationOnce(() => {
     throw new SecaggError('unavailable', 'another process has locked the database');
   });
-  const later = new Standing({ put } as never, metrics, pino({ level: 'silent' }), () => nowMs);
+  const later = new MisbehaviourTracker({ put } as never, metrics, pino({ level: 'silent' }), () => nowMs);
   later.record(view.authorityKey, evidence);
   expect(put).toHaveBeenCalledTimes(1);
   jest.runOnlyPendingTimers();
@@ -53,13 +57,13 @@ it('persists valid evidence once and excludes parties according to the policy', 
   jest.useRealTimers();
 
   const before = open();
-  before.standing.record(view.authorityKey, evidence.slice(1));
-  before.standing.record(random(32), evidence);
+  before.misbehaviour.record(view.authorityKey, evidence.slice(1));
+  before.misbehaviour.record(random(32), evidence);
   expect(before.table.list()).toEqual([]);
-  before.standing.record(view.authorityKey, evidence);
-  before.standing.record(view.authorityKey, evidence);
+  before.misbehaviour.record(view.authorityKey, evidence);
+  before.misbehaviour.record(view.authorityKey, evidence);
   before.database.close();
-  const { database, table, standing } = open();
+  const { database, table, misbehaviour } = open();
   expect(table.list()).toMatchObject([{ kind: 'two-receipts', party: id, round: 1, atMs: nowMs }]);
   expect(table.message('two-receipts', id, table.list()[0].serial)).toEqual(evidence);
   expect(await metrics.exposition()).toContain('secure_agg_misbehaviour_proven_total{kind="two-receipts"} 2');
@@ -71,9 +75,9 @@ it('persists valid evidence once and excludes parties according to the policy', 
       [...view.certificates].map(([party, certificate]) => [party, { ...certificate, public_key: random(32) }]),
     ),
   };
-  expect(() => standing.check(view, id)).not.toThrow();
-  expect(() => standing.check(renewed, id)).not.toThrow();
-  expect(() => standing.check(excluding, 'router-0')).not.toThrow();
-  expect(() => standing.check(excluding, id)).toThrow('excluded for proven misbehaviour');
+  expect(() => misbehaviour.check(view, id)).not.toThrow();
+  expect(() => misbehaviour.check(renewed, id)).not.toThrow();
+  expect(() => misbehaviour.check(excluding, 'router-0')).not.toThrow();
+  expect(() => misbehaviour.check(excluding, id)).toThrow('excluded for proven misbehaviour');
   database.close();
 });

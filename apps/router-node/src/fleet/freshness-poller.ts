@@ -17,7 +17,7 @@ const WAIT_WITHOUT_POLICY_MS = HOUR_MS;
 
 type Parts = Pick<Node, 'fleet' | 'log'>;
 
-export class FreshnessWatch {
+export class FreshnessPoller {
   private readonly log: FreshnessLog;
   /** The time of the next poll, on the monotonic clock. */
   private nextPollAtMs = 0;

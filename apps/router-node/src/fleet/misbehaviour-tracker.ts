@@ -9,7 +9,7 @@ import { type MisbehaviourTable } from '../store/router/evidence';
 
 const RETRY_MS = 1000;
 
-export class Standing {
+export class MisbehaviourTracker {
   constructor(
     private readonly table: MisbehaviourTable,
     private readonly metrics: Pick<RouterNodeMetrics, 'misbehaviourProven'>,

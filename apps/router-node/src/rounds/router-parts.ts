@@ -2,7 +2,7 @@
 import { type Names } from '@secagg/gateway-formats/names';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { type RouterState } from '@secagg/protocol';
-import { type Standing } from '../fleet/standing';
+import { type MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { type Node } from '../node';
 import { type IngestParts } from '../ingest/ingest-body';
 import { type ObservationStore } from '../worker/observations/observation-service';
@@ -16,11 +16,11 @@ import { type RoundFeed } from './round-feed';
 import { type TrialService } from './trial-service';
 import { type VectorService } from './vector-service';
 
-export interface Router extends Node, IngestParts {
+export interface RouterParts extends Node, IngestParts {
   readonly store: RouterStore;
   readonly observations: ObservationStore;
   readonly claims: ClaimSettler;
-  readonly standing: Standing;
+  readonly misbehaviour: MisbehaviourTracker;
   readonly names: Names;
   readonly reports: Reports;
   readonly roundFeed: RoundFeed;
@@ -33,6 +33,6 @@ export interface Router extends Node, IngestParts {
 }
 
 /** @throws SecaggError `unavailable` until the fleet documents are known */
-export function getRouterState({ store }: Pick<Router, 'store'>): RouterState {
+export function getRouterState({ store }: Pick<RouterParts, 'store'>): RouterState {
   return store.journal.state;
 }
