@@ -1,24 +1,19 @@
 /** Streams a request body to the observation store. The main thread's work does not depend on the body's content. */
 import { type IngestAnswer } from '@secagg/client';
-import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { deserializeError } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type ObservationStore } from '../worker/observations/observation-service';
-import { type IngestStart, type IngestStep, type IngestState } from '../worker/observations/messages';
-import { type ValueLog } from './values';
+import { type IngestStart, type IngestStep } from '../worker/observations/messages';
+import { type OutcomeRecorders, recordOutcome } from './record-outcome';
 
-export interface IngestParts {
+export interface IngestParts extends OutcomeRecorders {
   readonly observations: Pick<ObservationStore, 'ingest'>;
-  readonly values: ValueLog;
-  readonly reports: Pick<Reports, 'add'>;
-  /** Call this after each batch, before the client receives its response. */
-  readonly onIngested: (state: IngestState) => void;
 }
 
 /** The number of body bytes per step. Each step has a fixed cost on both threads, whatever it contains. */
 const STEP_BYTES = 1024 * 1024;
 
-let bodies = 0;
+let lastBodyId = 0;
 
 /**
  * Resolves once all accepted rows are durable. If reading the body fails, it rethrows the error with the result for the
@@ -27,42 +22,35 @@ let bodies = 0;
 export async function ingestBody(
   start: Omit<IngestStart, 'bounds'>,
   body: AsyncIterable<Uint8Array>,
-  { observations, values, reports, onIngested }: IngestParts,
+  parts: IngestParts,
 ): Promise<IngestAnswer> {
-  const id = (bodies += 1);
+  lastBodyId += 1;
+  const id = lastBodyId;
   const pieces = body[Symbol.asyncIterator]();
   let warnings: string[] = [];
   try {
     for (let isFirst = true; ; isFirst = false) {
-      const { why, ...given } = await readNextStep(pieces);
-      const { notes, result, ...state } = await observations.ingest({
-        id,
-        ...(isFirst ? { start: { ...start, bounds: values.bounds } } : {}),
-        ...given,
-      });
-      onIngested(state);
-      for (const some of notes) {
-        const newWarnings = values.add(some);
-        if (newWarnings.length > 0) warnings = newWarnings;
-      }
+      const { readError, ...input } = await readNextStep(pieces);
+      const step = isFirst ? { id, start: { ...start, bounds: parts.values.bounds }, ...input } : { id, ...input };
+      const { notes, result, ...state } = await parts.observations.ingest(step);
+      const newWarnings = recordOutcome(parts, { source: start.source, state, notes, answer: result?.answer });
+      if (newWarnings.length > 0) warnings = newWarnings;
       if (!result) continue;
       const { answer, problem } = result;
-      const warned = warnings.length > 0 ? { ...answer, warnings } : answer;
-      reports.add(start.source, answer);
-      values.addDroppedScores(answer.skipped.no_scale ?? 0);
-      const error = why ?? (problem && deserializeError(problem));
-      if (!error) return warned;
+      const response = warnings.length > 0 ? { ...answer, warnings } : answer;
+      const error = readError ?? (problem && deserializeError(problem));
+      if (!error) return response;
       if (!(error instanceof SecaggError) || error.code === 'overloaded') throw error as Error;
-      throw new SecaggError(error.code, error.message, { ...error.details, ...warned });
+      throw new SecaggError(error.code, error.message, { ...error.details, ...response });
     }
   } finally {
     await pieces.return?.();
   }
 }
 
-type StepInput = Pick<IngestStep, 'pieces' | 'end'> & { readonly why?: unknown };
+type StepInput = Pick<IngestStep, 'pieces' | 'end'> & { readonly readError?: unknown };
 
-/** Reads the next step's bytes. If reading fails, the result contains the error in `why`. */
+/** Reads the next step's bytes. If reading fails, the result has the earlier bytes and the error. */
 async function readNextStep(body: AsyncIterator<Uint8Array>): Promise<StepInput> {
   const pieces: Uint8Array[] = [];
   try {
@@ -73,8 +61,8 @@ async function readNextStep(body: AsyncIterator<Uint8Array>): Promise<StepInput>
       pieces.push(toTransferable(next.value));
     }
     return { pieces };
-  } catch (why) {
-    return { pieces, end: 'broken', why };
+  } catch (readError) {
+    return { pieces, end: 'broken', readError };
   }
 }
 

@@ -1,4 +1,4 @@
-import { type IngestAnswer, ingestAnswerSchema } from '@secagg/client';
+import { ingestAnswerSchema } from '@secagg/client';
 import { MAX_BATCH, reportedScore } from '@secagg/gateway-formats/rows';
 import {
   defineOperation,
@@ -13,6 +13,7 @@ import {
 import { RewardObservation } from '@secagg/schema';
 import { z } from 'zod';
 import { ingestBody, toTransferable } from '../ingest/ingest-body';
+import { recordOutcome } from '../ingest/record-outcome';
 import { type RouterParts } from '../rounds/router-parts';
 import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 
@@ -22,12 +23,6 @@ const MAX_BODY_BYTES = 16 * 1024 * 1024;
 export const MAX_PAYLOADS_BYTES = 512 * 1024 * 1024;
 
 const payload = z.looseObject({}).describe('a LiteLLM StandardLoggingPayload');
-
-/** The response to a replay repeats the first response, but its rows have already been counted. */
-function countAsDuplicates(answer: IngestAnswer): IngestAnswer {
-  const duplicate = Object.values(answer.skipped).reduce((sum, count) => sum + count, answer.accepted);
-  return { ...answer, accepted: 0, skipped: duplicate > 0 ? { duplicate } : {} };
-}
 
 export const ingestRoutes = (router: RouterParts): Operation[] => [
   defineOperation({
@@ -43,7 +38,7 @@ export const ingestRoutes = (router: RouterParts): Operation[] => [
     ],
     replies: { 202: describeReply(json(ingestAnswerSchema), 'The outcome of each row. Accepted rows are durable') },
     async handle(call) {
-      const { observations, values, reports, onIngested } = router;
+      const { observations, values } = router;
       const idempotencyKey = parseIdempotencyKey(call.headers['idempotency-key']);
       const { answer, isReplay, notes, ...state } = await observations.accept({
         contentType: call.contentType,
@@ -52,9 +47,7 @@ export const ingestRoutes = (router: RouterParts): Operation[] => [
         bounds: values.bounds,
         idempotencyKey,
       });
-      onIngested(state);
-      reports.add('observations', isReplay ? countAsDuplicates(answer) : answer);
-      const warnings = values.add(notes);
+      const warnings = recordOutcome(router, { source: 'observations', state, notes: [notes], answer, isReplay });
       return jsonReply(warnings.length > 0 ? { ...answer, warnings } : answer, 202);
     },
   }),
