@@ -133,6 +133,7 @@ it('bundles no code that reads observations into the main thread', async () => {
     'store/observations/claims.ts',
     'worker/observations/choose-data.ts',
     'worker/observations/observation-service.ts',
+    'worker/observations/atomic-batch.ts',
     'worker/observations/group-commit.ts',
     'worker/observations/open-batch.ts',
     'libs/internal/gateway-formats/src/json/json-rows.ts',

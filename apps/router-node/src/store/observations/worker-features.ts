@@ -6,7 +6,7 @@ export type ByFeature = Record<string, unknown>;
 
 export class WorkerFeatures {
   private readonly features = new Map<string, WorkerFeature>();
-  /** The names of the features that have failed to read a report, until the main thread is notified. */
+  /** The features that have failed to read a report or to handle its commit, until the main thread is notified. */
   readonly failures: string[] = [];
 
   add(features: Readonly<Record<string, WorkerFeature>>): void {
@@ -17,6 +17,16 @@ export class WorkerFeatures {
     for (const feature of this.features.values()) feature.apply?.(event);
   }
 
+  /** Never throws, because the rows are already durable. If one feature fails, the others are still notified. */
+  notifyCommitted(): void {
+    for (const [name, feature] of this.features)
+      try {
+        feature.apply?.({ kind: 'committed' });
+      } catch {
+        this.recordFailure(name);
+      }
+  }
+
   readReport(report: RawReport): ByFeature | undefined {
     let notes: ByFeature | undefined;
     for (const [name, feature] of this.features)
@@ -25,7 +35,7 @@ export class WorkerFeatures {
         if (note !== undefined) (notes ??= {})[name] = note;
       } catch {
         // The error can depend on private state, so it must not reject the report. Its message could quote a prompt.
-        if (!this.failures.includes(name)) this.failures.push(name);
+        this.recordFailure(name);
       }
     return notes;
   }
@@ -45,5 +55,9 @@ export class WorkerFeatures {
 
   list(): WorkerFeature[] {
     return [...this.features.values()];
+  }
+
+  private recordFailure(name: string): void {
+    if (!this.failures.includes(name)) this.failures.push(name);
   }
 }

@@ -4,6 +4,7 @@ import { type RewardObservation } from '@secagg/schema';
 import { claim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
+import { AtomicBatches } from './atomic-batch';
 import { GroupCommit } from './group-commit';
 import { type RawBatch } from './messages';
 import { type RowAdderLimits } from './row-adder';
@@ -28,9 +29,10 @@ const batch = (observations: readonly unknown[], idempotencyKey?: string, atomic
 });
 const createCommits = (limits: Partial<RowAdderLimits> = {}) =>
   new GroupCommit(store, { maxObservations: 100, maxUnlistedObservations: 3, ...limits }, () => nowMs);
+const enqueue = (subject: GroupCommit, raw: RawBatch) => new AtomicBatches(store, subject, () => nowMs).accept(raw);
 /** Accepts one batch and commits it immediately. */
 const accept = (subject: GroupCommit, ...args: Parameters<typeof batch>) => {
-  const accepted = subject.accept(batch(...args));
+  const accepted = enqueue(subject, batch(...args));
   while (!subject.flush());
   return accepted.then(({ answer }) => answer);
 };
@@ -49,7 +51,7 @@ const kept = (accepted: number, unlisted = 0) => ({
 describe('the group commit', () => {
   it('accepts concurrent batches independently', async () => {
     const subject = createCommits();
-    const all = [4, 7, 6, 1].map((count, i) => subject.accept(batch(rows(count), `${i}`)));
+    const all = [4, 7, 6, 1].map((count, i) => enqueue(subject, batch(rows(count), `${i}`)));
     const results = Promise.allSettled(all);
     expect(subject.flush()).toBe(true);
     expect(
@@ -66,7 +68,7 @@ describe('the group commit', () => {
     };
     const full = Object.create(store, { durably: { value: durably } }) as ObservationTables;
     const subject = new GroupCommit(full, { maxObservations: 100, maxUnlistedObservations: 3 }, () => nowMs);
-    const accepted = subject.accept(batch(rows(1)));
+    const accepted = enqueue(subject, batch(rows(1)));
     expect(subject.flush()).toBe(true);
     await expect(accepted).rejects.toThrow('disk full');
   });
@@ -79,14 +81,14 @@ describe('the group commit', () => {
       body: new Uint8Array(Buffer.from(JSON.stringify(rows(1)) + padding)),
       bounds: DEFAULT_BOUNDS,
     });
-    const all = [large(), large(), large()].map((one) => subject.accept(one));
+    const all = [large(), large(), large()].map((one) => enqueue(subject, one));
     expect([subject.flush(), subject.flush()]).toEqual([false, true]);
     expect((await Promise.all(all)).map(({ answer }) => answer)).toEqual([kept(1), kept(1), kept(1)]);
   });
 
   it('counts a batch once per idempotency key', async () => {
     const subject = createCommits();
-    const both = [subject.accept(batch(rows(3), 'k')), subject.accept(batch(rows(3), 'k'))];
+    const both = [enqueue(subject, batch(rows(3), 'k')), enqueue(subject, batch(rows(3), 'k'))];
     subject.flush();
     expect((await Promise.all(both)).map(({ answer }) => answer)).toEqual([kept(3), kept(3)]);
     take([1, 2, 3], 'c/1');

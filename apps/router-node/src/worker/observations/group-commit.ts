@@ -1,21 +1,21 @@
-/** Stores observations durably. Requests that arrive while the disk is busy share the next commit. */
-import { type Aliases } from '@secagg/gateway-formats/aliases';
-import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
-import { parseBatch, requireAllValid, toIncomingRow } from '@secagg/gateway-formats/observations';
+/**
+ * Stores reports durably with a group commit: writes that arrive while the disk is busy share the next transaction, and
+ * so share one sync. The caller of a write receives its reply only after that transaction has committed.
+ *
+ * A write that throws a `SecaggError` fails alone. Any other error rolls back the transaction, fails the whole group,
+ * and restores the counts in memory.
+ */
 import { type CallAttempt, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
-import { countValues } from '@secagg/gateway-formats/value-counts';
 import { SecaggError } from '@secagg/schema';
-import { GENERAL_TASK } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type BatchOutcome, type RawBatch } from './messages';
-import { type RowAdderLimits, type RowAdderTables, RowAdder } from './row-adder';
+import { RowAdder, type RowAdderLimits, type RowAdderTables } from './row-adder';
 
 /** The size limit of one commit, which bounds how long other jobs wait behind it. */
 const BYTES_PER_COMMIT = 2 * 1024 * 1024;
 /** The assumed size of a row that has already been parsed. */
 const ROW_BYTES = 256;
 
-interface Pending {
+interface PendingWrite {
   /** The approximate size, which counts towards the commit's limit. */
   readonly bytes: number;
   /** Runs inside a transaction. It must change nothing if it throws a SecaggError. */
@@ -26,24 +26,14 @@ interface Pending {
 
 export class GroupCommit {
   readonly rows: RowAdder;
-  private pending: Pending[] = [];
+  private readonly pending: PendingWrite[] = [];
 
   constructor(
-    private readonly tables: RowAdderTables & Pick<ObservationTables, 'batches' | 'durably'>,
+    private readonly tables: RowAdderTables & Pick<ObservationTables, 'durably'>,
     limits: RowAdderLimits,
-    private readonly now: () => number,
-    private readonly aliases?: Aliases,
+    now: () => number,
   ) {
     this.rows = new RowAdder(tables, limits, now);
-  }
-
-  /**
-   * Resolves when the batch is on disk.
-   * @throws SecaggError if the body cannot be parsed, or `duplicate` if the idempotency key belongs to another batch
-   */
-  async accept(batch: RawBatch): Promise<BatchOutcome> {
-    const { settled = [], ...outcome } = await this.enqueue(batch.body.length, () => this.addBatch(batch));
-    return { ...outcome, summaries: this.tables.features.summarise(settled) };
   }
 
   acceptRows(rows: readonly IncomingRow[]): Promise<RowOutcome[]> {
@@ -54,86 +44,58 @@ export class GroupCommit {
     return this.enqueue(attempts.length * ROW_BYTES, () => this.rows.withdraw(attempts));
   }
 
-  private enqueue<T>(bytes: number, add: () => T): Promise<T> {
-    return new Promise((resolve, reject) => this.pending.push({ bytes, add, resolve: resolve, reject }));
+  /** Queues a write for a later {@link flush}, and resolves to the result of `add` once the write is on disk. */
+  enqueue<T>(bytes: number, add: () => T): Promise<T> {
+    return new Promise((resolve, reject) => this.pending.push({ bytes, add, resolve, reject }));
   }
 
   /**
-   * Commits pending requests, up to the size limit.
-   * @returns true if none remain
+   * Commits one group of pending writes, and replies to their callers.
+   * @returns true if no writes remain
    */
   flush(): boolean {
-    const group: Pending[] = [];
-    const replies: (() => void)[] = [];
+    const group: PendingWrite[] = [];
     const restoreCounts = this.rows.saveCounts();
+    let replies: (() => void)[];
     try {
       this.tables.requests.trimIndex();
-      this.tables.durably('observations-accepted', () => {
-        for (let bytes = 0; bytes < BYTES_PER_COMMIT;) {
-          const next = this.pending.shift();
-          if (!next) break;
-          group.push(next);
-          bytes += next.bytes;
-          try {
-            const added = next.add();
-            replies.push(() => next.resolve(added));
-          } catch (error) {
-            if (!(error instanceof SecaggError)) throw error;
-            replies.push(() => next.reject(error));
-          }
-        }
-      });
-      this.tables.features.notify({ kind: 'committed' });
-      for (const reply of replies) reply();
+      replies = this.tables.durably('observations-accepted', () => this.writeGroup(group));
     } catch (error) {
       restoreCounts();
       this.rows.resetSample();
       this.tables.features.notify({ kind: 'rolledBack' });
       // If the transaction could not begin, reject everything pending. Otherwise the caller would retry forever.
-      for (const { reject } of group.length > 0 ? group : this.pending.splice(0)) reject(error);
+      const failed = group.length > 0 ? group : this.pending.splice(0);
+      for (const { reject } of failed) reject(error);
+      return this.pending.length === 0;
     }
+    // The rows are now durable, so nothing may reject them. This notification does not throw.
+    this.tables.features.notifyCommitted();
+    for (const reply of replies) reply();
     return this.pending.length === 0;
   }
 
-  private addBatch({ contentType, body, idempotencyKey, atomic = false, bounds }: RawBatch) {
-    const { observations, batches } = this.tables;
-    const answer = new IngestResponseBuilder();
-    const parsed = parseBatch(contentType, body, this.aliases, this.tables.buckets.signed && GENERAL_TASK);
-    if (atomic) rejectWholeBatch(parsed.length, () => requireAllValid(parsed));
-    const good = parsed.flatMap((row, index) => {
-      if ('observation' in row) return [{ index, row: toIncomingRow(row.observation) }];
-      answer.reject(index, row.problem);
-      return [];
-    });
-
-    const rows = idempotencyKey === undefined ? [] : good.map(({ row }) => observations.rowOf(row.observation));
-    const before =
-      idempotencyKey === undefined
-        ? undefined
-        : rejectWholeBatch(parsed.length, () => batches.find(idempotencyKey, rows));
-    if (before) {
-      answer.accepted = before.accepted;
-      answer.skip('unlisted', before.unlisted);
-      answer.skip('duplicate', good.length - before.accepted - before.unlisted);
-      return { answer: answer.build(), notes: countValues([], bounds), isReplay: true };
+  /**
+   * Runs pending writes in the caller's transaction, until their size reaches the limit.
+   * @param group receives each write before it runs, so that the caller can reject it after a rollback
+   * @returns the replies to send after the commit
+   */
+  private writeGroup(group: PendingWrite[]): (() => void)[] {
+    const replies: (() => void)[] = [];
+    let bytes = 0;
+    while (bytes < BYTES_PER_COMMIT) {
+      const write = this.pending.shift();
+      if (!write) break;
+      group.push(write);
+      bytes += write.bytes;
+      try {
+        const added = write.add();
+        replies.push(() => write.resolve(added));
+      } catch (error) {
+        if (!(error instanceof SecaggError)) throw error;
+        replies.push(() => write.reject(error));
+      }
     }
-
-    const added = good.map(({ row }) => row);
-    const outcomes = this.rows.add(added);
-    const notes = answer.settle(good, outcomes, bounds);
-    const unlisted = outcomes.filter((outcome) => outcome === 'unlisted').length;
-    if (idempotencyKey !== undefined)
-      batches.put(idempotencyKey, rows, { accepted: answer.accepted, unlisted }, this.now());
-    return { answer: answer.build(), notes, settled: added.map((row, i) => ({ row, outcome: outcomes[i] })) };
-  }
-}
-
-/** Runs a check, and adds the size of the batch to its error, so that the status counts every report as rejected. */
-function rejectWholeBatch<T>(reports: number, check: () => T): T {
-  try {
-    return check();
-  } catch (error) {
-    if (!(error instanceof SecaggError)) throw error;
-    throw new SecaggError(error.code, error.message, { ...error.details, reports });
+    return replies;
   }
 }

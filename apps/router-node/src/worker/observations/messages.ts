@@ -148,7 +148,7 @@ export interface IngestState {
   /** The number of reports that have arrived more than a period late since startup. */
   readonly stale: number;
   readonly summaries?: ByFeature;
-  /** The features that failed to read a report. */
+  /** The features that failed to read a report, or to handle its commit. */
   readonly failures?: readonly string[];
 }
 

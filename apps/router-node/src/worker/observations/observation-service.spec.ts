@@ -255,6 +255,31 @@ describe('the observation store', () => {
   });
 });
 
+describe('when a feature throws after a commit', () => {
+  beforeEach(() => {
+    onEvent.mockClear();
+    onEvent.mockImplementation(({ kind }) => {
+      if (kind === 'committed') throw new Error('a bug in the feature');
+    });
+  });
+
+  it('sends every reply of the commit, and reports no rollback', async () => {
+    const malformed = { ...batch(1), body: new Uint8Array([0x7b]) };
+    const replies = await Promise.allSettled([batch(2), malformed, batch(3)].map((raw) => service.accept(raw)));
+    expect(replies).toMatchObject([
+      { value: { answer: { accepted: 2 } } },
+      { reason: { code: 'malformed' } },
+      { value: { answer: { accepted: 3 } } },
+    ]);
+    expect(onEvent.mock.calls.map(([{ kind }]) => kind)).toEqual(['added', 'added', 'committed']);
+    expect(await held()).toEqual({ waiting: 5, taken: 0 });
+  });
+
+  it('names the feature, so that the main thread logs the failure', async () => {
+    expect((await service.accept(batch(1))).failures).toEqual(['observer']);
+  });
+});
+
 describe('without a store key', () => {
   const isOnDisk = (text: string) =>
     readdirSync(folder()).some((name) => readFileSync(join(folder(), name), 'latin1').includes(text));

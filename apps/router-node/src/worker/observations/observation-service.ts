@@ -19,6 +19,7 @@ import { type LocalVector, type StoredVectorStatus } from '../../store/observati
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type PeriodTerms, type StoreAge, isSignedTask } from '../../store/observations/periods';
 import { countRoundRows, getSampleLimits, type SampleLimits } from '../../store/observations/sample-limits';
+import { AtomicBatches } from './atomic-batch';
 import { CallTags } from './call-tags';
 import { GroupCommit } from './group-commit';
 import { LastResult } from './last-result';
@@ -52,12 +53,13 @@ export class ObservationService {
   private readonly jobs = new Jobs();
   private readonly aliases: Aliases;
   private readonly commits: GroupCommit;
-  private readonly batches: OpenBatches;
+  private readonly atomicBatches: AtomicBatches;
+  private readonly openBatches: OpenBatches;
   private readonly waitingNames: WaitingNames;
   private readonly requests: RequestForecast;
   private readonly ownRounds: OwnRounds;
   private readonly signalReport = new LastResult<WaitingReport>();
-  private isFlushing = false;
+  private isCommitScheduled = false;
   private expired = 0;
   private unlistedExpired = 0;
   /** The number of requests in the contributions that were published since startup. */
@@ -76,12 +78,11 @@ export class ObservationService {
     if (openFeatures)
       tables.features.add(openFeatures({ ...tables.shared, listRounds: () => this.verified }, options.config));
     this.limits = getSampleLimits(options.config);
-    this.commits = new GroupCommit(
-      tables,
-      { ...this.limits, maxUnlistedObservations: options.config.maxUnlistedObservations },
-      () => tables.periods.stamp(),
-      isEmpty(options.aliases) ? undefined : aliases,
-    );
+    const rowLimits = { ...this.limits, maxUnlistedObservations: options.config.maxUnlistedObservations };
+    const getArrivalTime = (): number => tables.periods.stamp();
+    this.commits = new GroupCommit(tables, rowLimits, getArrivalTime);
+    const batchAliases = isEmpty(options.aliases) ? undefined : aliases;
+    this.atomicBatches = new AtomicBatches(tables, this.commits, getArrivalTime, batchAliases);
     this.waitingNames = new WaitingNames(tables);
     this.ownRounds = new OwnRounds(tables);
     this.requests = new RequestForecast(tables, this.commits.rows, this.waitingNames, {
@@ -93,12 +94,12 @@ export class ObservationService {
       options.config,
       (key) => isSignedTask(tables.periods.terms ?? tables.buckets.signed, key) ?? this.waitingNames.isListed(key),
     );
-    this.batches = new OpenBatches(
+    this.openBatches = new OpenBatches(
       { ...options.config, hasOwnTag: new CallTags(options.identity.secretKey).isTagged },
       names,
       {
-        acceptRows: (rows) => this.flush(this.commits.acceptRows(rows)),
-        withdraw: (attempts) => this.flush(this.commits.withdraw(attempts)),
+        acceptRows: (rows) => this.scheduleCommit(this.commits.acceptRows(rows)),
+        withdraw: (attempts) => this.scheduleCommit(this.commits.withdraw(attempts)),
         readReport: (report) => {
           if (report.row.kind === 'skip') this.commits.rows.unknownNames.add(report.row);
           tables.pairDraws.read(report);
@@ -119,18 +120,20 @@ export class ObservationService {
     // A round must neither select rows by their old names nor wait for the renaming, so the store opens afterwards.
     const renaming = tables.renaming(options.aliases);
     // Renaming gives rows new ids, which would move them out of a claim whose rows are not assigned yet.
-    await service.repeat('routine', () => tables.claims.assignNextChunk() && renaming.step()).catch(ignore);
+    await service.changeRowsInSteps('routine', () => tables.claims.assignNextChunk() && renaming.step()).catch(ignore);
     return service;
   }
 
-  /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `GroupCommit.accept`. */
+  /** Takes ownership of the batch's body and resolves when the batch is on disk. Throws like `AtomicBatches.accept`. */
   async accept(batch: RawBatch): Promise<BatchOutcome & IngestState> {
-    return { ...(await this.flush(this.commits.accept(batch))), ...this.describeIngestState() };
+    const outcome = await this.scheduleCommit(this.atomicBatches.accept(batch));
+    const failures = this.tables.features.failures.splice(0);
+    return { ...outcome, failures, ...this.describeIngestState() };
   }
 
   /** Processes the next part of a streamed body. A storage error becomes the result's `problem`. */
   async ingest(step: IngestStep): Promise<IngestProgress> {
-    const progress = await this.batches.step(step);
+    const progress = await this.openBatches.step(step);
     return { ...progress, ...this.describeIngestState() };
   }
 
@@ -140,12 +143,12 @@ export class ObservationService {
   }
 
   /** Schedules the commit that settles `pending`. */
-  private flush<T>(pending: Promise<T>): Promise<T> {
-    if (this.isFlushing) return pending;
-    this.isFlushing = true;
+  private scheduleCommit<T>(pending: Promise<T>): Promise<T> {
+    if (this.isCommitScheduled) return pending;
+    this.isCommitScheduled = true;
     void this.jobs.do('routine', () => {
-      this.isFlushing = !this.commits.flush();
-      return this.isFlushing ? undefined : { done: undefined };
+      this.isCommitScheduled = !this.commits.flush();
+      return this.isCommitScheduled ? undefined : { done: undefined };
     });
     return pending;
   }
@@ -155,7 +158,7 @@ export class ObservationService {
    * @throws SecaggError `invalid` or `malformed` if the aliases are invalid
    */
   async names(as?: { readonly aliases: Uint8Array }): Promise<Uint8Array> {
-    const step = await this.once('routine', () => this.waitingNames.report(as?.aliases));
+    const step = await this.runJob('routine', () => this.waitingNames.report(as?.aliases));
     return this.jobs.do('routine', step);
   }
 
@@ -164,7 +167,7 @@ export class ObservationService {
    * display.
    */
   plan(keys: readonly string[]): Promise<void> {
-    return this.once('routine', () => {
+    return this.runJob('routine', () => {
       this.waitingNames.planned = new Set(keys);
     });
   }
@@ -172,62 +175,64 @@ export class ObservationService {
   /** Stores a precomputed signal to use instead of observations. Returns and throws like {@link acceptSignal}. */
   putSignal(submission: SignalSubmission): Promise<number | 'retry'> {
     const rules = { ...this.options.config, aliases: this.aliases };
-    return this.once('routine', () => acceptSignal(this.tables, submission, rules, this.now()));
+    return this.runJob('routine', () => acceptSignal(this.tables, submission, rules, this.now()));
   }
 
   recordRejectedSignal(message: string): Promise<void> {
     const { localSignal, transaction } = this.tables;
-    return this.once('routine', () => transaction(() => localSignal.records.addRejection(message, this.now())));
+    return this.runJob('routine', () => transaction(() => localSignal.records.addRejection(message, this.now())));
   }
 
   describeSignals(layout?: SignalLayout): Promise<SignalState | undefined> {
-    return this.once('routine', () => describeSignals(this.tables, layout, this.now(), this.signalReport));
+    return this.runJob('routine', () => describeSignals(this.tables, layout, this.now(), this.signalReport));
   }
 
   /** Returns what a recent round did with this node's signals, or undefined if it used none. */
   findSignalReport(key: string): Promise<SignalReport | undefined> {
-    return this.once('routine', () => this.tables.localSignal.records.getRound(key));
+    return this.runJob('routine', () => this.tables.localSignal.records.getRound(key));
   }
 
   /** Takes ownership of the body. Throws like {@link parseVectorBody}. */
   parseVectorBody(body: VectorBody): Promise<Float64Array> {
-    return this.once('routine', () => parseVectorBody(body));
+    return this.runJob('routine', () => parseVectorBody(body));
   }
 
   formatVectorJson(fields: VectorFields): Promise<Uint8Array> {
-    return this.once('routine', () => formatVectorJson(fields));
+    return this.runJob('routine', () => formatVectorJson(fields));
   }
 
   /** Stores a validated vector for the next vector round. */
   putVector(vector: LocalVector): Promise<StoredVectorStatus> {
-    return this.once('routine', () => this.tables.localVector.put(vector, this.now()));
+    return this.runJob('routine', () => this.tables.localVector.put(vector, this.now()));
   }
 
   /** Applies the policy's terms to later reports, and returns how far back the store's data reaches. */
   setPeriodTerms(terms: PeriodTerms | undefined): Promise<StoreAge> {
-    return this.once('round', () => {
+    return this.runJob('round', () => {
       this.tables.periods.setTerms(terms);
-      this.commits.rows.resetSample();
+      this.resetSample();
       return this.tables.periods.age;
     });
   }
 
   setSignedPairs(pairs: SignedPairs | undefined): Promise<void> {
-    return this.once('round', () => {
-      this.commits.rows.resetSample();
+    return this.runJob('round', () => {
+      this.resetSample();
       this.tables.reservoir.setSignedPairs(pairs, this.limits);
     });
   }
 
   /** Atomically claims the data for a round and builds the contribution. */
   async prepare(preparation: Preparation): Promise<Prepared> {
-    const built = await this.once('round', () => prepareRound(this.tables, this.options, preparation, this.now));
+    const built = await this.runJob('round', () => prepareRound(this.tables, this.options, preparation, this.now));
     const { catalogue, claims, features, routed } = this.tables;
-    void this.repeat('claim', () => claims.assignNextChunk()).catch(ignore);
-    void this.once('claim', () => {
+    // The contribution must not wait for these jobs. They reset the sample before the next commit of reports, because
+    // the priority `claim` precedes `routine`. Otherwise, that commit would discard reports as if the store were full.
+    void this.changeRowsInSteps('claim', () => claims.assignNextChunk()).catch(ignore);
+    void this.runJob('claim', () => {
       if (catalogue.learn(readRound(preparation).config.layout.keys)) features.notify({ kind: 'catalogueChanged' });
       if (!catalogue.followsPolicy()) this.tables.transaction(() => routed.evictUnlistedTrialRows());
-      this.commits.rows.resetSample();
+      this.resetSample();
       this.requests.restart();
     }).catch(ignore);
     return built;
@@ -241,7 +246,7 @@ export class ObservationService {
     readonly roundKey: string;
     readonly outcome: ClaimOutcome;
   }): Promise<void> {
-    return this.repeat('claim', () => {
+    return this.changeRowsInSteps('claim', () => {
       const claim = this.tables.claims.all().find(({ roundKey }) => roundKey === key);
       const isDone = this.tables.claims.settleNextChunk(key, outcome);
       if (isDone && outcome === 'published') this.published += claim?.observations ?? 0;
@@ -264,47 +269,49 @@ export class ObservationService {
 
   /** Computes the priors that steer the trial. Other jobs run between the steps. */
   async publishedPriors(options: PriorOptions): Promise<PublishedPriors> {
-    const steps = await this.once('routine', () => computePublishedPriorsInSteps(this.verified.rounds, options));
+    const steps = await this.runJob('routine', () => computePublishedPriorsInSteps(this.verified.rounds, options));
     for (;;) {
-      const step = await this.once('routine', () => steps.next());
+      const step = await this.runJob('routine', () => steps.next());
       if (step.done) return step.value;
     }
   }
 
   learnRounds(change: RoundsChange): Promise<void> {
-    return this.once('routine', () => this.verified.learn(change));
+    return this.runJob('routine', () => this.verified.learn(change));
   }
 
   runFeatureJob(call: readonly [feature: string, job: string, argument: unknown]): Promise<unknown> {
-    return this.once('routine', () => this.tables.features.runJob(...call));
+    return this.runJob('routine', () => this.tables.features.runJob(...call));
   }
 
   /**
    * Deletes all data. This is used after a restore, because a backup cannot know which data has since been published.
    */
   clear(): Promise<void> {
-    return this.once('routine', () => {
+    return this.runJob('routine', () => {
       deleteAllData(this.tables, this.now());
-      this.commits.rows.resetSample();
+      this.resetSample();
     });
   }
 
   /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
   async deleteExpired(nowMs = this.now()): Promise<void> {
     for (let isDone = false; !isDone;)
-      isDone = await this.once('routine', () => {
+      isDone = await this.runJob('routine', () => {
         const unlistedBefore = this.waitingNames.countUnlisted();
         const step = deleteExpiredChunk(this.tables, this.options.config, nowMs);
         this.expired += step.observations;
-        if (step.observations > 0) this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlisted();
-        if (step.observations > 0) this.commits.rows.resetSample();
+        if (step.observations > 0) {
+          this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlisted();
+          this.resetSample();
+        }
         if (step.isDone) this.tables.checkpoint();
         return step.isDone;
       });
   }
 
   status(): Promise<StoreStatus> {
-    return this.once('routine', () => {
+    return this.runJob('routine', () => {
       const { observations, claims } = this.tables;
       const { waiting, taken } = observations.counts();
       const { warnings, notes } = this.ownRounds.review(this.verified.rounds);
@@ -335,15 +342,15 @@ export class ObservationService {
 
   /** Takes the times that {@link RequestForecast.describe} explains. */
   forecast({ markMs, announcedMs }: { readonly markMs?: number; readonly announcedMs?: number }): Promise<Forecast> {
-    return this.once('routine', () => this.requests.describe(markMs, this.verified.rounds.at(0), announcedMs));
+    return this.runJob('routine', () => this.requests.describe(markMs, this.verified.rounds.at(0), announcedMs));
   }
 
   check(): Promise<void> {
-    return this.once('routine', () => this.tables.check());
+    return this.runJob('routine', () => this.tables.check());
   }
 
   close(): Promise<void> {
-    return this.once('routine', () => {
+    return this.runJob('routine', () => {
       try {
         this.tables.trial.save();
       } catch {
@@ -354,16 +361,26 @@ export class ObservationService {
     });
   }
 
-  /** Repeats a step that modifies the stored rows until it returns true. */
-  private repeat(urgency: Urgency, step: () => boolean): Promise<void> {
+  /**
+   * Call this in every job step, other than a commit of reports, that changes which rows wait or how they are limited:
+   * a new policy or catalogue, a claim and its settlement, renaming, expiry and clearing. Do not call it otherwise,
+   * because it abandons an eviction that spans several commits.
+   */
+  private resetSample(): void {
+    this.commits.rows.resetSample();
+  }
+
+  /** Runs a job that repeats `step` until it returns true, and resets the sample after each step. */
+  private changeRowsInSteps(urgency: Urgency, step: () => boolean): Promise<void> {
     return this.jobs.do(urgency, () => {
       const isDone = step();
-      this.commits.rows.resetSample();
+      this.resetSample();
       return isDone ? { done: undefined } : undefined;
     });
   }
 
-  private once<T>(urgency: Urgency, act: () => T): Promise<T> {
+  /** Runs a job of one step. */
+  private runJob<T>(urgency: Urgency, act: () => T): Promise<T> {
     return this.jobs.do(urgency, () => ({ done: act() }));
   }
 }

@@ -75,7 +75,10 @@ export class RowAdder {
     return this.countWaiting().unlisted >= this.limits.maxUnlistedObservations;
   }
 
-  /** Discards cached counts. Call this after a rollback, or if the waiting rows or the catalogue change otherwise. */
+  /**
+   * Forgets what was derived from the waiting rows: their cached counts, the highest draws that a full store admits,
+   * and an eviction in progress. Call this after a rollback, or if the waiting rows or the catalogue change otherwise.
+   */
   resetSample(): void {
     this.cachedCounts = undefined;
     this.tables.reservoir.reset();
