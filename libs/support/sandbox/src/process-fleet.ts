@@ -1,4 +1,7 @@
-/** A fleet in a temporary directory, with one process per party. The demo and the benchmarks add their policies. */
+/**
+ * A fleet in a temporary directory, with one child process per party, on the real clock. It serves the demo and the
+ * benchmarks, which add their policies. Specs use the fleet in `e2e/support` instead.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -2,14 +2,17 @@
 import { type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { measureVerifyMs } from '@secagg/testbed/pace';
-import { HttpCluster } from './http/cluster';
+import { type RecordMetric } from './benchmark';
+import { BenchFleet, type FleetOptions, type Scripts } from './fleet';
+import { startBasicFleet } from './http/basic-fleet';
+import { runHttpRound } from './http/rounds';
+import { inspectCoordinator, readMemoryMb } from './memory';
 import { type EncryptionTimes } from './original-classes';
 import { replicaRatio } from './postgres/replicas';
 import { withPostgres } from './postgres/server';
 import { getProfilingOptions } from './profile';
-import { type RecordMetric, type Scripts } from './services';
 import { measureInSubprocess, type SimulatorFigures } from './subprocess';
-import { VectorCluster } from './vector/cluster';
+import { startVectorFleet } from './vector/fleet';
 import { measureVectorRounds } from './vector/rounds';
 
 export interface Note {
@@ -81,10 +84,10 @@ export class Bench {
 
   /** Measures the median time, in seconds, from closing a round of `n` routers to its published result, over HTTP. */
   closeToResult(n: number): Promise<number> {
-    return new HttpCluster(n, this.scripts).use(async (cluster) => {
-      for (let i = 0; i < CLOSE_WARM_UP; i++) await cluster.run(n);
+    return this.useBasicFleet({ routers: n }, async (fleet) => {
+      for (let i = 0; i < CLOSE_WARM_UP; i++) await runHttpRound(fleet, n);
       const times: number[] = [];
-      for (let i = 0; i < CLOSE_REPETITIONS; i++) times.push((await cluster.run(n)).closeToResultSeconds);
+      for (let i = 0; i < CLOSE_REPETITIONS; i++) times.push((await runHttpRound(fleet, n)).closeToResultSeconds);
       return median(times);
     });
   }
@@ -94,11 +97,11 @@ export class Bench {
    * several rounds, after one warm-up round.
    */
   ingest(n: number): Promise<number> {
-    return new HttpCluster(n, this.scripts).use(async (cluster) => {
-      await cluster.run(n);
+    return this.useBasicFleet({ routers: n }, async (fleet) => {
+      await runHttpRound(fleet, n);
       const rates: number[] = [];
       for (let i = 0; i < INGEST_REPETITIONS; i++)
-        rates.push((await cluster.run(n, { idle: cluster.members })).ingestPerSecond);
+        rates.push((await runHttpRound(fleet, n, { idle: fleet.nodes })).ingestPerSecond);
       return median(rates);
     });
   }
@@ -109,10 +112,12 @@ export class Bench {
    */
   async memoryGrowth(fewRouters: number, manyRouters: number): Promise<number> {
     const measure = (n: number) =>
-      new HttpCluster(manyRouters, this.scripts, true).use(async (cluster) => ({
-        needed: (await cluster.run(n)).neededMemoryMb,
-        peak: cluster.memoryMb('VmHWM'),
-      }));
+      new BenchFleet(this.scripts, { routers: manyRouters }).use(async (fleet) => {
+        const measureLiveMemory = inspectCoordinator(fleet);
+        await startBasicFleet(fleet);
+        const { neededMemoryMb } = await runHttpRound(fleet, n, { measureLiveMemory });
+        return { needed: neededMemoryMb, peak: readMemoryMb(fleet.coordinator, 'VmHWM') };
+      });
     const small = await measure(fewRouters);
     const large = await measure(manyRouters);
     this.note(`memory_peak_growth_n${fewRouters}_n${manyRouters}_mb`, large.peak - small.peak);
@@ -122,19 +127,29 @@ export class Bench {
   /** Measures the ingest rate of three coordinators that share a PostgreSQL database, relative to one coordinator. */
   replicaRatio(n: number): Promise<number> {
     return withPostgres((server) =>
-      new HttpCluster(n, this.scripts, false, server.createDatabase()).use((cluster) =>
-        replicaRatio(server, cluster, this.note),
+      this.useBasicFleet({ routers: n, databaseUrl: server.createDatabase() }, (fleet) =>
+        replicaRatio(server, fleet, this.note),
       ),
     );
   }
 
   /** Runs a measurement on one real node, with a real coordinator and committee. The other routers are simulated. */
-  onNode(measure: (cluster: HttpCluster, note: RecordMetric) => Promise<number>): Promise<number> {
-    return new HttpCluster(4, this.scripts).use((cluster) => measure(cluster, this.note));
+  onNode(measure: (fleet: BenchFleet, note: RecordMetric) => Promise<number>): Promise<number> {
+    return this.useBasicFleet({ routers: 4 }, (fleet) => measure(fleet, this.note));
   }
 
   timeVectorRounds(suite: RoundConfig['suite'], label: string): Promise<number> {
     const note: RecordMetric = (name, value) => this.note(`vector_${label}_d100000_${name}`, value);
-    return new VectorCluster(this.scripts, suite).use((cluster) => measureVectorRounds(cluster, note));
+    return new BenchFleet(this.scripts).use(async (fleet) => {
+      await startVectorFleet(fleet, suite);
+      return measureVectorRounds(fleet, note);
+    });
+  }
+
+  private useBasicFleet(options: FleetOptions, measure: (fleet: BenchFleet) => Promise<number>): Promise<number> {
+    return new BenchFleet(this.scripts, options).use(async (fleet) => {
+      await startBasicFleet(fleet);
+      return measure(fleet);
+    });
   }
 }

@@ -1,15 +1,16 @@
 /** Measures how much the services read to serve a signal after a year of rounds. */
 import { type PublishedSignal } from '@secagg/client';
 import { type Bench } from './bench';
-import { type Benchmark } from './benchmark';
-import { HistoryFleet, type Service } from './history-fleet';
+import { type Benchmark, shareRun } from './benchmark';
+import { BenchFleet } from './fleet';
+import { type MeteredGet, type Service, startWithHistory } from './history-fleet';
 
 const ROUNDS_PER_YEAR = 1460;
 const PAIRS = 84;
 
 /** Returns the megabytes that the service read. Throws unless the signal is the latest one, and is complete. */
-async function measureSignal(fleet: HistoryFleet, service: Service, path: string, rounds: number): Promise<number> {
-  const { status, text, readBytes } = await fleet.get(service, path);
+async function measureSignal(get: MeteredGet, service: Service, path: string, rounds: number): Promise<number> {
+  const { status, text, readBytes } = await get(service, path);
   if (status !== 200) throw new Error(`expected status 200 from ${path}, got ${status}`);
   const { signal, pooled } = JSON.parse(text) as PublishedSignal;
   const actual = [signal.aggregation_round, Object.keys(signal.reward_signals).length, pooled?.rounds.length ?? 1];
@@ -20,21 +21,21 @@ async function measureSignal(fleet: HistoryFleet, service: Service, path: string
 }
 
 const measureYear = ({ scripts }: Bench): Promise<Record<Service, number>> =>
-  new HistoryFleet(scripts).use(async (fleet) => {
-    await fleet.createHistory(ROUNDS_PER_YEAR);
+  new BenchFleet(scripts).use(async (fleet) => {
+    const get = await startWithHistory(fleet, ROUNDS_PER_YEAR);
     return {
-      coordinator: await measureSignal(fleet, 'coordinator', `/v1/clusters/${fleet.cluster}/signal`, 1),
-      node: await measureSignal(fleet, 'node', '/v1/signal?rounds=28', 28),
+      coordinator: await measureSignal(get, 'coordinator', `/v1/clusters/${fleet.cluster}/signal`, 1),
+      node: await measureSignal(get, 'node', '/v1/signal?rounds=28', 28),
     };
   });
 
-let sharedRun: ReturnType<typeof measureYear> | undefined;
+const sharedRun = shareRun(measureYear);
 
 const define = (name: string, service: Service, target: number, stretch: number): Benchmark => ({
   name,
   target,
   stretch,
-  measure: async (bench) => (await (sharedRun ??= measureYear(bench)))[service],
+  measure: async (bench) => (await sharedRun(bench))[service],
 });
 
 export const historyBenchmarks: readonly Benchmark[] = [

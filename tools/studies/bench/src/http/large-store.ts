@@ -11,9 +11,11 @@ import { median } from '@secagg/testbed/measure';
 import { eventually } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { request } from 'undici';
-import { type HttpCluster, keys } from './cluster';
+import { type BenchFleet } from '../fleet';
+import { keys, startRouter } from './basic-fleet';
 import { prepareContributions } from './contributions';
 import { postCalls } from './reports';
+import { announceRound } from './rounds';
 
 const STORED = 1_000_000;
 const LISTED = 20_000;
@@ -33,19 +35,19 @@ const observation = { model, task, success: true, latency_s: 1 };
  * Returns the median, across rounds, of the longest stall in milliseconds. Throws if the node fails to take part in a
  * round.
  */
-export async function longestBlockMs(cluster: HttpCluster): Promise<number> {
-  const start = () => cluster.startRouter({ maxRoundRho: 1000, budgetRho: 4000, maxObservations: 2 * STORED });
+export async function longestBlockMs(fleet: BenchFleet): Promise<number> {
+  const start = () => startRouter(fleet, { maxRoundRho: 1000, budgetRho: 4000, maxObservations: 2 * STORED });
   // Start the node once so that it creates its database.
   await (await start()).service.stop();
-  fill(join(cluster.dataDir(cluster.routers[0].id), 'observations.db'));
+  fill(join(fleet.dataDir(fleet.routers[0].id), 'observations.db'));
   const { client, url } = await start();
-  deprioritiseOthers(cluster);
+  deprioritiseOthers(fleet);
   // Run a warm-up round first.
-  await runRound(cluster, client, url);
+  await runRound(fleet, client, url);
   const longestMs: number[] = [];
   for (let round = 1; round <= ROUNDS; round++) {
     await lagMs(url);
-    await runRound(cluster, client, url);
+    await runRound(fleet, client, url);
     longestMs.push(await lagMs(url));
   }
   return Math.max(0, median(longestMs) - RESOLUTION_MS);
@@ -55,8 +57,8 @@ export async function longestBlockMs(cluster: HttpCluster): Promise<number> {
  * Lowers the priority of all other processes, which would run on separate machines in a real fleet. Call this after the
  * node has started, because child processes inherit the priority.
  */
-function deprioritiseOthers({ coordinator, members }: HttpCluster): void {
-  for (const { pid } of [process, coordinator, ...members])
+function deprioritiseOthers({ coordinator, nodes }: BenchFleet): void {
+  for (const { pid } of [process, coordinator, ...nodes])
     for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), 19);
 }
 
@@ -72,9 +74,9 @@ function fill(file: string): void {
   database.close();
 }
 
-async function runRound(cluster: HttpCluster, client: RouterNodeClient, url: string): Promise<void> {
+async function runRound(fleet: BenchFleet, client: RouterNodeClient, url: string): Promise<void> {
   const before = (await client.status()).participations.length;
-  const open = await cluster.announce(cluster.routers.length);
+  const open = await announceRound(fleet, fleet.routers.length);
   const { round } = open;
   const isAt = async (state: string): Promise<boolean> => {
     // Poll slowly, so that polling does not dominate the measurement.
@@ -85,9 +87,9 @@ async function runRound(cluster: HttpCluster, client: RouterNodeClient, url: str
   const batch = Array.from({ length: 10_000 }, () => observation);
   await Promise.all([postCalls(url, buildCalls(round)), client.postObservations(batch)]);
   await eventually('the node to send its contribution', () => isAt('sent'), LIMIT_MS);
-  const { bodies } = prepareContributions(cluster.view, open, cluster.routers.slice(1));
-  for (const body of bodies) await cluster.api.contribute(cluster.cluster, round, body);
-  await cluster.untilPublished(round);
+  const { bodies } = prepareContributions(fleet.view, open, fleet.routers.slice(1));
+  for (const body of bodies) await fleet.api.contribute(fleet.cluster, round, body);
+  await fleet.untilPublished(round);
   await eventually('the node to be included in the result', () => isAt('included'), LIMIT_MS);
   const { participations, observations } = await client.status();
   if (participations.length !== before + 1)

@@ -6,8 +6,9 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { median } from '@secagg/testbed/measure';
-import { type RecordMetric } from '../services';
-import { type HttpCluster } from './cluster';
+import { type RecordMetric } from '../benchmark';
+import { type BenchFleet } from '../fleet';
+import { startRouter } from './basic-fleet';
 import { models, postJson, reportModels, tasks } from './ranking';
 import { startBareServer } from '../baselines';
 
@@ -39,10 +40,10 @@ const buildHookRequest = (i: number) => ({
 });
 
 /** Returns the median CPU time of a request to the node, divided by that of the same request to a bare server. */
-export async function rankCpuRatio(cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const { service: node, client } = await cluster.startRouter();
+export async function rankCpuRatio(fleet: BenchFleet, note: RecordMetric): Promise<number> {
+  const { service: node, client } = await startRouter(fleet);
   await reportModels(client);
-  const bare = startBareServer(cluster.launcher, BARE_HANDLER);
+  const bare = startBareServer(fleet.launcher, BARE_HANDLER);
   const servers = [node, bare].map((server) => ({ server, cpu: [] as number[], roundTrip: [] as number[] }));
   for (let i = 0; i < WARM_UP + PAIRS; i++)
     // Alternate the order, so that neither server always runs first.

@@ -3,8 +3,9 @@ import { type RouterNodeClient } from '@secagg/client';
 import { median, quantile } from '@secagg/testbed/measure';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
-import { type RecordMetric } from '../services';
-import { type HttpCluster } from './cluster';
+import { type RecordMetric } from '../benchmark';
+import { type BenchFleet } from '../fleet';
+import { startRouter } from './basic-fleet';
 
 const CANDIDATES = 20;
 const TASKS = 7;
@@ -22,8 +23,8 @@ const buildRankRequest = (task: string) => ({
 });
 
 /** Returns the 99th percentile of the ranking time. Throws on an invalid response. */
-export async function rankP99Ms(cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const { client, url } = await cluster.startRouter();
+export async function rankP99Ms(fleet: BenchFleet, note: RecordMetric): Promise<number> {
+  const { client, url } = await startRouter(fleet);
   await reportModels(client);
   const server: number[] = [];
   const roundTrip: number[] = [];

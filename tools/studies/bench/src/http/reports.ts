@@ -2,8 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { quantile } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
-import { type RecordMetric } from '../services';
-import { type HttpCluster } from './cluster';
+import { type RecordMetric } from '../benchmark';
+import { type BenchFleet } from '../fleet';
+import { startRouter } from './basic-fleet';
 import { postJson, rankOnce, reportModels } from './ranking';
 
 const ROWS = 100;
@@ -14,8 +15,8 @@ const BATCHES = 100;
 const EVERY_MS = 100;
 
 /** Returns the CPU time per batch across all threads of the node. Throws if a row is rejected or ranking fails. */
-export async function batchCpuMs(cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const { service, client, url } = await cluster.startRouter();
+export async function batchCpuMs(fleet: BenchFleet, note: RecordMetric): Promise<number> {
+  const { service, client, url } = await startRouter(fleet);
   await reportModels(client);
   let sent = 0;
   const send = async (batches: number) => {

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { extractArchive } from '@secagg/testbed/release-archive';
 import { type Bench } from '../bench';
 import { type Benchmark, shareRun } from '../benchmark';
-import { BusyNode, OTHER_RELEASE, SCALE } from './busy-node';
+import { type BusyNode, OTHER_RELEASE, SCALE, useBusyNode } from './busy-node';
 import { type Cost, measureInTurns, measureSingleReports } from './cycles';
 import { OBSERVATIONS, SPANS, type Workload } from './workloads';
 
-/** The name of a trial run differs, so that its results cannot be mistaken for those of a full store. */
+/** The name of a scaled-down run differs, so that its results cannot be mistaken for those of a full store. */
 const PREFIX = SCALE === 1 ? 'node' : 'node_trial';
 
 function recordCost({ note }: Bench, { variant, workload }: BusyNode, cost: Cost): void {
@@ -22,7 +22,7 @@ function recordCost({ note }: Bench, { variant, workload }: BusyNode, cost: Cost
 }
 
 function measureRecommended(bench: Bench, workload: Workload): Promise<Cost> {
-  return new BusyNode(bench.scripts, workload, 'owners').use(async (node) => {
+  return useBusyNode(bench.scripts, workload, 'owners', async (node) => {
     const [cost] = await measureInTurns([node]);
     recordCost(bench, node, cost);
     const single = await measureSingleReports(node);
@@ -37,8 +37,8 @@ async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ c
   const { scripts } = bench;
   const routerNode = extractArchive(OTHER_RELEASE ?? '5bcfcde0', join(scripts.bench, '../../../..'))('router-node');
   try {
-    return await new BusyNode(scripts, workload, 'current').use((current) =>
-      new BusyNode({ ...scripts, routerNode }, workload, 'release').use(async (release) => {
+    return await useBusyNode(scripts, workload, 'current', (current) =>
+      useBusyNode({ ...scripts, routerNode }, workload, 'release', async (release) => {
         const [cost, releaseCost] = await measureInTurns([current, release]);
         recordCost(bench, current, cost);
         recordCost(bench, release, releaseCost);

@@ -1,18 +1,17 @@
 /** One real node that receives reports, and the coordinator that serves its policy. No round empties its store. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { clusterTerms } from '@secagg/protocol';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
-import { getCpuSeconds, type ProcessSpec, type ServiceProcess } from '@secagg/sandbox/processes';
+import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
-import { REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { HOUR_MS, REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { BenchFleet, type Scripts } from '../fleet';
 import { postJson } from '../http/ranking';
-import { BenchFleet, type Scripts, UNLIMITED_BUDGET } from '../services';
 import { CLEANUP_PRELOAD, CleanupTimer } from './cleanup-timer';
 import { PAIRS, type Workload } from './workloads';
 
-/** Divides the node's limits and the number of reports, for a quick trial run. */
+/** Divides the node's limits and the number of reports, for a quick run. */
 export const SCALE = Number(process.env.BENCH_STORE_DIVISOR ?? 1);
 /** Replaces 0.6.0 as the archived release that runs in turns with the current code. */
 export const OTHER_RELEASE: string | undefined = process.env.BENCH_RELEASE;
@@ -20,7 +19,7 @@ export const OTHER_RELEASE: string | undefined = process.env.BENCH_RELEASE;
 const DEFAULT_LIMITS = { ids: 500_000, rows: 50_000 };
 const FILL_BATCH = 10_000;
 const FILL_SETTINGS = { limits: { requestTimeoutMs: 600_000 } };
-const PERIOD_MS = 6 * 3_600_000;
+const PERIOD_MS = 6 * HOUR_MS;
 const RAM_DISK = '/dev/shm';
 const MIN_RAM_DISK_BYTES = 2e9;
 const TMPFS_MAGIC = 0x01021994;
@@ -32,34 +31,67 @@ export interface Usage {
   readonly writtenBytes: number;
 }
 
-export class BusyNode extends BenchFleet {
+/** `owners` has the policy and settings of `--owners several`, and the other variants have the defaults. */
+type Variant = 'owners' | 'current' | 'release';
+
+/** Starts the coordinator of a new fleet, and runs a measurement on its node. No committee runs, so no epoch begins. */
+export function useBusyNode<T>(
+  scripts: Scripts,
+  workload: Workload,
+  variant: Variant,
+  measure: (node: BusyNode) => Promise<T>,
+): Promise<T> {
+  return new BenchFleet(scripts).use(async (fleet) => {
+    const id = `${variant}-${workload.name}`;
+    await startPolicyServer(fleet, id, variant === 'owners');
+    return measure(new BusyNode(fleet, id, workload, variant));
+  });
+}
+
+async function startPolicyServer(fleet: BenchFleet, nodeId: string, hasOwners: boolean): Promise<void> {
+  const candidates = [1, 2, 3, 4].map((i) => fleet.certify(`member-${i}`, ['committee']).id);
+  const others = [1, 2, 3, 4].map((i) => fleet.certify(`router-${i}`, ['router']).id);
+  const members = [fleet.enrolNode(nodeId, ['router']).id, ...others].sort();
+  fleet.writePolicy(
+    { members, min_participants_per_group: 5, ...(hasOwners && createRecommendedTerms(PAIRS, PERIOD_MS)) },
+    { ...(hasOwners && RECOMMENDED_FLEET_TERMS), committee: { candidates, size: 4, threshold: 2 } },
+  );
+  const plan = {
+    cluster: fleet.cluster,
+    ...PAIRS,
+    minParticipantsPerGroup: 5,
+    maxParticipants: 5,
+    privacy: { unit: 'request', rho: 0.01 },
+  };
+  // Profile only the node.
+  fleet.processOptions.set('coordinator', {});
+  await fleet.startCoordinator({ clusters: [plan] });
+}
+
+/** Sends reports to a node, and reads what they cost it. */
+export class BusyNode {
   private reports = 0;
   private timer = new CleanupTimer();
-  private readonly id: string;
 
-  /** @param variant `owners` has the policy and settings of `--owners several`, and the others have the defaults */
   constructor(
-    scripts: Scripts,
+    private readonly fleet: BenchFleet,
+    private readonly id: string,
     readonly workload: Workload,
-    readonly variant: 'owners' | 'current' | 'release',
-  ) {
-    super(scripts);
-    this.id = `${variant}-${workload.name}`;
-  }
+    readonly variant: Variant,
+  ) {}
 
   get service(): ServiceProcess {
-    return this.launcher.get(this.id);
+    return this.fleet.launcher.get(this.id);
   }
-
-  /** The committee does not run, so no epoch begins. */
-  override async waitForEpoch(): Promise<void> {}
 
   /** Fills the store with large batches, in memory if there is space, and then restarts the node on the disk. */
   async fill(): Promise<void> {
-    if (statfsSync(this.folder).type === TMPFS_MAGIC)
-      throw new Error(`${this.folder} is in memory; set TMPDIR to a directory on a disk`);
+    if (statfsSync(this.fleet.folder).type === TMPFS_MAGIC)
+      throw new Error(`${this.fleet.folder} is in memory; set TMPDIR to a directory on a disk`);
     const { bavail, bsize } = statfsSync(RAM_DISK);
-    const dataDir = mkdtempSync(join(bavail * bsize > MIN_RAM_DISK_BYTES ? RAM_DISK : this.folder, 'secagg-bench-'));
+    const dataDir = mkdtempSync(
+      join(bavail * bsize > MIN_RAM_DISK_BYTES ? RAM_DISK : this.fleet.folder, 'secagg-bench-'),
+    );
     const remove = (): void => rmSync(dataDir, { recursive: true, force: true });
     const removeHandlers = cleanUpOnExit(remove);
     try {
@@ -67,7 +99,7 @@ export class BusyNode extends BenchFleet {
       await this.start({ dataDir, ...FILL_SETTINGS });
       await this.send(DEFAULT_LIMITS.ids / FILL_BATCH, Math.ceil(FILL_BATCH / SCALE));
       await this.service.stop();
-      cpSync(dataDir, this.dataDir(this.id), { recursive: true });
+      cpSync(dataDir, this.fleet.dataDir(this.id), { recursive: true });
     } finally {
       remove();
       removeHandlers();
@@ -91,7 +123,7 @@ export class BusyNode extends BenchFleet {
 
   /** Returns the size of the sample. Throws unless the node has counted every report exactly once. */
   async checkCounts(): Promise<number> {
-    const { sampling, observations } = await this.router(this.id).status();
+    const { sampling, observations } = await this.fleet.router(this.id).status();
     if (sampling?.reported !== this.reports)
       throw new Error(`expected ${this.id} to count ${this.reports} reports, got ${sampling?.reported}`);
     const limit = PAIRS.models.length * PAIRS.tasks.length * REQUESTS_PER_PAIR.several;
@@ -107,51 +139,19 @@ export class BusyNode extends BenchFleet {
   }
 
   measureStoreMb(): number {
-    const directory = this.dataDir(this.id);
+    const directory = this.fleet.dataDir(this.id);
     return readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0) / 1e6;
-  }
-
-  protected async startProcesses(): Promise<void> {
-    const hasOwners = this.variant === 'owners';
-    const candidates = [1, 2, 3, 4].map((i) => this.certify(`member-${i}`, ['committee']).id);
-    const others = [1, 2, 3, 4].map((i) => this.certify(`router-${i}`, ['router']).id);
-    const members = [this.enrol(this.id, ['router']).id, ...others].sort();
-    this.writeStoreKey(this.id);
-    const terms = {
-      members,
-      min_participants_per_group: 5,
-      ...UNLIMITED_BUDGET,
-      ...(hasOwners && createRecommendedTerms(PAIRS, PERIOD_MS)),
-    };
-    this.signDocuments({
-      ...(hasOwners && RECOMMENDED_FLEET_TERMS),
-      clusters: [clusterTerms(this.cluster, terms)],
-      committee: { candidates, size: 4, threshold: 2 },
-    });
-    this.writeDocuments();
-    await this.startCoordinator({
-      clusters: [
-        {
-          cluster: this.cluster,
-          ...PAIRS,
-          minParticipantsPerGroup: 5,
-          maxParticipants: 5,
-          privacy: { unit: 'request', rho: 0.01 },
-        },
-      ],
-    });
-  }
-
-  protected override getProcessOptions(name: string): Partial<ProcessSpec> {
-    if (name !== this.id) return {};
-    const { nodeOptions = [] } = super.getProcessOptions(this.reports === 0 ? `${name}-fill` : name);
-    const preload = this.write('cleanup-preload.cjs', CLEANUP_PRELOAD);
-    return { nodeOptions: [...nodeOptions, '--require', preload], onLine: this.timer.onLine };
   }
 
   private async start(settings: object = {}): Promise<void> {
     this.timer = new CleanupTimer();
-    await this.startNode(this.id, {
+    const profiling = this.fleet.getProfilingOptions(this.reports === 0 ? `${this.id}-fill` : this.id);
+    const preload = this.fleet.write('cleanup-preload.cjs', CLEANUP_PRELOAD);
+    this.fleet.processOptions.set(this.id, {
+      nodeOptions: [...profiling, '--require', preload],
+      onLine: this.timer.onLine,
+    });
+    await this.fleet.startNode(this.id, {
       fleetAdvice: 'verify',
       maxCostRatio: INITIAL_MAX_COST_RATIO,
       maxRequestsPerRound: this.variant === 'owners' ? ROWS_PER_NODE : undefined,

@@ -16,8 +16,10 @@ import { forEachConcurrently } from '@secagg/test-support/wait';
 import { machine, machineLine, quantile } from '@secagg/testbed/measure';
 import { shuffle } from '@secagg/test-support/random';
 import { CoordinatorClient } from '@secagg/client';
-import { HttpCluster } from '../http/cluster';
-import { type Scripts } from '../services';
+import { BenchFleet, type Scripts } from '../fleet';
+import { signalMembers, startBasicFleet } from '../http/basic-fleet';
+import { announceRound, checkSum, prepareRound } from '../http/rounds';
+import { inspectCoordinator, type MeasureLiveMemory, readMemoryMb } from '../memory';
 import { diskFloor, httpFloor } from './floor';
 import { prepareContributions } from '../http/contributions';
 import { contributeUntilAccepted, emptyTally, type Tally } from './simulated-router';
@@ -56,17 +58,19 @@ function runLoad(options: LoadOptions, scripts: Scripts): Promise<Figures> {
   const peakContributions = Math.min(MAX_PEAK_CONTRIBUTIONS, 20 * routers);
   const floorSeconds = Math.min(MAX_FLOOR_SECONDS, seconds / 2);
   const size = Math.max(routers, peakContributions, Math.min(ROUND_SIZE, total));
-  return new HttpCluster(size, scripts, true).use(async (cluster) => {
-    const client = new CoordinatorClient({ url: await cluster.coordinator.url, connections: MAX_SOCKETS });
+  return new BenchFleet(scripts, { routers: size }).use(async (fleet) => {
+    const measureLiveMemory = inspectCoordinator(fleet);
+    await startBasicFleet(fleet);
+    const client = new CoordinatorClient({ url: await fleet.coordinator.url, connections: MAX_SOCKETS });
     try {
-      const steady = await steadyPhase(cluster, client, options);
-      const peak = await peakPhase(cluster, peakContributions);
-      const overload = total === 0 ? {} : await overloadPhase(cluster, client, options, total, peak);
+      const steady = await steadyPhase(fleet, client, options, measureLiveMemory);
+      const peak = await peakPhase(fleet, peakContributions);
+      const overload = total === 0 ? {} : await overloadPhase(fleet, client, options, total, peak);
       return {
         ...steady,
         peak_per_s: peak,
         ...overload,
-        ...(await floorPhase(cluster, steady.body_bytes, peak, floorSeconds)),
+        ...(await floorPhase(fleet, steady.body_bytes, peak, floorSeconds)),
       };
     } finally {
       await client.close();
@@ -75,20 +79,21 @@ function runLoad(options: LoadOptions, scripts: Scripts): Promise<Figures> {
 }
 
 async function steadyPhase(
-  cluster: HttpCluster,
+  fleet: BenchFleet,
   client: CoordinatorClient,
   { routers, seconds }: LoadOptions,
+  measureLiveMemory: MeasureLiveMemory,
 ): Promise<Figures> {
-  const { round, ...prepared } = await cluster.prepare(routers);
-  const before = await cluster.neededMemoryMb();
+  const { round, ...prepared } = await prepareRound(fleet, routers);
+  const before = await measureLiveMemory();
   const tally = emptyTally();
-  cluster.signalMembers('SIGSTOP');
+  signalMembers(fleet, 'SIGSTOP');
   const startedMs = performance.now();
   const untilMs = startedMs + 1000 * (seconds + 120);
   await Promise.all(
     prepared.bodies.map(async (body) => {
       await pause(Math.random() * 1000 * seconds);
-      return contributeUntilAccepted(client, cluster.cluster, round, () => body, untilMs, tally);
+      return contributeUntilAccepted(client, fleet.cluster, round, () => body, untilMs, tally);
     }),
   );
   const figures = {
@@ -98,14 +103,14 @@ async function steadyPhase(
     steady_seconds: (performance.now() - startedMs) / 1000,
     steady_receipt_p50_ms: quantile(tally.latenciesMs, 0.5),
     steady_receipt_p99_ms: quantile(tally.latenciesMs, 0.99),
-    steady_peak_mb: cluster.memoryMb('VmHWM'),
+    steady_peak_mb: readMemoryMb(fleet.coordinator, 'VmHWM'),
     body_bytes: prepared.bodies[0].length,
   };
-  cluster.signalMembers('SIGCONT');
-  await cluster.untilPublished(round);
-  await cluster.check(round, prepared, routers);
+  signalMembers(fleet, 'SIGCONT');
+  await fleet.untilPublished(round);
+  await checkSum(fleet, round, prepared, routers);
   await pause(TRANSCRIPT_KEPT_MS);
-  const growth = (await cluster.neededMemoryMb()) - before;
+  const growth = (await measureLiveMemory()) - before;
   assertNoLosses(routers, tally);
   console.log(
     `steady: ${routers} routers within ${seconds} s: ${tally.accepted} accepted after ` +
@@ -120,57 +125,58 @@ async function steadyPhase(
 }
 
 /** @returns acknowledged contributions per second */
-async function peakPhase(cluster: HttpCluster, contributions: number): Promise<number> {
+async function peakPhase(fleet: BenchFleet, contributions: number): Promise<number> {
   // Leave at least one place free, so that the round does not close and start the committee's work during the
   // measurement.
-  const { round, bodies } = await cluster.prepare(
-    cluster.routers.length,
-    Math.min(contributions, cluster.routers.length - 1),
+  const { round, bodies } = await prepareRound(
+    fleet,
+    fleet.routers.length,
+    Math.min(contributions, fleet.routers.length - 1),
   );
   const tally = emptyTally();
-  cluster.signalMembers('SIGSTOP');
+  signalMembers(fleet, 'SIGSTOP');
   const startedMs = performance.now();
   await forEachConcurrently(bodies, PEAK_CONNECTIONS, async (body) => {
-    await contributeUntilAccepted(cluster.api, cluster.cluster, round, () => body, Infinity, tally);
+    await contributeUntilAccepted(fleet.api, fleet.cluster, round, () => body, Infinity, tally);
   });
   const perSecond = bodies.length / ((performance.now() - startedMs) / 1000);
-  await checkCounts(cluster, new Map([[round, bodies.length]]));
+  await checkCounts(fleet, new Map([[round, bodies.length]]));
   console.log(`peak: ${perSecond.toFixed(0)} contributions per second over ${PEAK_CONNECTIONS} connections`);
   return perSecond;
 }
 
 async function overloadPhase(
-  cluster: HttpCluster,
+  fleet: BenchFleet,
   client: CoordinatorClient,
   { routers, seconds, factor, overloadSeconds }: LoadOptions,
   total: number,
   peak: number,
 ): Promise<Figures> {
-  cluster.signalMembers('SIGCONT');
-  const bodies = new StoredBodies(cluster.at('bodies'));
+  signalMembers(fleet, 'SIGCONT');
+  const bodies = new StoredBodies(fleet.at('bodies'));
   console.log(`overload: preparing ${total} contributions ...`);
   for (let left = total; left > 0; left -= ROUND_SIZE) {
-    const size = Math.min(left, ROUND_SIZE - 1, cluster.routers.length - 1);
-    await bodies.add(cluster, size);
+    const size = Math.min(left, ROUND_SIZE - 1, fleet.routers.length - 1);
+    await bodies.add(fleet, size);
   }
-  cluster.signalMembers('SIGSTOP');
+  signalMembers(fleet, 'SIGSTOP');
   const order = shuffle([...bodies.list], Math.random);
   const tally = emptyTally();
   const acceptedByRound = new Map<number, number>();
   const untilMs = performance.now() + 1000 * overloadSeconds;
   const memory: number[] = [];
-  const watch = setInterval(() => memory.push(cluster.memoryMb('VmRSS')), 500);
+  const memorySampler = setInterval(() => memory.push(readMemoryMb(fleet.coordinator, 'VmRSS')), 500);
   await Promise.all(
     order.map(async (body, i) => {
       await pause((1000 * overloadSeconds * i) / order.length);
       const read = () => bodies.read(body);
-      if (await contributeUntilAccepted(client, cluster.cluster, body.round, read, untilMs, tally))
+      if (await contributeUntilAccepted(client, fleet.cluster, body.round, read, untilMs, tally))
         acceptedByRound.set(body.round, (acceptedByRound.get(body.round) ?? 0) + 1);
     }),
   );
-  clearInterval(watch);
+  clearInterval(memorySampler);
   bodies.close();
-  await checkCounts(cluster, acceptedByRound, total);
+  await checkCounts(fleet, acceptedByRound, total);
   const within = tally.acceptedAtMs.filter((atMs) => atMs <= untilMs).length;
   const perSecond = within / overloadSeconds;
   const offered = (factor * routers) / seconds;
@@ -199,10 +205,10 @@ async function overloadPhase(
   };
 }
 
-async function floorPhase(cluster: HttpCluster, bytes: number, peak: number, seconds: number): Promise<Figures> {
-  const http = await httpFloor(cluster.launcher, bytes, PEAK_CONNECTIONS, seconds);
-  const disk = diskFloor(cluster.at('floor.db'), bytes, PEAK_CONNECTIONS, seconds);
-  const alone = diskFloor(cluster.at('floor.db'), bytes, 1, seconds);
+async function floorPhase(fleet: BenchFleet, bytes: number, peak: number, seconds: number): Promise<Figures> {
+  const http = await httpFloor(fleet.launcher, bytes, PEAK_CONNECTIONS, seconds);
+  const disk = diskFloor(fleet.at('floor.db'), bytes, PEAK_CONNECTIONS, seconds);
+  const alone = diskFloor(fleet.at('floor.db'), bytes, 1, seconds);
   console.log(
     `floor, ${bytes} bytes each: ${http.toFixed(0)} requests per second to an empty handler, ` +
       `${disk.toFixed(0)} durable inserts per second in groups of ${PEAK_CONNECTIONS} (${alone.toFixed(0)} ungrouped)`,
@@ -229,15 +235,11 @@ function assertNoLosses(routers: number, { accepted, failed }: Tally): void {
  * Throws unless the coordinator stores every acknowledged contribution. If `sent` gives the number sent, the
  * coordinator may store more than were acknowledged, because responses can be lost.
  */
-async function checkCounts(
-  cluster: HttpCluster,
-  acknowledged: ReadonlyMap<number, number>,
-  sent?: number,
-): Promise<void> {
+async function checkCounts(fleet: BenchFleet, acknowledged: ReadonlyMap<number, number>, sent?: number): Promise<void> {
   let held = 0;
   for (const [round, count] of acknowledged) {
     // Use a long timeout, because the coordinator may still be processing the last requests.
-    const status = await cluster.api.roundStatus(cluster.cluster, round, { waitMs: 0 }, { timeoutMs: 120_000 });
+    const status = await fleet.api.roundStatus(fleet.cluster, round, { waitMs: 0 }, { timeoutMs: 120_000 });
     if (!status || status.contributions < count || (sent === undefined && status.contributions !== count)) {
       throw new Error(
         `round ${round} holds ${status?.contributions ?? 'no'} contributions, and ${count} were acknowledged`,
@@ -270,12 +272,12 @@ class StoredBodies {
   }
 
   /** Announces a round and builds its contributions, yielding regularly so that connections stay alive. */
-  async add(cluster: HttpCluster, size: number): Promise<void> {
+  async add(fleet: BenchFleet, size: number): Promise<void> {
     // Announce one extra place, so that no round closes during the measurement.
-    const open = await cluster.announce(size + 1);
-    const routers = cluster.routers.slice(0, size);
+    const open = await announceRound(fleet, size + 1);
+    const routers = fleet.routers.slice(0, size);
     for (let from = 0; from < routers.length; from += CHUNK) {
-      for (const body of prepareContributions(cluster.view, open, routers.slice(from, from + CHUNK)).bodies) {
+      for (const body of prepareContributions(fleet.view, open, routers.slice(from, from + CHUNK)).bodies) {
         writeSync(this.file, body, 0, body.length, this.end);
         this.list.push({ round: open.round, offset: this.end, length: body.length });
         this.end += body.length;

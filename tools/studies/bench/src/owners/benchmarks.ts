@@ -2,14 +2,16 @@
 import { type Bench } from '../bench';
 import { withPostgres } from '../postgres/server';
 import { type Benchmark, shareRun, timesFloor } from '../benchmark';
+import { BenchFleet } from '../fleet';
 import { inSeconds, longRoundFloor, memberFloor } from '../floors';
 import { type Targets } from '../targets';
-import { type FleetOptions, OwnersFleet } from './fleet';
+import { type OwnersOptions, startOwnersFleet } from './fleet';
 import { type FleetCost, measureRounds } from './rounds';
 
 type Limits = Partial<Record<keyof FleetCost, Targets>>;
 
-interface Run extends Omit<FleetOptions, 'databaseUrl'> {
+interface Run extends OwnersOptions {
+  readonly routers?: number;
   readonly rounds: number;
   readonly postgres?: boolean;
 }
@@ -17,10 +19,14 @@ interface Run extends Omit<FleetOptions, 'databaseUrl'> {
 /** `verifyMs` is the time to verify one signature during the run. */
 type SharedRun = (bench: Bench) => Promise<{ readonly cost: FleetCost; readonly verifyMs: number }>;
 
-const defineRun = ({ rounds, postgres, ...options }: Run): SharedRun =>
+const defineRun = ({ routers = 300, rounds, postgres, ...options }: Run): SharedRun =>
   shareRun(async (bench) => {
     const measure = (databaseUrl?: string): Promise<FleetCost> =>
-      new OwnersFleet(bench.scripts, { ...options, databaseUrl }).use((fleet) => measureRounds(fleet, rounds));
+      new BenchFleet(bench.scripts, { routers, databaseUrl }).use(async (fleet) => {
+        const createdAtMs = Date.now();
+        await startOwnersFleet(fleet, options);
+        return measureRounds(fleet, rounds, createdAtMs);
+      });
     const cost = await bench.sampleSpeed(() =>
       postgres ? withPostgres((server) => measure(server.createDatabase())) : measure(),
     );

@@ -1,11 +1,13 @@
 /** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
 import { auditTranscript } from '@secagg/protocol';
-import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
+import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { roundConfigMessage, transcriptMessage } from '@secagg/schema';
 import { findPresence } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';
+import { type BenchFleet } from '../fleet';
 import { prepareContributions } from '../http/contributions';
-import { type OwnersFleet } from './fleet';
+import { readMemoryMb } from '../memory';
+import { connectRouters } from './fleet';
 
 const TIMEOUT_MS = 300_000;
 /** With 300 routers, this is about twice the number that opens a pair. */
@@ -25,23 +27,25 @@ export interface FleetCost extends RoundCost {
 }
 
 /** Returns the median cost of a round, and the peak memory over all rounds. Throws if any sum is incorrect. */
-export async function measureRounds(fleet: OwnersFleet, count: number): Promise<FleetCost> {
+export async function measureRounds(fleet: BenchFleet, count: number, createdAtMs: number): Promise<FleetCost> {
   const rounds: RoundCost[] = [];
-  while (rounds.length < count) rounds.push(await measureRound(fleet));
+  while (rounds.length < count) {
+    await connectRouters(fleet, createdAtMs);
+    rounds.push(await measureRound(fleet));
+  }
   const getMedian = (metric: keyof RoundCost): number => median(rounds.map((round) => round[metric]));
   return {
     coordinator_cpu_s: getMedian('coordinator_cpu_s'),
     member_cpu_s: getMedian('member_cpu_s'),
     transcript_mb: getMedian('transcript_mb'),
-    coordinator_peak_mb: readPeakMb(fleet.coordinator),
-    member_peak_mb: Math.max(...fleet.members.map(readPeakMb)),
+    coordinator_peak_mb: readMemoryMb(fleet.coordinator, 'VmHWM'),
+    member_peak_mb: Math.max(...fleet.nodes.map((member) => readMemoryMb(member, 'VmHWM'))),
   };
 }
 
-async function measureRound(fleet: OwnersFleet): Promise<RoundCost> {
+async function measureRound(fleet: BenchFleet): Promise<RoundCost> {
   const { api, cluster, routers } = fleet;
-  const readCpuSeconds = () => [fleet.coordinator, ...fleet.members].map(({ pid }) => getCpuSeconds(pid));
-  await fleet.connectRouters();
+  const readCpuSeconds = () => [fleet.coordinator, ...fleet.nodes].map(({ pid }) => getCpuSeconds(pid));
   const { round, ...open } = await fleet.startRound({ force: true });
   const { keys, fields, pair_minimum: minimum } = roundConfigMessage.decode(open.announcement.body).layout;
   // No router uses the first pair. With a minimum, its noise must remain masked, except for its presence.
@@ -68,10 +72,4 @@ async function measureRound(fleet: OwnersFleet): Promise<RoundCost> {
     member_cpu_s: Math.max(...members),
     transcript_mb: transcriptMessage.encode(transcript).length / MIB,
   };
-}
-
-function readPeakMb(service: ServiceProcess): number {
-  const peak = service.memoryMb('VmHWM');
-  if (peak === undefined) throw new Error(`cannot read the peak memory of ${service.name}`);
-  return peak;
 }

@@ -8,8 +8,10 @@ import { median } from '@secagg/testbed/measure';
 import { type TestPostgres } from '@secagg/testbed/postgres';
 import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import pg from 'pg';
-import { type HttpCluster, type HttpRound } from '../http/cluster';
-import { type RecordMetric } from '../services';
+import { type RecordMetric } from '../benchmark';
+import { type BenchFleet } from '../fleet';
+import { startReplica } from '../http/basic-fleet';
+import { type HttpRound, runHttpRound } from '../http/rounds';
 import { measureRate } from '../baselines';
 
 const MAX_REPLICAS = 3;
@@ -23,22 +25,22 @@ const SECONDS = 5;
  * Returns the median ratio of the three-replica rate to the one-replica rate. Also records both median rates, the CPU
  * time per contribution of each party, and the range of the ratios.
  */
-export async function replicaRatio(server: TestPostgres, cluster: HttpCluster, note: RecordMetric): Promise<number> {
-  const others = Array.from({ length: MAX_REPLICAS - 1 }, (_, i) => cluster.startReplica(`replica-${i}`));
-  const replicas = [cluster.coordinator, ...(await Promise.all(others))];
-  const take = (through: readonly ServiceProcess[]): Promise<HttpRound> =>
-    cluster.run(cluster.routers.length, {
+export async function replicaRatio(server: TestPostgres, fleet: BenchFleet, note: RecordMetric): Promise<number> {
+  const others = Array.from({ length: MAX_REPLICAS - 1 }, (_, i) => startReplica(fleet, `replica-${i}`));
+  const replicas = [fleet.coordinator, ...(await Promise.all(others))];
+  const runThrough = (through: readonly ServiceProcess[]): Promise<HttpRound> =>
+    runHttpRound(fleet, fleet.routers.length, {
       through,
-      idle: [...replicas.filter((replica) => !through.includes(replica)), ...cluster.members],
+      idle: [...replicas.filter((replica) => !through.includes(replica)), ...fleet.nodes],
       cpuSeconds: () => [sumCpuSeconds(through), server.cpuSeconds(), getCpuSeconds(process.pid)],
     });
   // Warm up all replicas.
-  await take(replicas);
+  await runThrough(replicas);
   const ones: HttpRound[] = [];
   const threes: HttpRound[] = [];
   for (let repetition = 0; repetition < REPETITIONS; repetition++) {
-    ones.push(await take([replicas[repetition % MAX_REPLICAS]]));
-    threes.push(await take(replicas));
+    ones.push(await runThrough([replicas[repetition % MAX_REPLICAS]]));
+    threes.push(await runThrough(replicas));
   }
   const rate = ({ ingestPerSecond }: HttpRound) => ingestPerSecond;
   for (const [count, rounds] of [[1, ones] as const, [MAX_REPLICAS, threes] as const]) {

@@ -1,11 +1,12 @@
 /** Measures rounds of 100,000 elements over HTTP, from the start of a round until every caller has the sum. */
 import { type RouterNodeClient, type VectorRound } from '@secagg/client';
-import { MAX_VECTOR_LENGTH } from '@secagg/schema';
+import { decodeVector, MAX_VECTOR_LENGTH } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { request } from 'undici';
-import { type RecordMetric } from '../services';
-import { NODES, type VectorCluster } from './cluster';
+import { type RecordMetric } from '../benchmark';
+import { type BenchFleet } from '../fleet';
+import { NODES } from './fleet';
 import { checkNoisySum } from './noisy-sum';
 
 const ROUNDS = 3;
@@ -47,12 +48,12 @@ const createVector = (): Float64Array =>
  * Returns the median duration of a round in seconds, and records the CPU time that a round costs each process. Two
  * callers use JSON, and the others use binary bodies. Throws if any sum is incorrect.
  */
-export async function measureVectorRounds(cluster: VectorCluster, record: RecordMetric): Promise<number> {
+export async function measureVectorRounds(fleet: BenchFleet, record: RecordMetric): Promise<number> {
   const callers: Caller[] = [];
-  for (const [i, node] of cluster.nodes.entries())
-    callers.push(i % 2 === 0 ? createBinaryCaller(cluster.router(node.name)) : createJsonCaller(await node.url));
+  for (const [i, node] of fleet.nodes.entries())
+    callers.push(i % 2 === 0 ? createBinaryCaller(fleet.router(node.name)) : createJsonCaller(await node.url));
   const rounds: MeasuredRound[] = [];
-  while (rounds.length < ROUNDS) rounds.push(await measureRound(cluster, callers, rounds.at(-1)?.round ?? 0));
+  while (rounds.length < ROUNDS) rounds.push(await measureRound(fleet, callers, rounds.at(-1)?.round ?? 0));
   record('coordinator_cpu_s', median(rounds.map(({ cpuSeconds: [coordinator] }) => coordinator)));
   record('node_cpu_s', median(rounds.flatMap(({ cpuSeconds }) => cpuSeconds.slice(1))));
   return median(rounds.map(({ seconds }) => seconds));
@@ -65,19 +66,19 @@ interface MeasuredRound {
   readonly cpuSeconds: readonly number[];
 }
 
-async function measureRound(cluster: VectorCluster, callers: readonly Caller[], after: number): Promise<MeasuredRound> {
-  const readCpuSeconds = () => [cluster.coordinator, ...cluster.nodes].map(({ pid }) => getCpuSeconds(pid));
+async function measureRound(fleet: BenchFleet, callers: readonly Caller[], after: number): Promise<MeasuredRound> {
+  const readCpuSeconds = () => [fleet.coordinator, ...fleet.nodes].map(({ pid }) => getCpuSeconds(pid));
   const vectors = callers.map(createVector);
   const before = readCpuSeconds();
   await Promise.all(callers.map((caller, i) => caller.submit(vectors[i], after)));
   const startedMs = performance.now();
-  const { round } = await cluster.startRound();
-  await cluster.untilPublished(round);
+  const { round } = await fleet.startRound();
+  await fleet.untilPublished(round);
   const results = await Promise.all(callers.map((caller) => caller.fetchResult(after)));
   const seconds = (performance.now() - startedMs) / 1000;
   const cpuSeconds = readCpuSeconds().map((spent, i) => spent - before[i]);
 
-  const sum = await cluster.auditSum(round);
+  const sum = await auditSum(fleet, round);
   for (const [i, result] of results.entries()) {
     if (result?.round !== round || !result.included || result.participants !== NODES)
       throw new Error(`expected node ${i} to return round ${round} with all ${NODES} vectors`);
@@ -86,4 +87,12 @@ async function measureRound(cluster: VectorCluster, callers: readonly Caller[], 
   }
   checkNoisySum(sum, vectors, (results[0] as Result).standard_error.sum);
   return { round, seconds, cpuSeconds };
+}
+
+/** Recomputes the sum of a published round from its transcript. */
+async function auditSum(fleet: BenchFleet, round: number): Promise<Float64Array> {
+  const audited = await fleet.audit(round);
+  const { vector } = audited.round.config.layout;
+  if (audited.kind !== 'opened' || !vector) throw new Error(`expected round ${round} to open a vector sum`);
+  return decodeVector(vector, audited.sums[0].values);
 }

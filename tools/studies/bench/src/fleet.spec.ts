@@ -1,7 +1,8 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { HttpCluster } from './http/cluster';
+import { BenchFleet } from './fleet';
+import { startBasicFleet } from './http/basic-fleet';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-bench-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -20,9 +21,13 @@ it.each([
   ['the measurement', LISTENING, 'no such round'],
 ])('leaves no process or file if %s fails', async (_, node, message) => {
   const scripts = { coordinator: writeScript('coordinator.js', LISTENING), routerNode: writeScript('node.js', node) };
-  const fleet = new HttpCluster(4, scripts);
+  const fleet = new BenchFleet(scripts, { routers: 4 });
   fleet.waitForEpoch = () => Promise.resolve();
-  await expect(fleet.use(() => Promise.reject(new Error('no such round')))).rejects.toThrow(message);
+  const measure = async (): Promise<void> => {
+    await startBasicFleet(fleet);
+    throw new Error('no such round');
+  };
+  await expect(fleet.use(measure)).rejects.toThrow(message);
   expect([...fleet.launcher.processes.values()].map(({ isRunning }) => isRunning)).toEqual(Array(8).fill(false));
   expect(existsSync(fleet.folder)).toBe(false);
 });
