@@ -1,4 +1,5 @@
 import { DEFAULT_TASKS } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
 import { buildRegressionReport, estimateDetection } from '../src';
 import { createRequests, History } from './history';
 import { createLayout, planShareVariance } from './noisy-sums';
@@ -80,6 +81,6 @@ it.each([
 ])('estimates whether %i routers beat one gateway', (routers, minimum, beatsOneGateway) => {
   const layout = createLayout(KEYS);
   const noise = { fields: layout.fields, noiseVariance: routers * planShareVariance(layout, minimum) };
-  const plan = { ...noise, routers, watchedModels: 2, models: 12, tasks: 7, intervalMs: 86_400_000 };
+  const plan = { ...noise, routers, watchedModels: 2, models: 12, tasks: 7, intervalMs: DAY_MS };
   expect(estimateDetection(plan)).toMatchObject({ beatsOneGateway });
 });

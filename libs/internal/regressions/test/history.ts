@@ -1,6 +1,7 @@
 import { decodeSums, type FieldOptions, joinKey, splitSignalKey } from '@secagg/schema';
 import {
   buildWatchKeys,
+  HOUR_MS,
   type RegressionReport,
   regressionReportSchema,
   type SignedLayout,
@@ -60,7 +61,7 @@ export class History {
       const source = isRobust
         ? { kind: 'result' as const, ...decodeSums(layout, sums, { noiseVariance, header: HEADER }) }
         : { kind: 'sums' as const, sums, noiseVariance };
-      const timeMs = round * hours * 3_600_000;
+      const timeMs = round * hours * HOUR_MS;
       this.rounds.push(store(summariseRound({ round, timeMs, participants, layout, source, drawnEpsilon })));
       this.state = store(trackRegressions(this.rounds.slice(-RETAINED_ROUNDS), this.state));
     }

@@ -1,4 +1,5 @@
 /** The reports of an attacker who knows the true qualities, and sends enough scores to replace the whole sum. */
+import { clamp } from '@secagg/schema/internal';
 import { createObservation, type RequestBatch } from './request-batch';
 import { measureByTask, type Workload } from '@secagg/sandbox/quality/workload';
 
@@ -20,7 +21,7 @@ export function createForgedScores(workload: Workload, kind: string, answerUsd: 
   const forge = selectForgery(kind, workload);
   return [...measureByTask(workload, answerUsd)].flatMap(([task, results]) =>
     forge(results.map(({ net }) => net / 100)).map((net, i) => {
-      const quality = Math.min(1, Math.max(0, net + (results[i].correct - results[i].net) / 100));
+      const quality = clamp(net + (results[i].correct - results[i].net) / 100, 0, 1);
       return { observation: createObservation(workload.models[i].name, task, quality), count: SCORES_PER_PAIR };
     }),
   );

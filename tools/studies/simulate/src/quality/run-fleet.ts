@@ -144,8 +144,8 @@ class Fleet {
   }
 
   private createRequest(): ParsedRequest {
-    const { defaultModel, prefer, answerUsd, sendsAnswerUsd } = this.settings;
-    const request = createRequest(this.listModels(), defaultModel, prefer);
+    const { defaultModel, answerUsd, sendsAnswerUsd } = this.settings;
+    const request = createRequest(this.listModels(), defaultModel);
     return sendsAnswerUsd ? { ...request, answer_usd: answerUsd } : request;
   }
 
@@ -231,6 +231,8 @@ class Fleet {
   private drawOutcome(verdict: number | undefined): Outcome {
     if (this.random() >= SUCCESS_RATE) return 'failed';
     if (verdict === undefined) return 'unscored';
-    return this.random() < this.settings.wrongScores ? 1 - verdict : verdict;
+    // Skip one number, because the documented results of each seed depend on this position in the sequence.
+    this.random();
+    return verdict;
   }
 }

@@ -3,6 +3,8 @@
  * (docs/design/routing.md).
  */
 import { randomUUID } from 'node:crypto';
+import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
+import { ASSUMED_COLLUDERS, MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { createDrawnRounds } from './drawn-rounds';
 import { createFalseReports } from './false-reports';
 import { type FleetSettings } from './fleet-settings';
@@ -14,8 +16,8 @@ import { getMean } from '@secagg/sandbox/statistics';
 import { type PolicyName, type QualityOptions } from './options';
 import { averageRuns, listSeeds, type MeanResult } from './seeds';
 
-/** The default policy assumes that one router and one member of the 2-of-4 committee collude. */
-const ASSUMED_COLLUDERS = 2;
+/** The value of a correct answer in the net result. */
+const ANSWER_USD = 0.1;
 /** The input plus the output price of gpt-4o-mini, per token. */
 const SMALL_MODEL_USD = 0.75e-6;
 /** The size of a judge's instructions and of its verdict, in tokens. */
@@ -25,26 +27,33 @@ const NEW_MODEL_ROUNDS = 8;
 const UNVERIFIED_LIMITS = { requests: 100_000, scores: 100_000 };
 
 export function runStudy(workload: Workload, options: QualityOptions) {
-  const { routers, requests, rounds, minParticipants, epsilon, answerUsd, seed = randomUUID() } = options;
+  const { routers, requests, rounds, seed = randomUUID() } = options;
+  const { epsilon } = DEFAULT_ROUND_PLAN;
+  const minParticipants = Math.max(MIN_PARTICIPANTS, getAdaptiveMinimum(routers));
   const defaultModel = findDefaultModel(workload.models, options.defaultModel);
   const { newModel } = options;
   if (newModel !== undefined && (newModel === defaultModel || !workload.models.some(({ name }) => name === newModel)))
     throw new Error(`invalid new model ${newModel}; expected one of the models other than the default model`);
   const settings: FleetSettings = {
-    ...{ routers, requests, rounds, answerUsd, defaultModel, prefer: options.prefer },
+    routers,
+    requests,
+    rounds,
+    answerUsd: ANSWER_USD,
+    defaultModel,
     trackedRouters: options.tracked,
     sampled: !options.unsampled && !options.verifiedInputs,
     fleetAdvice: options.fleetAdvice,
     maxCostRatio: options.maxCostRatio,
     scoredShare: options.scored,
-    wrongScores: options.wrongScores,
     newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: rounds - NEW_MODEL_ROUNDS },
   };
   const { verifiedInputs: limits, falseFailures = false, forge } = options;
   const noise = {
-    ...{ epsilon, limits, isSampled: settings.sampled },
+    epsilon,
+    limits,
+    isSampled: settings.sampled,
     honestRouters: minParticipants - ASSUMED_COLLUDERS,
-    firstHonestRouters: options.firstMinParticipants - ASSUMED_COLLUDERS,
+    firstHonestRouters: MIN_PARTICIPANTS - ASSUMED_COLLUDERS,
   };
   const claimed = limits ?? UNVERIFIED_LIMITS;
   const failures = falseFailures ? (limits ? claimed.requests - claimed.scores : claimed.requests) : 0;
@@ -52,9 +61,9 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     forge === undefined
       ? {
           routers: options.malicious,
-          reports: createFalseReports(workload, { scores: claimed.scores, failures }, answerUsd),
+          reports: createFalseReports(workload, { scores: claimed.scores, failures }, ANSWER_USD),
         }
-      : { routers: 1, reports: createForgedScores(workload, forge, answerUsd) };
+      : { routers: 1, reports: createForgedScores(workload, forge, ANSWER_USD) };
   const seeds = listSeeds(seed, options.seeds);
   const runs: Partial<Record<PolicyName, FleetResult[]>> = {};
   for (const name of options.policies)
@@ -68,15 +77,21 @@ export function runStudy(workload: Workload, options: QualityOptions) {
     learned[name] = averageRuns(runs[name] ?? [], name === 'local' ? undefined : runs.local);
   const models = workload.models.map(({ name, price }, i) => ({
     model: name,
-    ...measureModel(workload, i, answerUsd),
+    ...measureModel(workload, i, ANSWER_USD),
     /** The cost of using this model to score the answers, per 1,000 requests of any kind. */
     judging_usd_per_1000: 1000 * options.scored * estimateJudgingUsd(workload, price),
   }));
   return {
     settings: {
       ...settings,
-      ...{ minParticipants, epsilon, seed, seeds: seeds.length },
-      ...{ limits, malicious: malicious.routers, falseFailures, forge },
+      minParticipants,
+      epsilon,
+      seed,
+      seeds: seeds.length,
+      limits,
+      malicious: malicious.routers,
+      falseFailures,
+      forge,
     },
     prompts: { traffic: workload.traffic.length, test: workload.test.length },
     policies: {
