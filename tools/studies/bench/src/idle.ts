@@ -28,7 +28,7 @@ interface Costs {
 }
 
 /** A TCP proxy that counts one node's bytes, including HTTP headers. */
-class Meter {
+class CountingProxy {
   downloaded = 0;
   uploaded = 0;
   readonly server: Server;
@@ -80,31 +80,31 @@ async function measureIdleFleet(fleet: BenchFleet): Promise<Costs[]> {
   const ids = listIds('router', ROUTERS);
   await startIdleCoordinator(fleet, ids);
   const port = await fleet.coordinator.port;
-  const nodes = ids.slice(0, CANDIDATES + 1).map((id) => ({ id, meter: new Meter(port) }));
+  const nodes = ids.slice(0, CANDIDATES + 1).map((id) => ({ id, proxy: new CountingProxy(port) }));
   try {
     await Promise.all(
-      nodes.map(async ({ id, meter }) =>
-        fleet.startNode(id, { coordinatorUrl: await listen(meter.server), ...STEADY_STATE }),
+      nodes.map(async ({ id, proxy }) =>
+        fleet.startNode(id, { coordinatorUrl: await listen(proxy.server), ...STEADY_STATE }),
       ),
     );
     await fleet.waitForEpoch();
     await pause(SETTLE_MS);
     await renewStatement(fleet);
-    return await Promise.all(nodes.map(({ id, meter }) => measureNode(fleet, id, meter)));
+    return await Promise.all(nodes.map(({ id, proxy }) => measureNode(fleet, id, proxy)));
   } finally {
-    for (const { meter } of nodes) meter.server.close();
+    for (const { proxy } of nodes) proxy.server.close();
   }
 }
 
-async function measureNode(fleet: BenchFleet, id: string, meter: Meter): Promise<Costs> {
+async function measureNode(fleet: BenchFleet, id: string, proxy: CountingProxy): Promise<Costs> {
   const { pid } = fleet.launcher.get(id);
-  const { downloaded, uploaded } = meter;
+  const { downloaded, uploaded } = proxy;
   const wakeups = countWakeups(pid);
   await pause(WINDOW_MS);
   const toDailyMb = (bytes: number): number => (bytes * DAY_MS) / WINDOW_MS / 1e6;
   const costs = {
-    downloadMb: toDailyMb(meter.downloaded - downloaded),
-    uploadMb: toDailyMb(meter.uploaded - uploaded),
+    downloadMb: toDailyMb(proxy.downloaded - downloaded),
+    uploadMb: toDailyMb(proxy.uploaded - uploaded),
     wakeups: (1000 * (countWakeups(pid) - wakeups)) / WINDOW_MS,
   };
   await fleet.router(id).ready();

@@ -27,7 +27,7 @@ const DURATION_MS = 1000;
  */
 const BATCH_SIZE = 50;
 
-export type Plan = Omit<RoundPlan, 'round' | 'cluster' | 'sendDelayMs' | 'durationMs'>;
+export type StudyRoundPlan = Omit<RoundPlan, 'round' | 'cluster' | 'sendDelayMs' | 'durationMs'>;
 
 export interface Announced {
   readonly key: string;
@@ -65,7 +65,7 @@ export class CheckedFleet {
     this.second = script && new SecondThread(script, this.fleet, seed);
   }
 
-  announce(plan: Plan): Announced {
+  announce(plan: StudyRoundPlan): Announced {
     const period = this.fleet.view.policy.clusters[0].periods && { startMs: this.nowMs };
     this.nowMs += ROUND_MS;
     return this.fleet.announce({ ...plan, ...period, sendDelayMs: 0, durationMs: DURATION_MS }, this.nowMs);
@@ -121,7 +121,7 @@ export class CheckedFleet {
   }
 
   /** Runs a round in which every router takes part, and calibrates the noise for that. */
-  sumAll(plan: Pick<Plan, 'keys' | 'fields' | 'maxRequestsPerRouter' | 'privacy'>, encode: Encoder) {
+  sumAll(plan: Pick<StudyRoundPlan, 'keys' | 'fields' | 'maxRequestsPerRouter' | 'privacy'>, encode: Encoder) {
     const { length } = this.fleet.routers;
     const announced = this.announce({ ...plan, minParticipantsPerGroup: length, maxParticipants: length, groups: 1 });
     const { key, config } = announced;

@@ -2,10 +2,11 @@
 import { existsSync, openSync, readSync } from 'node:fs';
 import { measureVerifyMs } from '@secagg/testbed/pace';
 
-export type Role = 'router' | 'build' | 'coordinator' | 'receive' | `member-${number}` | 'auditor';
+/** A role, or a part of its work, to which CPU time is charged. */
+export type CpuAccount = 'router' | 'build' | 'coordinator' | 'receive' | `member-${number}` | 'auditor';
 
 /** Runs `work` and charges its CPU time to `role`. */
-export type Run = <T>(role: Role, work: () => T) => T;
+export type Run = <T>(role: CpuAccount, work: () => T) => T;
 
 /** Returns the user and system time of all threads in the process, in microseconds. */
 function processClock(): number {
@@ -38,20 +39,20 @@ const SAMPLE_EVERY_MS = 20;
  * charged only to the coordinator.
  */
 export class CpuMeter {
-  private readonly spentUs = new Map<Role, number>();
-  private readonly stack: Role[] = [];
+  private readonly spentUs = new Map<CpuAccount, number>();
+  private readonly stack: CpuAccount[] = [];
   private last = 0;
   private verifyTimes: number[] = [];
   private sampledAtMs = -Infinity;
 
   constructor(private readonly clock: () => number = processClock) {}
 
-  get role(): Role | undefined {
+  get role(): CpuAccount | undefined {
     return this.stack.at(-1);
   }
 
   /** Runs `work` as the given role and returns its result. */
-  run<T>(role: Role, work: () => T): T {
+  run<T>(role: CpuAccount, work: () => T): T {
     if (this.stack.length === 0 && performance.now() - this.sampledAtMs >= SAMPLE_EVERY_MS) {
       this.verifyTimes.push(measureVerifyMs());
       this.sampledAtMs = performance.now();
@@ -68,7 +69,7 @@ export class CpuMeter {
 
   /** Wraps the named methods of an object so that their CPU time is charged to `role`. */
   attach<Name extends string>(
-    role: Role,
+    role: CpuAccount,
     target: Record<Name, (...args: never[]) => unknown>,
     ...names: readonly Name[]
   ): void {
@@ -81,7 +82,7 @@ export class CpuMeter {
   }
 
   /** Returns the CPU time charged to a role so far, in milliseconds. */
-  ms(role: Role): number {
+  ms(role: CpuAccount): number {
     return (this.spentUs.get(role) ?? 0) / 1000;
   }
 

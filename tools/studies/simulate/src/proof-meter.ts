@@ -1,6 +1,6 @@
 /** Measures the part of the routers' and the coordinator's CPU time that they spend in the proof system. */
 import { InputProofs } from '@secagg/crypto';
-import { type CpuMeter, type Role } from './meter';
+import { type CpuMeter, type CpuAccount } from './meter';
 
 export interface ProofTimes {
   /** Includes each router's verification of its own proof. */
@@ -12,7 +12,7 @@ export interface ProofTimes {
 /** Wraps the methods of `InputProofs` while `work` runs, because each party creates its own instance. */
 export function measureProofs<T>(meter: CpuMeter, work: () => T): [T, ProofTimes] {
   const times: ProofTimes = { proveMs: 0, verifyMs: 0 };
-  function time<Result>(name: keyof ProofTimes, roles: readonly Role[], call: () => Result): Result {
+  function time<Result>(name: keyof ProofTimes, roles: readonly CpuAccount[], call: () => Result): Result {
     const { role } = meter;
     if (!role || !roles.includes(role)) return call();
     // Entering a role brings its total up to date.

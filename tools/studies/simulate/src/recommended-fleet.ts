@@ -3,7 +3,7 @@ import { epsilonToRho } from '@secagg/dp-noise';
 import { type LocalFleetOptions } from '@secagg/protocol';
 import { recommendTerms } from '@secagg/protocol/internal';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { DELTA_INVERSE, type Plan, ROUND_MS } from './checked-fleet';
+import { DELTA_INVERSE, type StudyRoundPlan, ROUND_MS } from './checked-fleet';
 
 export function createRecommendedPolicy(nodes: number, pairs: number): Pick<LocalFleetOptions, 'cluster' | 'policy'> {
   const terms = recommendTerms({ owners: 'several', nodes });
@@ -13,7 +13,7 @@ export function createRecommendedPolicy(nodes: number, pairs: number): Pick<Loca
 }
 
 /** Uses the lowest minimum that the policy allows, which needs the most noise and therefore the largest proofs. */
-export function createRecommendedPlan(nodes: number): Pick<Plan, 'minParticipantsPerGroup' | 'privacy'> {
+export function createRecommendedPlan(nodes: number): Pick<StudyRoundPlan, 'minParticipantsPerGroup' | 'privacy'> {
   const { minParticipants, colluders, epsilon } = recommendTerms({ owners: 'several', nodes });
   return {
     minParticipantsPerGroup: minParticipants,

@@ -8,7 +8,7 @@ import { type ClusterPolicy, contributionMessage, layoutDimension, type RoundCon
 import { median } from '@secagg/testbed/measure';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import { catalogueFor } from './catalogue';
-import { CheckedFleet, DELTA_INVERSE, type Plan, type RoundParts } from './checked-fleet';
+import { CheckedFleet, DELTA_INVERSE, type StudyRoundPlan, type RoundParts } from './checked-fleet';
 import { CpuMeter, threadClock } from './meter';
 import { type SimulationOptions } from './options';
 import { measureProofs } from './proof-meter';
@@ -103,7 +103,7 @@ const verifiedCluster = ({ requestsPerRouter }: SimulationOptions): Partial<Clus
 class Simulation {
   readonly participants: number;
   private readonly next: () => number;
-  private readonly plan: Plan;
+  private readonly plan: StudyRoundPlan;
   private readonly checked: CheckedFleet;
   private readonly meter: CpuMeter;
 
@@ -177,7 +177,7 @@ class Simulation {
       },
     };
     const [opened, { proveMs, verifyMs }] = measureProofs(meter, () => checked.runRound(announced, parts));
-    const settled = options.settle ? settleSome(fleet, key, publishedResult(opened), checked.nowMs) : {};
+    const settled = options.settle ? measureSettlement(fleet, key, publishedResult(opened), checked.nowMs) : {};
     checked.forget(key);
     const usual = options.threads === 2 ? getMean : median;
     const members = fleet.members.map((_, j) => meter.ms(`member-${j}`)).filter((ms) => ms > 0);
@@ -218,7 +218,7 @@ const ROUTERS = 45;
  * Measures how long a sample of routers takes to settle a published round using the members' attestations.
  * @throws Error if a router computes a different result
  */
-function settleSome(
+function measureSettlement(
   { coordinator, members, routers }: LocalFleet,
   key: string,
   recorded: PublishedResult,

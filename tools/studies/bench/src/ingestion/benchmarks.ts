@@ -5,7 +5,7 @@ import { extractArchive } from '@secagg/testbed/release-archive';
 import { type Bench } from '../bench';
 import { type Benchmark, shareRun } from '../benchmark';
 import { type BusyNode, OTHER_RELEASE, SCALE, useBusyNode } from './busy-node';
-import { type Cost, measureInTurns, measureSingleReports } from './cycles';
+import { type Cost, measureInterleaved, measureSingleReports } from './cycles';
 import { OBSERVATIONS, SPANS, type Workload } from './workloads';
 
 /** The name of a scaled-down run differs, so that its results cannot be mistaken for those of a full store. */
@@ -23,7 +23,7 @@ function recordCost({ note }: Bench, { variant, workload }: BusyNode, cost: Cost
 
 function measureRecommended(bench: Bench, workload: Workload): Promise<Cost> {
   return useBusyNode(bench.scripts, workload, 'owners', async (node) => {
-    const [cost] = await measureInTurns([node]);
+    const [cost] = await measureInterleaved([node]);
     recordCost(bench, node, cost);
     const single = await measureSingleReports(node);
     bench.note(`${PREFIX}_single_${workload.name}_written_bytes`, single.writtenBytes);
@@ -39,7 +39,7 @@ async function compareWithRelease(bench: Bench, workload: Workload): Promise<{ c
   try {
     return await useBusyNode(scripts, workload, 'current', (current) =>
       useBusyNode({ ...scripts, routerNode }, workload, 'release', async (release) => {
-        const [cost, releaseCost] = await measureInTurns([current, release]);
+        const [cost, releaseCost] = await measureInterleaved([current, release]);
         recordCost(bench, current, cost);
         recordCost(bench, release, releaseCost);
         return { cpu: cost.cpuMs / releaseCost.cpuMs, memory: cost.peakMemoryMb / releaseCost.peakMemoryMb };

@@ -9,10 +9,10 @@ import { type BusyNode, OTHER_RELEASE, SCALE, type Usage } from './busy-node';
 
 /** A node that receives 100 reports per second receives this many between two cleanups. */
 const REPORTS_PER_CLEANUP = 60_000 / SCALE;
-const REPORTS_PER_TURN = 6000 / SCALE;
+const REPORTS_PER_BURST = 6000 / SCALE;
 /** Release 0.6.0 evicts more often, so its measurement needs about a quarter of the reports. */
 const RELEASE_SHARE = OTHER_RELEASE === undefined ? 0.25 : 1;
-const MAX_TURNS = 500;
+const MAX_BURSTS = 500;
 const SINGLE_REPORTS = 300;
 
 /** `cpuMs` and `writtenBytes` are per report. */
@@ -21,8 +21,8 @@ export interface Cost extends Usage {
   readonly storeMb: number;
 }
 
-/** Fills the nodes, and then sends them reports in turns, so that changes in the machine's speed affect all of them. */
-export async function measureInTurns(nodes: readonly BusyNode[]): Promise<Cost[]> {
+/** Fills the nodes, and then sends them bursts of reports alternately, so that changes in the machine's speed affect all of them. */
+export async function measureInterleaved(nodes: readonly BusyNode[]): Promise<Cost[]> {
   // Wait for every node, so that none starts a process after a failure has stopped the fleets.
   for (const outcome of await Promise.allSettled(nodes.map((node) => node.fill())))
     if (outcome.status === 'rejected') throw outcome.reason;
@@ -30,9 +30,9 @@ export async function measureInTurns(nodes: readonly BusyNode[]): Promise<Cost[]
   const costs: Cost[] = [];
   while (pending.size > 0)
     for (const [i, measurement] of pending) {
-      const turn = await measurement.next();
-      if (!turn.done) continue;
-      costs[i] = turn.value;
+      const burst = await measurement.next();
+      if (!burst.done) continue;
+      costs[i] = burst.value;
       pending.delete(i);
     }
   return costs;
@@ -54,24 +54,24 @@ async function* measureCycles(node: BusyNode): AsyncGenerator<void, Cost> {
   return computeCost(node, before);
 }
 
-/** Sends at least `minReports`, and continues until an eviction has finished. Yields after each turn. */
+/** Sends at least `minReports`, and continues until an eviction has finished. Yields after each burst. */
 async function* sendThroughEviction(node: BusyNode, minReports: number): AsyncGenerator<void, void> {
   const { batchSize } = node.workload;
-  const batches = Math.ceil((REPORTS_PER_TURN * (node.variant === 'release' ? RELEASE_SHARE : 1)) / batchSize);
-  const turnsPerCleanup = Math.ceil(REPORTS_PER_CLEANUP / (batches * batchSize));
+  const batches = Math.ceil((REPORTS_PER_BURST * (node.variant === 'release' ? RELEASE_SHARE : 1)) / batchSize);
+  const burstsPerCleanup = Math.ceil(REPORTS_PER_CLEANUP / (batches * batchSize));
   let size = await node.checkCounts();
   let wasShrinking = false;
-  for (let turn = 1; turn <= MAX_TURNS; turn++) {
+  for (let burst = 1; burst <= MAX_BURSTS; burst++) {
     await node.send(batches);
     const previousSize = size;
     size = await node.checkCounts();
     const isShrinking = size < previousSize;
-    if (wasShrinking && !isShrinking && turn * batches * batchSize >= minReports) return await node.cleanUp();
-    if (turn % turnsPerCleanup === 0) await node.cleanUp();
+    if (wasShrinking && !isShrinking && burst * batches * batchSize >= minReports) return await node.cleanUp();
+    if (burst % burstsPerCleanup === 0) await node.cleanUp();
     wasShrinking = isShrinking;
     yield;
   }
-  throw new Error(`expected an eviction within ${MAX_TURNS * batches} batches; the sample has ${size} rows`);
+  throw new Error(`expected an eviction within ${MAX_BURSTS * batches} batches; the sample has ${size} rows`);
 }
 
 function computeCost(node: BusyNode, before: Usage): Cost {

@@ -22,7 +22,7 @@ import { announceRound, checkSum, prepareRound } from '../http/rounds';
 import { inspectCoordinator, type MeasureLiveMemory, readMemoryMb } from '../memory';
 import { diskFloor, httpFloor } from './floor';
 import { prepareContributions } from '../http/contributions';
-import { contributeUntilAccepted, emptyTally, type Tally } from './simulated-router';
+import { contributeUntilAccepted, createRequestCounts, type RequestCounts } from './simulated-router';
 
 type Figures = Record<string, number>;
 
@@ -86,23 +86,23 @@ async function steadyPhase(
 ): Promise<Figures> {
   const { round, ...prepared } = await prepareRound(fleet, routers);
   const before = await measureLiveMemory();
-  const tally = emptyTally();
+  const counts = createRequestCounts();
   signalMembers(fleet, 'SIGSTOP');
   const startedMs = performance.now();
   const untilMs = startedMs + 1000 * (seconds + 120);
   await Promise.all(
     prepared.bodies.map(async (body) => {
       await pause(Math.random() * 1000 * seconds);
-      return contributeUntilAccepted(client, fleet.cluster, round, () => body, untilMs, tally);
+      return contributeUntilAccepted(client, fleet.cluster, round, () => body, untilMs, counts);
     }),
   );
   const figures = {
     steady_routers: routers,
-    steady_accepted: tally.accepted,
-    steady_told_to_retry: tally.toldToRetry,
+    steady_accepted: counts.accepted,
+    steady_told_to_retry: counts.toldToRetry,
     steady_seconds: (performance.now() - startedMs) / 1000,
-    steady_receipt_p50_ms: quantile(tally.latenciesMs, 0.5),
-    steady_receipt_p99_ms: quantile(tally.latenciesMs, 0.99),
+    steady_receipt_p50_ms: quantile(counts.latenciesMs, 0.5),
+    steady_receipt_p99_ms: quantile(counts.latenciesMs, 0.99),
     steady_peak_mb: readMemoryMb(fleet.coordinator, 'VmHWM'),
     body_bytes: prepared.bodies[0].length,
   };
@@ -111,10 +111,10 @@ async function steadyPhase(
   await checkSum(fleet, round, prepared, routers);
   await pause(TRANSCRIPT_KEPT_MS);
   const growth = (await measureLiveMemory()) - before;
-  assertNoLosses(routers, tally);
+  assertNoLosses(routers, counts);
   console.log(
-    `steady: ${routers} routers within ${seconds} s: ${tally.accepted} accepted after ` +
-      `${figures.steady_seconds.toFixed(1)} s, ${tally.toldToRetry} Retry-After responses, sum verified`,
+    `steady: ${routers} routers within ${seconds} s: ${counts.accepted} accepted after ` +
+      `${figures.steady_seconds.toFixed(1)} s, ${counts.toldToRetry} Retry-After responses, sum verified`,
   );
   console.log(
     `  receipt latency: ${figures.steady_receipt_p50_ms.toFixed(0)} ms (median), ` +
@@ -133,11 +133,11 @@ async function peakPhase(fleet: BenchFleet, contributions: number): Promise<numb
     fleet.routers.length,
     Math.min(contributions, fleet.routers.length - 1),
   );
-  const tally = emptyTally();
+  const counts = createRequestCounts();
   signalMembers(fleet, 'SIGSTOP');
   const startedMs = performance.now();
   await forEachConcurrently(bodies, PEAK_CONNECTIONS, async (body) => {
-    await contributeUntilAccepted(fleet.api, fleet.cluster, round, () => body, Infinity, tally);
+    await contributeUntilAccepted(fleet.api, fleet.cluster, round, () => body, Infinity, counts);
   });
   const perSecond = bodies.length / ((performance.now() - startedMs) / 1000);
   await checkCounts(fleet, new Map([[round, bodies.length]]));
@@ -161,7 +161,7 @@ async function overloadPhase(
   }
   signalMembers(fleet, 'SIGSTOP');
   const order = shuffle([...bodies.list], Math.random);
-  const tally = emptyTally();
+  const counts = createRequestCounts();
   const acceptedByRound = new Map<number, number>();
   const untilMs = performance.now() + 1000 * overloadSeconds;
   const memory: number[] = [];
@@ -170,34 +170,34 @@ async function overloadPhase(
     order.map(async (body, i) => {
       await pause((1000 * overloadSeconds * i) / order.length);
       const read = () => bodies.read(body);
-      if (await contributeUntilAccepted(client, fleet.cluster, body.round, read, untilMs, tally))
+      if (await contributeUntilAccepted(client, fleet.cluster, body.round, read, untilMs, counts))
         acceptedByRound.set(body.round, (acceptedByRound.get(body.round) ?? 0) + 1);
     }),
   );
   clearInterval(memorySampler);
   bodies.close();
   await checkCounts(fleet, acceptedByRound, total);
-  const within = tally.acceptedAtMs.filter((atMs) => atMs <= untilMs).length;
+  const within = counts.acceptedAtMs.filter((atMs) => atMs <= untilMs).length;
   const perSecond = within / overloadSeconds;
   const offered = (factor * routers) / seconds;
   // A fast machine may not be overloaded at all, in which case the offered rate is the limit.
   const share = perSecond / Math.min(peak, offered);
   const peakMb = Math.max(...memory);
-  const failed = Object.values(tally.failed).reduce((sum, n) => sum + n, 0);
+  const failed = Object.values(counts.failed).reduce((sum, n) => sum + n, 0);
   console.log(
-    `  ${offered.toFixed(0)} routers per second for ${overloadSeconds} s: ${tally.sent} requests, ` +
-      `${within} accepted, ${tally.toldToRetry} Retry-After responses, ${failed} failed`,
+    `  ${offered.toFixed(0)} routers per second for ${overloadSeconds} s: ${counts.sent} requests, ` +
+      `${within} accepted, ${counts.toldToRetry} Retry-After responses, ${failed} failed`,
   );
-  for (const [what, n] of Object.entries(tally.failed)) console.log(`    ${n} x ${what}`);
+  for (const [what, n] of Object.entries(counts.failed)) console.log(`    ${n} x ${what}`);
   console.log(
     `  ${perSecond.toFixed(0)} contributions per second, ${(100 * share).toFixed(0)}% of the ` +
       `${offered < peak ? 'offered load' : 'peak'}; maximum memory ${peakMb.toFixed(0)} MB`,
   );
   return {
     overload_offered_per_s: offered,
-    overload_requests: tally.sent,
+    overload_requests: counts.sent,
     overload_accepted: within,
-    overload_told_to_retry: tally.toldToRetry,
+    overload_told_to_retry: counts.toldToRetry,
     overload_unanswered: failed,
     overload_per_s: perSecond,
     overload_share_of_peak: share,
@@ -226,7 +226,7 @@ async function floorPhase(fleet: BenchFleet, bytes: number, peak: number, second
 }
 
 /** Throws unless every router got a receipt and every rejection included a retry delay. */
-function assertNoLosses(routers: number, { accepted, failed }: Tally): void {
+function assertNoLosses(routers: number, { accepted, failed }: RequestCounts): void {
   if (accepted < routers) throw new Error(`${routers - accepted} routers did not get a receipt`);
   if (Object.keys(failed).length > 0) throw new Error(`requests failed without Retry-After: ${formatCounts(failed)}`);
 }

@@ -7,7 +7,7 @@ import { backoffDelay, type CoordinatorClient, waitAfter } from '@secagg/client'
 import { count, type Counts } from '@secagg/sandbox/report';
 import { SecaggError } from '@secagg/schema';
 
-export const emptyTally = () => ({
+export const createRequestCounts = () => ({
   sent: 0,
   accepted: 0,
   /** Rejections that included a retry delay. */
@@ -21,7 +21,7 @@ export const emptyTally = () => ({
 });
 
 /** Counts request outcomes. */
-export type Tally = ReturnType<typeof emptyTally>;
+export type RequestCounts = ReturnType<typeof createRequestCounts>;
 
 const REQUEST_TIMEOUT_MS = 30_000;
 
@@ -32,22 +32,22 @@ export async function contributeUntilAccepted(
   round: number,
   body: () => Uint8Array,
   untilMs: number,
-  tally: Tally,
+  counts: RequestCounts,
 ): Promise<boolean> {
   const startedMs = performance.now();
   for (let attempt = 1; performance.now() < untilMs; attempt++) {
-    tally.sent += 1;
+    counts.sent += 1;
     let delayMs = backoffDelay({ firstMs: 100, mostMs: 5000 }, attempt, Math.random());
     try {
       await client.contribute(cluster, round, body(), { attempts: 1, timeoutMs: REQUEST_TIMEOUT_MS });
-      tally.accepted += 1;
-      tally.acceptedAtMs.push(performance.now());
-      tally.latenciesMs.push(performance.now() - startedMs);
+      counts.accepted += 1;
+      counts.acceptedAtMs.push(performance.now());
+      counts.latenciesMs.push(performance.now() - startedMs);
       return true;
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
-      if (typeof error.details.retryAfterMs === 'number') tally.toldToRetry += 1;
-      else count(tally.failed, error.details.unreachable === true ? error.message : error.code);
+      if (typeof error.details.retryAfterMs === 'number') counts.toldToRetry += 1;
+      else count(counts.failed, error.details.unreachable === true ? error.message : error.code);
       delayMs = waitAfter(error, delayMs, Math.random());
     }
     await pause(Math.min(delayMs, Math.max(0, untilMs - performance.now())));

@@ -10,7 +10,7 @@ import { accumulate, decodeSums } from '@secagg/schema';
 import { presentResult, readDisplayedValue } from '@secagg/schema/internal';
 import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 
-const TRIALS = 50;
+const REPETITIONS = 50;
 const header = { aggregation_round: 1, cluster_hash: '0'.repeat(64), timestamp: '', participant_count: 6 };
 const layout = { ...createSignedRoundLayout(['m:t']), max_requests_per_router: 100_000 };
 
@@ -25,7 +25,7 @@ function generatePairs(requests: number): number[][] {
   );
 }
 
-function runTrials(latencies: number[], rounds: number) {
+function runRepetitions(latencies: number[], rounds: number) {
   const sorted = Float64Array.from(latencies).sort();
   const [latency_p50, latency_p95] = [0.5, 0.95].map((rank) => sorted[Math.floor(rank * sorted.length)]);
   const truth = { avg_latency: getMean(latencies), latency_p50, latency_p95 };
@@ -35,7 +35,7 @@ function runTrials(latencies: number[], rounds: number) {
   );
   const noiseVariance = rounds * 6 * planShareVariance(layout, MIN_PARTICIPANTS);
   const random = unsafeSeededRandom(`noise/${truth.avg_latency}`);
-  return Array.from({ length: TRIALS }, () => {
+  return Array.from({ length: REPETITIONS }, () => {
     const sums = sumRows(layout, [], noiseVariance, random).sums.map((noise, i) => noise + vector[i]);
     const decoded = { ...decodeSums(layout, sums, { noiseVariance, header }), privacy: { unit: 'request' } };
     const source = { kind: 'sums', sums, noiseVariance } as const;
@@ -50,16 +50,16 @@ describe.each([
   { requests: 10_000, rounds: 1, minLow: 0.6, minBounded: 1 },
   { requests: 2800, rounds: 28, minLow: 0.2, minBounded: 0 },
 ])('with $requests requests in $rounds rounds', ({ requests, rounds, minLow, minBounded }) => {
-  const trials = generatePairs(requests).flatMap((latencies) => runTrials(latencies, rounds));
+  const runs = generatePairs(requests).flatMap((latencies) => runRepetitions(latencies, rounds));
 
   describe.each(['avg_latency', 'latency_p50', 'latency_p95'] as const)('the interval of %s', (quantity) => {
-    const ratios = trials.flatMap(({ truth, result }) => {
+    const ratios = runs.flatMap(({ truth, result }) => {
       const shown = readDisplayedValue(result, 'm:t', quantity);
       return shown ? { low: shown.low / truth[quantity], high: shown.high / truth[quantity] } : [];
     });
 
-    it('covers the true value in 90% of all trials', () => {
-      expect(ratios.filter(({ low, high }) => low <= 1 && high >= 1).length / trials.length).toBeGreaterThan(0.9);
+    it('covers the true value in 90% of all runs', () => {
+      expect(ratios.filter(({ low, high }) => low <= 1 && high >= 1).length / runs.length).toBeGreaterThan(0.9);
     });
 
     it('is narrow enough to be useful', () => {

@@ -39,12 +39,12 @@ interface StudyOptions {
 type Statistics = Record<DisplayedQuantity | 'limited_latency', number>;
 type Figures = Record<string, number | null>;
 
-interface Trial {
+interface PairSample {
   readonly truth: Statistics;
   readonly displays: readonly Display[];
 }
 
-interface HonestTrial extends Trial {
+interface HonestPairSample extends PairSample {
   readonly isDominated: boolean;
   /** The values from which the requests were drawn. */
   readonly expected: Pick<Statistics, 'success_rate' | 'avg_latency'>;
@@ -101,9 +101,9 @@ function findQuantile(values: readonly number[], rank = 0.5): number | null {
 }
 
 /** Returns each pair's RMS error, in points for a rate and otherwise as a fraction. A withheld value counts as 100%. */
-function listErrors(trials: readonly Trial[], quantity: DisplayedQuantity): number[] {
+function listErrors(samples: readonly PairSample[], quantity: DisplayedQuantity): number[] {
   const isRate = quantity === 'success_rate' || quantity === 'quality_score';
-  return trials.map(({ truth: { [quantity]: truth }, displays }) => {
+  return samples.map(({ truth: { [quantity]: truth }, displays }) => {
     // Some recordings have no costs.
     if (quantity === 'cost_efficiency' && !(truth > 0)) return NaN;
     const errors = displays.map((display) => {
@@ -116,11 +116,11 @@ function listErrors(trials: readonly Trial[], quantity: DisplayedQuantity): numb
 
 /** Returns the share of all rounds and pairs in which a value is published and passes the test. */
 function getShare(
-  trials: readonly Trial[],
+  samples: readonly PairSample[],
   quantity: DisplayedQuantity,
   test: (shown: DisplayedValue, truth: Statistics) => boolean = () => true,
 ): number {
-  const results = trials.flatMap(({ truth, displays }) =>
+  const results = samples.flatMap(({ truth, displays }) =>
     displays.map((display) => {
       const shown = display(quantity);
       return Number(shown !== undefined && test(shown, truth));
@@ -129,35 +129,35 @@ function getShare(
   return getMean(results);
 }
 
-const selectPublished = (trials: readonly Trial[], quantity: DisplayedQuantity): Trial[] =>
-  trials.map(({ truth, displays }) => ({ truth, displays: displays.filter((display) => display(quantity)) }));
+const selectPublished = (samples: readonly PairSample[], quantity: DisplayedQuantity): PairSample[] =>
+  samples.map(({ truth, displays }) => ({ truth, displays: displays.filter((display) => display(quantity)) }));
 
-function summariseHonest(trials: readonly HonestTrial[]): Figures {
+function summariseHonest(samples: readonly HonestPairSample[]): Figures {
   /** @param ifLimited the true value with which a limited mean is compared */
   const getCoverage = (quantity: DisplayedQuantity, ifLimited: keyof Statistics = 'limited_latency'): number =>
-    getShare(trials, quantity, ({ low, high, unlimited }, truth) => {
+    getShare(samples, quantity, ({ low, high, unlimited }, truth) => {
       const value = truth[unlimited === undefined ? quantity : ifLimited];
       return low <= value && value <= high;
-    }) / getShare(trials, quantity);
-  const countPublished = (some: readonly Trial[]): number =>
+    }) / getShare(samples, quantity);
+  const countPublished = (some: readonly PairSample[]): number =>
     sum(selectPublished(some, 'success_rate').map(({ displays }) => displays.length));
-  const dominated = trials.filter(({ isDominated }) => isDominated);
+  const dominated = samples.filter(({ isDominated }) => isDominated);
   const listPublishedErrors = (quantity: DisplayedQuantity): number[] =>
-    listErrors(selectPublished(trials, quantity), quantity);
+    listErrors(selectPublished(samples, quantity), quantity);
   return {
-    median_pair_requests: findQuantile(trials.map(({ truth }) => truth.total_samples)),
-    pairs_published: getShare(trials, 'success_rate'),
-    pairs_dominated: countPublished(dominated) / Math.max(1, countPublished(trials)),
-    success_error_points: findQuantile(listErrors(trials, 'success_rate')),
-    success_error_points_p90: findQuantile(listErrors(trials, 'success_rate'), 0.9),
-    latency_error: findQuantile(listErrors(trials, 'avg_latency')),
-    latency_error_p90: findQuantile(listErrors(trials, 'avg_latency'), 0.9),
-    latency_means_limited: getShare(trials, 'avg_latency', ({ unlimited }) => unlimited !== undefined),
-    median_latency_error: findQuantile(listErrors(trials, 'latency_p50')),
-    cost_error: findQuantile(listErrors(trials, 'cost_efficiency')),
-    speed_published: getShare(trials, 'speed_p50'),
+    median_pair_requests: findQuantile(samples.map(({ truth }) => truth.total_samples)),
+    pairs_published: getShare(samples, 'success_rate'),
+    pairs_dominated: countPublished(dominated) / Math.max(1, countPublished(samples)),
+    success_error_points: findQuantile(listErrors(samples, 'success_rate')),
+    success_error_points_p90: findQuantile(listErrors(samples, 'success_rate'), 0.9),
+    latency_error: findQuantile(listErrors(samples, 'avg_latency')),
+    latency_error_p90: findQuantile(listErrors(samples, 'avg_latency'), 0.9),
+    latency_means_limited: getShare(samples, 'avg_latency', ({ unlimited }) => unlimited !== undefined),
+    median_latency_error: findQuantile(listErrors(samples, 'latency_p50')),
+    cost_error: findQuantile(listErrors(samples, 'cost_efficiency')),
+    speed_published: getShare(samples, 'speed_p50'),
     published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
-    quality_published: getShare(trials, 'quality_score'),
+    quality_published: getShare(samples, 'quality_score'),
     published_quality_error_points: findQuantile(listPublishedErrors('quality_score')),
     latency_interval_coverage: findQuantile([getCoverage('avg_latency')]),
     plain_latency_interval_coverage: findQuantile([getCoverage('avg_latency', 'avg_latency')]),
@@ -171,8 +171,8 @@ function summariseHonest(trials: readonly HonestTrial[]): Figures {
   };
 }
 
-function compareSources(trials: readonly HonestTrial[], profiles: TrafficSource['profiles']): SourceErrors {
-  const predictions = trials.map(({ truth, expected, displays }) => ({ truth: { ...truth, ...expected }, displays }));
+function compareSources(samples: readonly HonestPairSample[], profiles: TrafficSource['profiles']): SourceErrors {
+  const predictions = samples.map(({ truth, expected, displays }) => ({ truth: { ...truth, ...expected }, displays }));
   return {
     own_errors: listOwnErrors(profiles),
     fleet_success_error_points: findQuantile(listErrors(predictions, 'success_rate')),
@@ -181,7 +181,7 @@ function compareSources(trials: readonly HonestTrial[], profiles: TrafficSource[
   };
 }
 
-function summariseAttacks({ failures, slowness, erasure }: Record<string, readonly Trial[]>): Figures {
+function summariseAttacks({ failures, slowness, erasure }: Record<string, readonly PairSample[]>): Figures {
   return {
     attacked_success_error_points: findQuantile(listErrors(failures, 'success_rate')),
     attacked_quality_error_points: findQuantile(listErrors(failures, 'quality_score')),
@@ -203,8 +203,8 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const { layout, shareVariance } = planned;
   const { vectors, allowanceRequests } = buildAttacks(layout, shareVariance);
   const select = createSelector(layout, random);
-  const honest: HonestTrial[] = [];
-  const attacked: Record<string, Trial[]> = {};
+  const honest: HonestPairSample[] = [];
+  const attacked: Record<string, PairSample[]> = {};
   for (let fleet = 0; fleet < fleets; fleet++) {
     const counts = Array.from({ length: routers }, () =>
       select(traffic * volumes[Math.floor(random() * volumes.length)]),

@@ -41,12 +41,12 @@ export interface FleetResult extends PolicyResult {
 }
 
 export function runFleet(workload: Workload, settings: FleetSettings, sharing: Sharing, random: Uniform): FleetResult {
-  const fleet = new Fleet(workload, settings, sharing, random);
-  const netByRound = Array.from({ length: settings.rounds }, () => fleet.runPeriod().net);
-  return { ...fleet.measure(), net_by_round: netByRound, traffic: fleet.meter.summarise(settings.answerUsd) };
+  const simulation = new RoutingSimulation(workload, settings, sharing, random);
+  const netByRound = Array.from({ length: settings.rounds }, () => simulation.runPeriod().net);
+  return { ...simulation.measure(), net_by_round: netByRound, traffic: simulation.meter.summarise(settings.answerUsd) };
 }
 
-class Fleet {
+class RoutingSimulation {
   readonly meter: TrafficMeter;
   private period = 0;
   /** The routers that have a spending ceiling, by id. Their state lasts from one period to the next. */

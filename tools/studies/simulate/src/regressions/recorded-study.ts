@@ -32,7 +32,7 @@ const OUTAGE_FALL = 0.1;
 const SPURIOUS_FALL = 0.005;
 const LATENCIES_PER_CLIENT = 50;
 
-interface Fleet {
+interface ReplaySettings {
   /** A fleet of one is a gateway that applies the rule to its exact data. */
   readonly routers: number;
   readonly tasks: readonly string[];
@@ -41,7 +41,7 @@ interface Fleet {
 
 /** Returns the open regressions of a measure after each round. Rounds are numbered from 0. */
 function replay(
-  { routers, tasks, seed }: Fleet,
+  { routers, tasks, seed }: ReplaySettings,
   models: readonly string[],
   measure: string,
   traffic: readonly Rows[],
@@ -70,7 +70,7 @@ function getTrueFall(rates: Recordings['uptime'][number], first: number, last = 
   return before[before.length >> 1] - getMean(read(first, last + 1));
 }
 
-function replayUptime({ uptime }: Recordings, fleet: Fleet): { reported: boolean[]; spurious: boolean[] } {
+function replayUptime({ uptime }: Recordings, fleet: ReplaySettings): { reported: boolean[]; spurious: boolean[] } {
   const random = uniform(hashSeed(`${fleet.seed}/uptime`));
   const series = shuffle([...uptime], random).slice(0, MODELS_AT_A_TIME);
   const models = series.map((_, index) => `model-${index}`);
@@ -114,7 +114,10 @@ function drawRequests(row: ClientRound, task: string, random: Uniform): Rows {
   ]);
 }
 
-function replayWorkloads({ clients, clientRounds }: Recordings, fleet: Fleet): { monthly: number; caught: boolean[] } {
+function replayWorkloads(
+  { clients, clientRounds }: Recordings,
+  fleet: ReplaySettings,
+): { monthly: number; caught: boolean[] } {
   const random = uniform(hashSeed(`${fleet.seed}/workloads`));
   const shuffled = shuffle([...clients], random);
   const members = Array.from({ length: fleet.routers }, (_, index) => shuffled[index % shuffled.length]);

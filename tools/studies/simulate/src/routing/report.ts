@@ -1,12 +1,12 @@
-/** Compares the regret and cost of routing on real outcomes, averaged over several trials. */
+/** Compares the regret and cost of routing on real outcomes, averaged over several repetitions. */
 import { measureModel, type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import { getMean, getStandardError } from '@secagg/sandbox/statistics';
 import { type Outcomes } from './read-outcomes';
 import { RegretMeter, type Regrets } from './regret-meter';
-import { EPSILONS, getEpsilonOfRound, type Learning, runPolicy, type TrialOptions } from './run-policy';
+import { EPSILONS, getEpsilonOfRound, type Learning, runPolicy, type RunOptions } from './run-policy';
 
-export interface ReplayOptions extends TrialOptions {
-  /** Number of independent trials. The reported values are means across trials. */
+export interface ReplayOptions extends RunOptions {
+  /** Number of independent repetitions. The reported values are their means. */
   readonly worlds: number;
 }
 
@@ -15,7 +15,7 @@ export interface ReplayInput extends Outcomes {
   readonly coarse: boolean;
 }
 
-/** A mean across trials. The standard error of a single value is unknown, so it is NaN and not 0. */
+/** A mean across repetitions. The standard error of a single value is unknown, so it is NaN and not 0. */
 export interface Estimate {
   readonly mean: number;
   readonly standardError: number;
@@ -32,7 +32,7 @@ interface Policy {
   readonly countNoise?: number;
 }
 
-/** One trial, and the same trial with the best model available only in the second half. */
+/** One repetition, and the same one with the best model available only in the second half. */
 interface Run {
   readonly steady: Regrets;
   readonly newModel: Regrets;
@@ -76,11 +76,11 @@ function reportInput(input: ReplayInput, options: ReplayOptions) {
   const newModel = measured.reduce((best, model) => (model.net > best.net ? model : best)).name;
   const learn = (learning: Learning) =>
     Array.from({ length: worlds }, (_, i) => {
-      const trial = `${input.name}${input.coarse ? ', coarse' : ''}, world ${i + 1}`;
-      console.error(`${trial}: ${typeof learning === 'number' ? `federated at epsilon ${learning}` : learning}`);
+      const label = `${input.name}${input.coarse ? ', coarse' : ''}, world ${i + 1}`;
+      console.error(`${label}: ${typeof learning === 'number' ? `federated at epsilon ${learning}` : learning}`);
       return {
-        steady: runPolicy(workload, options, learning, trial),
-        newModel: runPolicy(workload, options, learning, trial, newModel),
+        steady: runPolicy(workload, options, learning, label),
+        newModel: runPolicy(workload, options, learning, label, newModel),
       };
     });
   const local = learn('local');
@@ -110,7 +110,7 @@ function reportInput(input: ReplayInput, options: ReplayOptions) {
 }
 
 /** Measures a baseline that does not learn: the given model, or else the best model for each task. */
-function runFixedPolicy(workload: Workload, { successWorthUsd }: TrialOptions, model?: number): Run {
+function runFixedPolicy(workload: Workload, { successWorthUsd }: RunOptions, model?: number): Run {
   const meter = new RegretMeter(workload, successWorthUsd, 0);
   const route = ({ task }: Prompt): number => model ?? (meter.byTask.get(task) as number[]).indexOf(0);
   for (const prompt of workload.traffic) meter.add(prompt, route(prompt), 0, 0);
@@ -126,7 +126,7 @@ function summariseRuns(runs: readonly Run[], local: readonly Run[]) {
   const newModel = (run: Run): number => run.newModel.secondHalf;
   return {
     regret: measure(regret),
-    /** The regret minus that of the `local` policy in the same trials. */
+    /** The regret minus that of the `local` policy in the same repetitions. */
     againstLocal: againstLocal(regret),
     success: measure(({ steady }) => steady.success),
     costPer1000Usd: measure(({ steady }) => steady.costPer1000Usd),

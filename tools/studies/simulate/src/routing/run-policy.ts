@@ -18,7 +18,7 @@ export const EPSILONS = [0.5, 1, 2, 4, 8] as const;
 /** The number of routers that compute their own priors and are measured. The others only contribute. */
 const TRACKED_ROUTERS = 6;
 
-export interface TrialOptions {
+export interface RunOptions {
   readonly routers: number;
   readonly rounds: number;
   /** Requests per router per round. */
@@ -39,14 +39,14 @@ export const getEpsilonOfRound = (epsilon: number, rounds: number): number =>
 
 /**
  * Runs a fleet in which one router joins halfway through.
- * @param trial names the trial, and seeds its traffic
+ * @param label names the repetition, and seeds its traffic
  * @param newModel a model that also becomes available only halfway through
  */
 export function runPolicy(
   workload: Workload,
-  options: TrialOptions,
+  options: RunOptions,
   learning: Learning,
-  trial: string,
+  label: string,
   newModel?: string,
 ) {
   const { routers, rounds, requests, successWorthUsd } = options;
@@ -69,14 +69,14 @@ export function runPolicy(
       countVariance += round.noiseVariance / round.layout.fields[0].scale ** 2;
       return round;
     };
-  const name = `${trial} ${learning} ${newModel}`;
+  const name = `${label} ${learning} ${newModel}`;
   const sharing = typeof learning === 'number' ? measureNoise(createRounds(options, learning, name)) : learning;
-  runFleet(workload, settings, sharing, uniform(hashSeed(`${options.seed ?? ''} ${trial}`)));
+  runFleet(workload, settings, sharing, uniform(hashSeed(`${options.seed ?? ''} ${label}`)));
   return { ...meter.summarise(), countNoise: Math.sqrt(countVariance) };
 }
 
 /** The rounds have the noise of sampled rounds, which a fleet uses for routing, but there is one in every period. */
-function createRounds(options: TrialOptions, totalEpsilon: number, name: string): RunRound {
+function createRounds(options: RunOptions, totalEpsilon: number, name: string): RunRound {
   const { routers, rounds, requests, seed } = options;
   const epsilon = getEpsilonOfRound(totalEpsilon, rounds);
   const named = seed === undefined ? undefined : `${seed} ${name}`;

@@ -11,13 +11,13 @@ const SUCCESS_WORTH_USD = 0.1;
 export function routingReport(options: RoutingOptions) {
   const { routers, rounds, requests, worlds } = options;
   const workloads = Array.from({ length: worlds }, (_, i) => generateWorkload(uniform(i + 1)));
-  const trial = { ...options, successWorthUsd: SUCCESS_WORTH_USD };
+  const runOptions = { ...options, successWorthUsd: SUCCESS_WORTH_USD };
   const [{ models, traffic }] = workloads;
   return {
     /** The sums of all rounds exactly matched the vectors and noise that were sent. */
     checked: true,
     regret: compareRegret((learning) =>
-      workloads.map((workload, i) => runPolicy(workload, trial, learning, `world ${i + 1}`).all),
+      workloads.map((workload, i) => runPolicy(workload, runOptions, learning, `world ${i + 1}`).all),
     ),
     routers,
     rounds,
