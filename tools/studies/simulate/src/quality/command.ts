@@ -51,8 +51,10 @@ const formatMean = (mean: number, error: number | undefined): string =>
 /** Plots correctness against cost, on a logarithmic axis. */
 function drawPlot({ models, policies: { local, fleet } }: QualityReport): string {
   const toPoint = (name: string, result: PolicyResult, color: string, position: 'left' | 'right' | 'top') => ({
-    ...{ name, value: [Math.max(result.usd_per_1000, 0.001), result.correct] },
-    ...{ itemStyle: { color }, label: { color, position } },
+    name,
+    value: [Math.max(result.usd_per_1000, 0.001), result.correct],
+    itemStyle: { color },
+    label: { color, position },
   });
   /** A label moves to the left of its point if it would cover another. */
   const isCrowded = ({ usd_per_1000: usd, correct }: PolicyResult): boolean =>

@@ -15,14 +15,15 @@ import { averageRuns, listSeeds } from './seeds';
 const { epsilon } = DEFAULT_ROUND_PLAN;
 const workload = generateWorkload(uniform(1), 400);
 const settings: FleetSettings = {
-  ...{ routers: 40, trackedRouters: 1, rounds: 6, requests: 1000 },
-  ...{
-    sampled: true,
-    fleetAdvice: 'verify' as const,
-    scoredShare: 0.05,
-    defaultModel: 'small',
-    answerUsd: 0.1,
-  },
+  routers: 40,
+  trackedRouters: 1,
+  rounds: 6,
+  requests: 1000,
+  sampled: true,
+  fleetAdvice: 'verify' as const,
+  scoredShare: 0.05,
+  defaultModel: 'small',
+  answerUsd: 0.1,
 };
 const run = (changes: Partial<FleetSettings>, prompts = workload) =>
   runFleet(

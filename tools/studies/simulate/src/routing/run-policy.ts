@@ -52,8 +52,14 @@ export function runPolicy(
   const { routers, rounds, requests, successWorthUsd } = options;
   const meter = new RegretMeter(workload, successWorthUsd, Math.floor(rounds / 2));
   const settings: FleetSettings = {
-    ...{ routers, rounds, requests, answerUsd: successWorthUsd, trackedRouters: TRACKED_ROUTERS },
-    ...{ sampled: false, fleetAdvice: 'verify', scoredShare: SCORED_SHARE },
+    routers,
+    rounds,
+    requests,
+    answerUsd: successWorthUsd,
+    trackedRouters: TRACKED_ROUTERS,
+    sampled: false,
+    fleetAdvice: 'verify',
+    scoredShare: SCORED_SHARE,
     defaultModel: findDefaultModel(workload.models.filter(({ name }) => name !== newModel)),
     newModel: newModel === undefined ? undefined : { name: newModel, afterRounds: meter.halfTime },
     // If routers had another objective than the regret, better knowledge could raise the regret.
