@@ -314,6 +314,9 @@ it.each(Object.entries(attacks))('defeats %s', async (_name, attack) => {
 });
 
 it('stores two conflicting proposals as evidence against the coordinator', async () => {
+  const { round } = await victimsRound();
+  for (const proposal of await twoProposals(round)) await harness.votes(round, proposal, HONEST);
+  harness.giveUpRounds();
   for (const id of HONEST) {
     const { client } = harness.node(id);
     const { evidence } = await client.evidence();

@@ -181,15 +181,6 @@ const announcements: Record<string, Attack> = {
       }
     },
   },
-  'two configurations of one round': {
-    layers: ['round.once', 'ledger.once'],
-    run: async () => {
-      const config = next();
-      await harness.offer(config, fair.epoch);
-      await harness.offer(next({ round: config.round }), fair.epoch);
-      return true;
-    },
-  },
   'a round older than one already answered': {
     layers: ['round.once', 'ledger.once'],
     run: async () => {
@@ -205,7 +196,15 @@ it.each(Object.entries(announcements))('rejects %s', async (_name, attack) => {
   await expectLayers(harness, attack);
 });
 
-it('stores the two configurations as evidence against the coordinator', async () => {
+it('rejects two configurations of one round, and stores them as evidence', async () => {
+  const run = async () => {
+    const config = next();
+    await harness.offer(config, fair.epoch);
+    await harness.offer(next({ round: config.round }), fair.epoch);
+    return true;
+  };
+  await expectLayers(harness, { layers: ['round.once', 'ledger.once'], run });
+
   const { client } = harness.node(VICTIM);
   const { evidence } = await client.evidence();
   expect(evidence).toMatchObject([{ kind: 'two-announcements', party: 'coordinator', cluster: harness.fleet.cluster }]);
