@@ -89,7 +89,7 @@ interface Leaks {
 }
 
 /** Tests whether busy and idle rounds are distinguishable. They alternate, so that background load affects both. */
-async function runTrial(requests: number, rounds = ROUNDS): Promise<Leaks> {
+async function measureLeaks(requests: number, rounds = ROUNDS): Promise<Leaks> {
   const [idle, busy]: [Times[], Times[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
     idle.push(await time(0));
@@ -103,12 +103,12 @@ async function runTrial(requests: number, rounds = ROUNDS): Promise<Leaks> {
   return { poll: detectLeaks('pollMs'), contribution: detectLeaks('contributionMs') };
 }
 
-/** Requires a difference in two consecutive trials. */
+/** Requires a difference in two consecutive measurements. */
 async function detectLeaks(checksOff: readonly string[], requests: number, secondRounds = ROUNDS): Promise<Leaks> {
   harness.switchOff(checksOff);
-  const first = await runTrial(requests);
+  const first = await measureLeaks(requests);
   if (!first.poll && !first.contribution) return first;
-  const second = await runTrial(requests, secondRounds);
+  const second = await measureLeaks(requests, secondRounds);
   return { poll: first.poll && second.poll, contribution: first.contribution && second.contribution };
 }
 
