@@ -1,6 +1,6 @@
 /**
- * Creates a test fleet in a directory, with the authority, certificates, policy, roster and key files that an operator
- * would create.
+ * Writes the authority, certificates, policy, roster and key files that an operator would create. It starts no service
+ * and does not use the CLI, so it can also sign documents that the CLI would reject.
  */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

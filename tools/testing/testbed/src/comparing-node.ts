@@ -1,4 +1,7 @@
-/** Runs `secagg start` with comparisons of the models in mock-gateway.ts. */
+/**
+ * Runs the command `secagg start`, which sets up a node that belongs to no fleet, with comparisons of the models in
+ * mock-gateway.ts. The fixture retains the command's output, which the tests check.
+ */
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,7 @@
-/** A crash-test fleet has six or seven nodes, four of which form the committee. */
+/**
+ * The keys and policies that the crash test and the simulator share. This class starts no services, because each of the
+ * two runs them in its own way. The fleet has six or seven nodes, four of which form the committee.
+ */
 import { type Forgery } from '@secagg/crypto';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';

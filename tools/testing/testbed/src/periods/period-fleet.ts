@@ -1,6 +1,7 @@
 /**
- * Drives six nodes and a coordinator, real or simulated, to test periods. Each router reports its own model, so that a
- * result shows what each router contributed.
+ * Drives six nodes and a coordinator to test periods across crashes. Unlike the end-to-end `Fleet`, it retries every
+ * call and holds no round, so it works with both real processes and the simulator. Each router reports its own model,
+ * so that a result shows what each router contributed.
  */
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
 import { auditTranscript, clusterTerms } from '@secagg/protocol';
