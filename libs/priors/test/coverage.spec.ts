@@ -8,7 +8,7 @@ import { addStatistics, betaCdf, gammaCdf, type OwnBucket, type Prior, priorOf, 
 import { FALSE_ALARM_DEVIATIONS, isPlausible, KEY, NOW_MS, type Truth, SimulatedFleet } from './simulated-fleet';
 
 const options = priorOptionsSchema.parse({ max_mass: 1e9 });
-const TRIALS = 300;
+const REPETITIONS = 300;
 
 interface Setting {
   readonly name: string;
@@ -81,48 +81,48 @@ const TOO_WIDE = 0.12;
 
 describe.each(settings)('with $name', (setting) => {
   const world = new SimulatedFleet(uniform(settings.indexOf(setting) + 1));
-  const draws = Array.from({ length: TRIALS }, () => draw(world, setting));
+  const draws = Array.from({ length: REPETITIONS }, () => draw(world, setting));
   const measures = Object.keys(cdfAtTruth) as (keyof typeof cdfAtTruth)[];
   it.each(measures.flatMap((measure) => [0.5, 0.9].map((share) => ({ measure, share }))))(
     'achieves nominal coverage for the central $share interval of $measure',
     ({ measure, share }) => {
       const hits = draws.filter(({ prior, truth }) => isCovered(cdfAtTruth[measure](prior, truth), share)).length;
       const slack = EXACT_FORM.has(measure) ? 0 : TOO_WIDE;
-      expect({ hits, isPlausible: isPlausible(hits, TRIALS, share, slack) }).toEqual({ hits, isPlausible: true });
+      expect({ hits, isPlausible: isPlausible(hits, REPETITIONS, share, slack) }).toEqual({ hits, isPlausible: true });
     },
   );
 
   it('estimates the success rate without bias', () => {
     const places = draws.map(({ prior, truth }) => cdfAtTruth.success(prior, truth));
-    const mean = places.reduce((sum, place) => sum + place, 0) / TRIALS;
+    const mean = places.reduce((sum, place) => sum + place, 0) / REPETITIONS;
     // For a calibrated posterior, the CDF values are uniform, with standard deviation 1 / sqrt(12).
-    expect(Math.abs(mean - 0.5)).toBeLessThan((FALSE_ALARM_DEVIATIONS * Math.sqrt(1 / 12)) / Math.sqrt(TRIALS));
+    expect(Math.abs(mean - 0.5)).toBeLessThan((FALSE_ALARM_DEVIATIONS * Math.sqrt(1 / 12)) / Math.sqrt(REPETITIONS));
   });
 });
 
 describe('the calibration check', () => {
   const share = 0.9;
-  const trials = (
+  const hasPlausibleCoverage = (
     change: (world: SimulatedFleet, setting: Setting) => { truth: Truth; prior: Prior },
     setting: Setting,
   ) => {
     const world = new SimulatedFleet(uniform(99));
-    const hits = Array.from({ length: TRIALS }, () => change(world, setting)).filter(({ prior, truth }) =>
+    const hits = Array.from({ length: REPETITIONS }, () => change(world, setting)).filter(({ prior, truth }) =>
       isCovered(cdfAtTruth.success(prior, truth), share),
     ).length;
-    return isPlausible(hits, TRIALS, share);
+    return isPlausible(hits, REPETITIONS, share);
   };
 
   it('detects local requests that are counted twice', () => {
     const setting: Setting = { name: '', others: [20], own: 60, ownSent: 60, noise: 1 };
-    expect(trials(draw, setting)).toBe(true);
-    expect(trials((world, of) => draw(world, of, { isOwnTold: false }), setting)).toBe(false);
+    expect(hasPlausibleCoverage(draw, setting)).toBe(true);
+    expect(hasPlausibleCoverage((world, of) => draw(world, of, { isOwnTold: false }), setting)).toBe(false);
   });
 
   it('detects understated noise', () => {
     const setting: Setting = { name: '', others: [200], own: 0, ownSent: 0, noise: 15 };
-    expect(trials(draw, setting)).toBe(true);
-    expect(trials((world, of) => draw(world, of, { declaredNoise: 1 }), setting)).toBe(false);
+    expect(hasPlausibleCoverage(draw, setting)).toBe(true);
+    expect(hasPlausibleCoverage((world, of) => draw(world, of, { declaredNoise: 1 }), setting)).toBe(false);
   });
 
   it('confirms that a withheld count is not treated as zero', () => {

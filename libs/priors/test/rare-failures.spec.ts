@@ -14,7 +14,7 @@ import {
 import { layout, NOW_MS, SimulatedFleet } from './simulated-fleet';
 
 const options = priorOptionsSchema.parse({});
-const TRIALS = 100;
+const REPETITIONS = 100;
 /** Six models at seven tasks. The first seven pairs belong to one model. */
 const pairs = Array.from({ length: 42 }, (_, i) => `m${Math.floor(i / 7)}:t${i % 7}`);
 
@@ -55,7 +55,7 @@ describe.each([
   ])('calibrates the 90% interval with $count requests and noise $noise', ({ count, noise }) => {
     const world = new SimulatedFleet(uniform(count + noise));
     let covered = 0;
-    for (let trial = 0; trial < TRIALS; trial++) {
+    for (let repetition = 0; repetition < REPETITIONS; repetition++) {
       const rates = pairs.map((_, i) =>
         i < unreliablePairs ? 0.6 + 0.2 * world.random() : 0.97 + 0.029 * world.random(),
       );
@@ -63,7 +63,7 @@ describe.each([
         covered += Number(Math.abs(betaCdf(rates[i], alpha, beta) - 0.5) <= 0.45);
       });
     }
-    const coverage = covered / (TRIALS * pairs.length);
+    const coverage = covered / (REPETITIONS * pairs.length);
     expect(coverage).toBeGreaterThanOrEqual(0.85);
     expect(coverage).toBeLessThanOrEqual(0.95);
   });

@@ -108,8 +108,8 @@ function encodeVector({ count, successes, latency, quality, cost }: OwnStatistic
 export const FALSE_ALARM_DEVIATIONS = 3.9;
 
 /** Returns whether the hit rate is consistent with a true rate between `expected` and `expected + slack`. */
-export function isPlausible(hits: number, trials: number, expected: number, slack = 0): boolean {
-  const deviation = Math.sqrt(expected * (1 - expected) * trials);
-  const off = hits - expected * trials;
-  return off >= -FALSE_ALARM_DEVIATIONS * deviation && off <= FALSE_ALARM_DEVIATIONS * deviation + slack * trials;
+export function isPlausible(hits: number, repetitions: number, expected: number, slack = 0): boolean {
+  const deviation = Math.sqrt(expected * (1 - expected) * repetitions);
+  const off = hits - expected * repetitions;
+  return off >= -FALSE_ALARM_DEVIATIONS * deviation && off <= FALSE_ALARM_DEVIATIONS * deviation + slack * repetitions;
 }

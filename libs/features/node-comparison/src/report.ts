@@ -47,7 +47,7 @@ export const DISABLED_REPORT: Recommendations = {
   caveats: [],
 };
 
-function describeContest({ advisor, tester }: ComparisonService, evaluation: LiveEvaluation): Recommendation {
+function describeEvaluation({ advisor, tester }: ComparisonService, evaluation: LiveEvaluation): Recommendation {
   const obstacle = tester.obstacles.get(evaluation);
   return reportEvaluation(evaluation, {
     rules: advisor.rules,
@@ -67,14 +67,14 @@ function describeContest({ advisor, tester }: ComparisonService, evaluation: Liv
 export function buildReport(service: ComparisonService): Recommendations {
   const { advisor, tester, eligible, skipped } = service;
   const { budget } = advisor;
-  const recommendations = advisor.listEvaluations().map((evaluation) => describeContest(service, evaluation));
+  const recommendations = advisor.listEvaluations().map((evaluation) => describeEvaluation(service, evaluation));
   const missing = describeSkips(skipped).at(0) ?? "The node has not received a billed request from the gateway's log.";
   return {
     enabled: true,
     summary: recommendations.at(0)?.summary ?? `There is too little evidence so far. ${missing}`,
     recommendations,
     spent_usd: budget.ledger.spentUsd,
-    allowed_usd: budget.getAllowance('watch'),
+    allowed_usd: budget.getAllowance('monitor'),
     max_usd: budget.limits.maxUsd,
     daily_bill_usd: budget.dailyBillUsd,
     eligible,

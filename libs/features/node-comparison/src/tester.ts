@@ -90,7 +90,7 @@ export class Tester {
       .flatMap((served) =>
         this.parts.advisor
           .planTests(evaluation, served)
-          .map((test) => ({ test, served, isPreferred: test.purpose === 'watch' && served === latest })),
+          .map((test) => ({ test, served, isPreferred: test.purpose === 'monitor' && served === latest })),
       )
       .sort((a, b) => Number(b.isPreferred) - Number(a.isPreferred));
   }
@@ -114,7 +114,7 @@ export class Tester {
     const { budget } = advisor;
     // An omitted sample counts towards its caller's share, which gives another caller the next turn.
     const reserved = this.reserveSample(test, pairing, [withinShare, overShare]);
-    return reserved ?? (budget.getAllowance('watch') >= budget.capUsd ? 'cap' : 'budget');
+    return reserved ?? (budget.getAllowance('monitor') >= budget.capUsd ? 'cap' : 'budget');
   }
 
   /** Returns undefined if the test must wait for the budget. */
@@ -172,9 +172,9 @@ export class Tester {
       }
       if (!isDurable) return { problem: 'budget', model, usd: 0 };
       const result = await gateway.complete(model, request);
-      const releasedUsd = Math.min(remainingUsd, result.usd);
-      remainingUsd -= releasedUsd;
-      advisor.settle(test, releasedUsd, result.usd);
+      const settledUsd = Math.min(remainingUsd, result.usd);
+      remainingUsd -= settledUsd;
+      advisor.settle(test, settledUsd, result.usd);
       if ('problem' in result && !result.rejection) this.pauses.addFailure(result);
       else if (!('problem' in result || result.isTruncated)) this.pauses.addSuccess(model);
       return result;

@@ -96,13 +96,13 @@ describe('a shared comparison', () => {
 describe('the warnings', () => {
   const settings = { compareTraffic: ['all'], shareModels: ['a', 'b'], observationRetentionHours: 168 };
   const rules = toDrawRules({ ...settings, shareDailyRequests: 100, shareDailyComparisons: 50 }, String)!;
-  const watch = (models = ['a', 'b'], judge = 'j') => ({
+  const createWatchedRound = (models = ['a', 'b'], judge = 'j') => ({
     ...parseWatchKeys(buildWatchKeys(models, judge)),
     atMs: 0,
     obstacle: undefined,
   });
   const listCodes = (change: Partial<SharingCounts>): string[] => {
-    const counts = { ...createLedger(), contributed: 0, round: watch(), ...change };
+    const counts = { ...createLedger(), contributed: 0, round: createWatchedRound(), ...change };
     return listSharingWarnings({ counts, rules, judge: 'j', nowMs: 0 }).map(({ reason }) => reason);
   };
 
@@ -111,9 +111,9 @@ describe('the warnings', () => {
   });
 
   it.each<[string, Partial<SharingCounts>]>([
-    ['sharing_judge', { round: watch(['a', 'b'], 'other') }],
-    ['sharing_pairs', { round: watch(['a', 'c']) }],
-    ['sharing_paused', { round: { ...watch(), obstacle: 'signals' } }],
+    ['sharing_judge', { round: createWatchedRound(['a', 'b'], 'other') }],
+    ['sharing_pairs', { round: createWatchedRound(['a', 'c']) }],
+    ['sharing_paused', { round: { ...createWatchedRound(), obstacle: 'signals' } }],
     ['sharing_failures', { recent: [null, ...Array<string>(5).fill('denied')] }],
     ['sharing_traffic', { eligibleToday: 200 }],
   ])('include %s', (code, change) => {

@@ -1,7 +1,7 @@
 /** The stored state of a node's comparisons, which contains no prompts or answers. */
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
-import { createLedger, type Ledger } from './budget';
-import { type Evaluation, createEvaluation } from './contest';
+import { createLedger, type SpendingLedger } from './budget';
+import { type Evaluation, createEvaluation } from './evaluation';
 import { type Counts, scaleCounts } from './counts';
 import { scaleFindings } from './findings';
 import { type Notice } from './notice';
@@ -36,7 +36,7 @@ export interface AdvisorState {
   agedAtMs: number;
   /** When the latest notice expires, and the next one can be accepted. */
   noticedUntilMs?: number;
-  readonly ledger: Ledger;
+  readonly ledger: SpendingLedger;
   readonly contests: Map<string, LiveEvaluation>;
   readonly recentRequests: Counts;
 }
@@ -49,7 +49,7 @@ export const createState = (judge: string, nowMs: number): AdvisorState => ({
   recentRequests: new Map(),
 });
 
-export const createLiveContest = (baseline: string): LiveEvaluation => ({
+export const createLiveEvaluation = (baseline: string): LiveEvaluation => ({
   ...createEvaluation(baseline),
   successors: new Map(),
   servedBy: new Map(),
@@ -100,7 +100,7 @@ export function restoreState(saved: string, judge: string): AdvisorState {
   state.ledger.reservedUsd = 0;
   // Earlier releases stored fewer fields.
   for (const [name, evaluation] of state.contests)
-    state.contests.set(name, { ...createLiveContest(name), ...evaluation });
+    state.contests.set(name, { ...createLiveEvaluation(name), ...evaluation });
   for (const evaluation of state.judge === judge ? [] : state.contests.values()) {
     evaluation.tallies.clear();
     evaluation.findings.clear();

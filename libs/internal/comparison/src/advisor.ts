@@ -3,14 +3,14 @@ import { DAY_MS } from '@secagg/schema/internal';
 import {
   type AdvisorState,
   ageState,
-  createLiveContest,
+  createLiveEvaluation,
   createState,
   HALF_LIFE_DAYS,
   type LiveEvaluation,
   restoreState,
   serializeState,
 } from './advisor-state';
-import { Budget, type BudgetLimits, type Purpose, WATCH_PART } from './budget';
+import { TestBudget, type BudgetLimits, type Purpose, MONITORING_PART } from './budget';
 import { isWithinShare } from './caller-share';
 import {
   addComparison,
@@ -23,7 +23,7 @@ import {
   type Traffic,
   updateRecommendation,
   type VerdictProblem,
-} from './contest';
+} from './evaluation';
 import { addCount, findBest, sumBy } from './counts';
 import { NOTICE_DAYS, planNotice } from './notice';
 import { type Prices } from './prices';
@@ -38,9 +38,9 @@ export const PAYBACK_DAYS = 7;
 const MIN_BILL_SHARE = 0.05;
 /** A smaller rise in a recommended model's traffic is treated as a fluctuation, and not as a switch. */
 const MIN_MOVED_SHARE = 0.2;
-const MAX_CONTESTS = 64;
+const MAX_EVALUATIONS = 64;
 /** The watch is stalled if it has not spent what it earns in this time. */
-const STALLED_WATCH_DAYS = 0.5;
+const STALLED_MONITORING_DAYS = 0.5;
 
 export interface Test {
   readonly evaluation: LiveEvaluation;
@@ -55,7 +55,7 @@ export interface LoggedTraffic extends Readonly<Traffic> {
 }
 
 export class Advisor {
-  readonly budget: Budget;
+  readonly budget: TestBudget;
   prices: Prices = new Map();
   private readonly state: AdvisorState;
 
@@ -66,7 +66,7 @@ export class Advisor {
     saved?: string,
   ) {
     this.state = saved === undefined ? createState(rules.judge, now()) : restoreState(saved, rules.judge);
-    this.budget = new Budget(this.state.ledger, rules, now);
+    this.budget = new TestBudget(this.state.ledger, rules, now);
     for (const evaluation of this.state.contests.values()) this.recommend(evaluation);
   }
 
@@ -81,7 +81,7 @@ export class Advisor {
   addTraffic(model: string, logged: LoggedTraffic, calledAtMs: number, uniform: number): LiveEvaluation {
     ageState(this.state, this.now());
     addCount(this.state.recentRequests, model, logged.requests);
-    const evaluation = this.findFormerContest(model, uniform) ?? this.openContest(model);
+    const evaluation = this.findFormerEvaluation(model, uniform) ?? this.openEvaluation(model);
     const { traffic, mix } = evaluation;
     const ratio = getBilledRatio(evaluation.tallies.get(model)) ?? 1;
     const baselineUsd = ratio > 0 ? logged.usd / ratio : (logged.requests * traffic.usd) / traffic.requests;
@@ -92,7 +92,7 @@ export class Advisor {
     addToMix(mix, { ...logged, usd: baselineUsd }, logged.isSkipped);
     addCount(evaluation.servedBy, model, logged.requests);
     if (evaluation.recommended !== undefined || model !== evaluation.baseline)
-      evaluation.watchUsd += WATCH_PART * this.rules.budgetShare * baselineUsd;
+      evaluation.watchUsd += MONITORING_PART * this.rules.budgetShare * baselineUsd;
     this.budget.addBill(logged.usd, baselineUsd, calledAtMs);
     return evaluation;
   }
@@ -143,9 +143,9 @@ export class Advisor {
     // The owner may have removed the candidate after the notice was stored.
     if (notice?.remaining && this.hasRecentNotice && rules.candidates.includes(notice.challenger))
       tests.unshift({ evaluation, challenger: notice.challenger, purpose: 'search' });
-    const watched = evaluation.recommended ?? served;
-    if (watched !== evaluation.baseline && evaluation.watchUsd > 0)
-      tests.unshift({ evaluation, challenger: watched, purpose: 'watch' });
+    const monitored = evaluation.recommended ?? served;
+    if (monitored !== evaluation.baseline && evaluation.watchUsd > 0)
+      tests.unshift({ evaluation, challenger: monitored, purpose: 'monitor' });
     return tests;
   }
 
@@ -161,13 +161,13 @@ export class Advisor {
   /** Reserves the highest cost of a test's calls. Returns false if the budget does not cover that cost. */
   reserve({ evaluation, purpose }: Test, usd: number): boolean {
     const isReserved = this.budget.reserve(usd, purpose);
-    if (isReserved && purpose === 'watch') evaluation.watchUsd -= usd;
+    if (isReserved && purpose === 'monitor') evaluation.watchUsd -= usd;
     return isReserved;
   }
 
   settle({ evaluation, purpose }: Test, reservedUsd: number, billedUsd: number): void {
     this.budget.settle(reservedUsd, billedUsd);
-    if (purpose === 'watch') evaluation.watchUsd += reservedUsd - billedUsd;
+    if (purpose === 'monitor') evaluation.watchUsd += reservedUsd - billedUsd;
   }
 
   addResult(test: Test, caller: string, comparison: Comparison): void {
@@ -190,15 +190,16 @@ export class Advisor {
    * @param uniform a random number in [0, 1)
    */
   addModelError(model: string, caller: string, uniform: number): void {
-    const evaluation = this.findFormerContest(model, uniform);
+    const evaluation = this.findFormerEvaluation(model, uniform);
     const tally = evaluation?.tallies.get(model);
     if (!evaluation || !tally?.baselineUsd || (evaluation.recommended ?? model) !== model) return;
-    const test: Test = { evaluation, challenger: model, purpose: 'watch' };
-    const watchShare = WATCH_PART * this.rules.budgetShare;
+    const test: Test = { evaluation, challenger: model, purpose: 'monitor' };
+    const monitoringShare = MONITORING_PART * this.rules.budgetShare;
     const dailyUsd = (this.getDailyRequests(evaluation) * evaluation.traffic.usd) / evaluation.traffic.requests;
     // Without the watch's wins, even rare errors would eventually put the model behind.
-    if (evaluation.watchUsd > STALLED_WATCH_DAYS * watchShare * dailyUsd || !this.acceptsCaller(test, caller)) return;
-    const weight = Math.min(TESTED_SHARE, watchShare / (1 + tally.judgeUsd / tally.baselineUsd));
+    if (evaluation.watchUsd > STALLED_MONITORING_DAYS * monitoringShare * dailyUsd || !this.acceptsCaller(test, caller))
+      return;
+    const weight = Math.min(TESTED_SHARE, monitoringShare / (1 + tally.judgeUsd / tally.baselineUsd));
     tally.failure += weight;
     this.addToShare(test, caller, weight);
     this.recommend(evaluation);
@@ -230,7 +231,7 @@ export class Advisor {
    * The log does not reveal which requests have moved from a baseline. If the model also has traffic of its own, its
    * requests are divided at random, according to how much its share has grown since it was recommended.
    */
-  private findFormerContest(model: string, uniform: number): LiveEvaluation | undefined {
+  private findFormerEvaluation(model: string, uniform: number): LiveEvaluation | undefined {
     const origins: { evaluation: LiveEvaluation; share: number }[] = [];
     for (const evaluation of this.state.contests.values()) {
       const before = evaluation.successors.get(model);
@@ -248,11 +249,11 @@ export class Advisor {
     return origins.find(({ share }) => (remaining -= share) < 0)?.evaluation;
   }
 
-  private openContest(model: string): LiveEvaluation {
+  private openEvaluation(model: string): LiveEvaluation {
     const { contests } = this.state;
     if (contests.has(model)) return contests.get(model)!;
-    if (contests.size >= MAX_CONTESTS) contests.delete(findBest(contests, ([, { traffic }]) => -traffic.usd)![0]);
-    const evaluation = createLiveContest(model);
+    if (contests.size >= MAX_EVALUATIONS) contests.delete(findBest(contests, ([, { traffic }]) => -traffic.usd)![0]);
+    const evaluation = createLiveEvaluation(model);
     contests.set(model, evaluation);
     return evaluation;
   }

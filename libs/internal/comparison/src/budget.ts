@@ -4,7 +4,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 /** The budget of this many days is available from the first day. */
 export const ADVANCE_DAYS = 28;
 /** The part of the budget that watches recommended models. By default, it is 1.5% of the bill. */
-export const WATCH_PART = 0.3;
+export const MONITORING_PART = 0.3;
 
 export interface BudgetLimits {
   readonly budgetShare: number;
@@ -14,9 +14,9 @@ export interface BudgetLimits {
 
 export const DEFAULT_LIMITS: BudgetLimits = { budgetShare: 0.05, maxUsd: 100 };
 
-export type Purpose = 'search' | 'watch';
+export type Purpose = 'search' | 'monitor';
 
-export interface Ledger {
+export interface SpendingLedger {
   /** When the node received its first call, and the range of the times at which the calls were made. */
   period?: { readonly startMs: number; earliestMs: number; latestMs: number };
   loggedUsd: number;
@@ -30,7 +30,7 @@ export interface Ledger {
   assumedUsd?: number;
 }
 
-export const createLedger = (): Ledger => ({
+export const createLedger = (): SpendingLedger => ({
   loggedUsd: 0,
   baselineUsd: 0,
   peakDailyUsd: 0,
@@ -38,9 +38,9 @@ export const createLedger = (): Ledger => ({
   reservedUsd: 0,
 });
 
-export class Budget {
+export class TestBudget {
   constructor(
-    readonly ledger: Ledger,
+    readonly ledger: SpendingLedger,
     readonly limits: BudgetLimits,
     private readonly now: () => number,
   ) {}
@@ -84,7 +84,9 @@ export class Budget {
     const { days, limits } = this;
     const dailyUsd = limits.budgetShare * this.dailyBillUsd;
     const allowedUsd = Math.min(this.capUsd, dailyUsd * Math.max(ADVANCE_DAYS, days));
-    return purpose === 'watch' ? allowedUsd : allowedUsd * (1 - WATCH_PART * Math.max(0, 1 - days / ADVANCE_DAYS));
+    return purpose === 'monitor'
+      ? allowedUsd
+      : allowedUsd * (1 - MONITORING_PART * Math.max(0, 1 - days / ADVANCE_DAYS));
   }
 
   getAvailableUsd(purpose: Purpose): number {

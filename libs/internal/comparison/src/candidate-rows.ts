@@ -1,6 +1,6 @@
 /** Reports one row for each candidate: its results, or the reason why it has none. */
 import { type CallFailure, describeCallFailure } from './call';
-import { type Evaluation, getBilledRatio, type Rules } from './contest';
+import { type Evaluation, getBilledRatio, type Rules } from './evaluation';
 import { type Counts } from './counts';
 import { createFindings } from './findings';
 import { ESTIMATES } from './predicted-bills';

@@ -12,7 +12,7 @@ export const optional = <T extends z.ZodType>(schema: T) =>
     .optional();
 
 /** Asks the provider to cache the prompt up to this point. An invalid mark does not make a request ineligible. */
-export const cacheMark = {
+export const cacheControl = {
   cache_control: z
     .object({ type: z.literal('ephemeral'), ttl: optional(z.enum(['5m', '1h'])) })
     .optional()
@@ -27,7 +27,12 @@ export const cacheBreakpoint = {
     .catch(undefined),
 };
 export const cacheOptionsSchema = z.object({ mode: optional(z.enum(['implicit', 'explicit'])), ttl: cacheTtl });
-export const textPartSchema = z.object({ type: z.literal('text'), text: z.string(), ...cacheMark, ...cacheBreakpoint });
+export const textPartSchema = z.object({
+  type: z.literal('text'),
+  text: z.string(),
+  ...cacheControl,
+  ...cacheBreakpoint,
+});
 export const contentSchema = z.union([z.string(), z.array(textPartSchema)]);
 const toolCallSchema = z.object({
   id: optional(z.string()),
@@ -40,13 +45,13 @@ const messageSchema = z.object({
   name: optional(z.string()),
   tool_calls: optional(z.array(toolCallSchema)),
   tool_call_id: optional(z.string()),
-  ...cacheMark,
+  ...cacheControl,
 });
 const messagesSchema = z.array(messageSchema).min(1);
 export const definition = { name: z.string(), description: optional(z.string()), strict: optional(z.boolean()) };
 export const jsonSchema = optional(z.record(z.string(), z.unknown()));
 const functionTool = <T extends z.ZodRawShape>(shape: T) =>
-  z.object({ type: z.literal('function'), function: z.object(shape), ...cacheMark });
+  z.object({ type: z.literal('function'), function: z.object(shape), ...cacheControl });
 
 const parametersSchema = z.object({
   temperature: optional(z.number()),
@@ -67,7 +72,7 @@ const parametersSchema = z.object({
   parallel_tool_calls: optional(z.boolean()),
   prompt_cache_options: cacheOptionsSchema.optional().catch(undefined),
   logprobs: z.boolean().optional().catch(undefined),
-  ...cacheMark,
+  ...cacheControl,
 });
 
 /** These parameters shape the answer, but cannot be repeated on another model. */

@@ -1,5 +1,5 @@
 /** States what following a recommendation would change, apart from the quality of the answers. */
-import { type Evaluation } from './contest';
+import { type Evaluation } from './evaluation';
 import { sumBy } from './counts';
 import { formatCauses, formatCost, formatDollars, formatDuration, formatShare } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';

@@ -28,7 +28,7 @@ export {
   MAX_TOLERANCE,
   type Rules,
   updateRecommendation,
-} from './contest';
+} from './evaluation';
 export { findBest, sumBy } from './counts';
 export { listParameters, readAnswer, toBody } from './endpoints';
 export {

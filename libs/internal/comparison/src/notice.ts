@@ -1,5 +1,5 @@
 /** Turns a fleet's alarm into tests. One member can fake an alarm, so the alarm itself is never evidence. */
-import { type Evaluation, type Rules } from './contest';
+import { type Evaluation, type Rules } from './evaluation';
 import { findBest } from './counts';
 import { type Prices } from './prices';
 import { predictCostRatio } from './search';

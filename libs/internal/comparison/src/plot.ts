@@ -43,7 +43,7 @@ export function drawPlot({ model: baseline, recommendation, tested }: Recommenda
   const toY = createScale(yTicks, bottom, top);
 
   const labels: { start: number; end: number; y: number }[] = [];
-  const marks = points.map(({ model, cost, lead, interval }) => {
+  const symbols = points.map(({ model, cost, lead, interval }) => {
     const x = toX(cost);
     const y = toY(lead);
     const [low, high] = interval.map(toY);
@@ -71,7 +71,7 @@ export function drawPlot({ model: baseline, recommendation, tested }: Recommenda
     ...xTicks.map((tick) => drawText(toX(tick), bottom + 17, 'middle', formatShare(tick))),
     drawText((left + right) / 2, height - 5, 'middle', 'Cost of the same requests'),
     drawText(-(top + bottom) / 2, 11, 'middle', 'Lead in points', 'transform="rotate(-90)"'),
-    ...marks,
+    ...symbols,
     '</svg>',
   ].join('');
 }

@@ -19,9 +19,9 @@ const HIDDEN_INPUT_TOKENS = 1000;
 /** Anthropic charges this multiple of the input price to cache a prompt for an hour. */
 const HOUR_CACHE_FACTOR = 2;
 /** Cache marks in a serialised request. The text of a prompt cannot match, because its quotes are escaped. */
-const CACHE_MARK = '"cache_control":{"type":"ephemeral"';
-const WRITE_MARKS = [CACHE_MARK, '"prompt_cache_options":{', '"prompt_cache_breakpoint":{'];
-const HOUR_MARK = `${CACHE_MARK},"ttl":"1h"`;
+const CACHE_CONTROL_JSON = '"cache_control":{"type":"ephemeral"';
+const CACHE_WRITE_JSON = [CACHE_CONTROL_JSON, '"prompt_cache_options":{', '"prompt_cache_breakpoint":{'];
+const HOUR_CACHE_JSON = `${CACHE_CONTROL_JSON},"ttl":"1h"`;
 
 export const toTokens = ({ input, output, cacheRead, cacheWrite }: ReturnType<typeof readResponseUsage>): Tokens => ({
   inputTokens: input,
@@ -43,7 +43,8 @@ export function computeCost(price: Price, tokens: Tokens): number {
 
 /** Returns the price that applies to a request, which depends on how long it asks to be cached. */
 export function getRequestPrice(price: Price, request: ChatRequest): Price {
-  if (price.cacheWriteUsdPerToken === undefined || !JSON.stringify(toBody(request)).includes(HOUR_MARK)) return price;
+  if (price.cacheWriteUsdPerToken === undefined || !JSON.stringify(toBody(request)).includes(HOUR_CACHE_JSON))
+    return price;
   return { ...price, cacheWriteUsdPerToken: HOUR_CACHE_FACTOR * price.inputUsdPerToken };
 }
 
@@ -52,7 +53,7 @@ export function computeMaxCost(price: Price, request: ChatRequest): number {
   const json = JSON.stringify(toBody(request));
   const inputTokens = Buffer.byteLength(json) + HIDDEN_INPUT_TOKENS;
   const tokens = { inputTokens, outputTokens: getOutputLimit(request) ?? Number.MAX_SAFE_INTEGER };
-  const cacheWriteTokens = WRITE_MARKS.some((mark) => json.includes(mark)) ? inputTokens : 0;
+  const cacheWriteTokens = CACHE_WRITE_JSON.some((field) => json.includes(field)) ? inputTokens : 0;
   return Math.max(
     computeCost(price, tokens),
     computeCost(getRequestPrice(price, request), { ...tokens, cacheWriteTokens }),

@@ -2,7 +2,7 @@
 import { CALL_PROBLEMS } from './call';
 import { listTested, listUntested, type SearchContext } from './candidate-rows';
 import { describeSaving, estimateSaving, explainDismissal, listDrawbacks, type Pace } from './consequences';
-import { checkJudge, type Evaluation, countJudged, isJudgeRejected } from './contest';
+import { checkJudge, type Evaluation, countJudged, isJudgeRejected } from './evaluation';
 import { describeJudge, formatCost, formatLead, formatShare, isMostlyTruncated } from './format';
 import { type Recommendation, type TestedModel } from './report-schema';
 import { listProspects, predictCostRatio } from './search';

@@ -7,7 +7,7 @@
 import { buildRepeat, callJudge, callWithLimit } from './added-fields';
 import { type CallFailure, type CallModel } from './call';
 import { type Answer, type ChatRequest, formatRequest, isInvalidJson } from './chat';
-import { type Comparison } from './contest';
+import { type Comparison } from './evaluation';
 import { buildJudgeRequest, combineVerdicts, type Preference } from './judge';
 import { type Sample } from './logged-call';
 import { predictBills } from './predicted-bills';

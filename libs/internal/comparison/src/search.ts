@@ -4,7 +4,7 @@
  * A deficit is halved instead of being offset by a second standard error, which would also make the proof of an equal
  * model look cheap. Without either, the search misses some large leads.
  */
-import { type Evaluation, countJudged, type Rules } from './contest';
+import { type Evaluation, countJudged, type Rules } from './evaluation';
 import { sumBy } from './counts';
 import { computeCost, type Prices } from './prices';
 import { createTally, estimateLead, PRIOR_COMPARISONS, PROOF_ERRORS } from './tally';

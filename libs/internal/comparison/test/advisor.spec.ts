@@ -162,7 +162,7 @@ describe('after traffic has moved', () => {
 
   it('retains the former model as the baseline and the budget', () => {
     const { advisor, evaluation, plan } = move();
-    expect([advisor.listEvaluations(), plan('tenth')]).toEqual([[evaluation], ['watch tenth']]);
+    expect([advisor.listEvaluations(), plan('tenth')]).toEqual([[evaluation], ['monitor tenth']]);
     expect(advisor.budget.dailyBillUsd).toBeCloseTo(10);
   });
 
@@ -204,7 +204,7 @@ describe('the budget', () => {
   ])('after %d days and a bill of $10 is $%d', (days, usd) => {
     const { advisor, clock } = setUp();
     clock.nowMs = days * DAY_MS;
-    expect([usd + 0.001, usd - 0.001, 0.002].map((amount) => advisor.budget.reserve(amount, 'watch'))).toEqual([
+    expect([usd + 0.001, usd - 0.001, 0.002].map((amount) => advisor.budget.reserve(amount, 'monitor'))).toEqual([
       false,
       true,
       false,
@@ -224,9 +224,9 @@ describe('the budget', () => {
   it('counts reservations after a restart, even with another judge', () => {
     const { advisor, add } = setUp({ maxUsd: 3 });
     add('half', { win: 50 });
-    advisor.budget.reserve(2, 'watch');
+    advisor.budget.reserve(2, 'monitor');
     const restored = new Advisor({ ...advisor.rules, judge: 'other' }, () => 0, advisor.serialize());
-    expect([1.1, 1].map((usd) => restored.budget.reserve(usd, 'watch'))).toEqual([false, true]);
+    expect([1.1, 1].map((usd) => restored.budget.reserve(usd, 'monitor'))).toEqual([false, true]);
     expect(restored.listEvaluations()[0].recommended).toBeUndefined();
   });
 });

@@ -8,7 +8,7 @@ import {
   type Price,
   reportEvaluation,
 } from '../src';
-import { type Comparison } from '../src/contest';
+import { type Comparison } from '../src/evaluation';
 import { predictBills } from '../src/predicted-bills';
 
 describe('a recommendation', () => {
@@ -99,7 +99,7 @@ describe('a recommendation', () => {
 describe('the predicted bills for a prompt of 100 tokens', () => {
   const plain = { inputUsdPerToken: 1, outputUsdPerToken: 0 };
   const automatic = { ...plain, cacheReadUsdPerToken: 0.5 };
-  const marked = { ...plain, cacheReadUsdPerToken: 0.1, cacheWriteUsdPerToken: 1.25 };
+  const explicit = { ...plain, cacheReadUsdPerToken: 0.1, cacheWriteUsdPerToken: 1.25 };
   const test = (price: Price, cacheReadTokens = 0, cacheWriteTokens = 0) => {
     const tokens = { inputTokens: 100, outputTokens: 0, cacheReadTokens, cacheWriteTokens };
     const answer = { text: '', isTruncated: false, outputTokens: 0, tokens, usd: computeCost(price, tokens) };
@@ -108,14 +108,14 @@ describe('the predicted bills for a prompt of 100 tokens', () => {
   const log = (...args: Parameters<typeof test>) => ({ ...test(...args), isLogged: true });
 
   it.each([
-    ['a cold test of warm traffic', [log(marked, 80), test(marked, 0, 80)], [28, 28], ['cached_share']],
-    ['a warm test of cold traffic', [log(marked, 0, 80), test(marked, 80)], [120, 120], ['cached_share']],
-    ['an automatic cache', [log(marked, 80), test(automatic)], [28, 60], ['cached_share']],
-    ['a cache that needs absent marks', [log(automatic, 80), test(marked)], [60, 100], ['cached_share']],
+    ['a cold test of warm traffic', [log(explicit, 80), test(explicit, 0, 80)], [28, 28], ['cached_share']],
+    ['a warm test of cold traffic', [log(explicit, 0, 80), test(explicit, 80)], [120, 120], ['cached_share']],
+    ['an automatic cache', [log(explicit, 80), test(automatic)], [28, 60], ['cached_share']],
+    ['a cache that needs absent marks', [log(automatic, 80), test(explicit)], [60, 100], ['cached_share']],
     ['a cold baseline after a switch', [test(automatic), log(automatic, 80)], [60, 60], ['cached_share']],
-    ['a file without a log', [test(marked, 0, 80), test(automatic)], [28, 60], ['warm_cache']],
-    ['an unknown price', [log(marked, 80), test(plain)], [28, 100], ['cached_share', 'cache_price']],
-    ['uncached traffic', [log(marked), test(automatic)], [100, 100], []],
+    ['a file without a log', [test(explicit, 0, 80), test(automatic)], [28, 60], ['warm_cache']],
+    ['an unknown price', [log(explicit, 80), test(plain)], [28, 100], ['cached_share', 'cache_price']],
+    ['uncached traffic', [log(explicit), test(automatic)], [100, 100], []],
   ])('account for %s', (_, sides, bills, estimates) => {
     expect(predictBills(sides)).toEqual({ bills: bills.map((usd) => expect.closeTo(usd)), estimates });
   });

@@ -1,7 +1,7 @@
 /** Remembers which model each conversation uses. The tables hold keyed hashes, never ids or text. */
-import { FairMap } from '../fair-map';
+import { MultiOwnerCache } from '../multi-owner-cache';
 import { type Conversation } from '../schemas';
-import { type Detour, extendDetour, findWayBack, type WayBack } from './detour';
+import { type Failover, extendFailover, findFailback, type Failback } from './failover';
 
 /** A hash function with a secret key, such as HMAC-SHA-256 truncated to 96 bits. */
 export type KeyedHash = (text: string) => string;
@@ -36,7 +36,7 @@ interface Binding {
   /** The task of the first turn, if it is known. */
   task?: string | undefined;
   /** Defined from a move to a fallback until the original model answers again. */
-  detour?: Detour | undefined;
+  failover?: Failover | undefined;
   /** True if the first turn explored or probed this model, until the model answers or the next turn begins. */
   isTentative?: boolean;
   /** True if the spending ceiling moved the conversation to this model, until the model answers. */
@@ -50,7 +50,7 @@ export interface AffinityLookup {
   /** The model that the conversation uses, if it is known. */
   readonly model: string | undefined;
   /** Defined if the model is a fallback that the conversation is free to leave. */
-  readonly wayBack: WayBack | undefined;
+  readonly failback: Failback | undefined;
   /** Returns true unless the conversation may depend on a stored response or on reasoning from its model. */
   isMovable(): boolean;
   /** Moves the conversation permanently, so that it does not return to its earlier model. */
@@ -64,8 +64,8 @@ export interface AffinityLookup {
 
 export class AffinityTable {
   // Response ids are far more numerous, so a separate table keeps them from evicting conversations.
-  private readonly conversations: FairMap<Binding>;
-  private readonly responses: FairMap<Binding>;
+  private readonly conversations: MultiOwnerCache<Binding>;
+  private readonly responses: MultiOwnerCache<Binding>;
 
   /**
    * @param ttlMs a conversation is forgotten if it is idle for this long
@@ -76,8 +76,8 @@ export class AffinityTable {
     private readonly ttlMs: number,
     maxEntries: number,
   ) {
-    this.conversations = new FairMap(maxEntries / 2);
-    this.responses = new FairMap(maxEntries / 2);
+    this.conversations = new MultiOwnerCache(maxEntries / 2);
+    this.responses = new MultiOwnerCache(maxEntries / 2);
   }
 
   get size(): number {
@@ -93,13 +93,14 @@ export class AffinityTable {
     const responseModel = this.findResponseModel(caller, continues, nowMs);
     // After a relocation, the known response ids are the earlier model's until the next answer is reported.
     const current = binding?.isRelocated ? binding.model : (responseModel ?? binding?.model);
-    const detour = binding?.detour;
-    const isFree = detour && current === detour.fallback && !this.isTied(caller, continues, detour.fallback, nowMs);
+    const failover = binding?.failover;
+    const isFree =
+      failover && current === failover.fallback && !this.isTied(caller, continues, failover.fallback, nowMs);
     // After a return, the latest response id is still the fallback's until the next answer is reported.
-    const hasReturned = isFree && binding.model === detour.home;
+    const hasReturned = isFree && binding.model === failover.home;
     return {
-      model: hasReturned ? detour.home : current,
-      wayBack: isFree && !hasReturned ? findWayBack(detour, binding.usedAtMs, nowMs) : undefined,
+      model: hasReturned ? failover.home : current,
+      failback: isFree && !hasReturned ? findFailback(failover, binding.usedAtMs, nowMs) : undefined,
       // A fast agent sends its next turn before the report of the last, so the earlier ids stand for an unknown one.
       isMovable: () =>
         continues.length === 0 ||
@@ -114,12 +115,17 @@ export class AffinityTable {
         const next = binding?.model === model ? binding : createBinding(this.hashCaller(caller), model, nowMs);
         if (next === binding) {
           next.isTentative &&= isFirstTurn;
-          if (detour) detour.turnsToStay -= 1;
-        } else if (binding && (model !== current || model === detour?.fallback)) {
-          next.detour = extendDetour(detour, hasReturned ? detour.home : (current as string), model, binding.usedAtMs);
+          if (failover) failover.turnsToStay -= 1;
+        } else if (binding && (model !== current || model === failover?.fallback)) {
+          next.failover = extendFailover(
+            failover,
+            hasReturned ? failover.home : (current as string),
+            model,
+            binding.usedAtMs,
+          );
         } else if (current === undefined && topRanked.model !== model) {
           if (topRanked.isHealthy) next.isTentative = true;
-          else next.detour = extendDetour(undefined, topRanked.model, model, -Infinity);
+          else next.failover = extendFailover(undefined, topRanked.model, model, -Infinity);
         }
         if (isFirstTurn) next.task = task;
         else Object.assign(next, { usedAtMs: nowMs, isContinued: true });
@@ -143,8 +149,8 @@ export class AffinityTable {
     const binding = this.read(this.conversations, key, nowMs);
     // A late report must not undo a later move.
     if (binding && binding.boundAtMs > endedAtMs) return;
-    const isHome = model === binding?.detour?.home;
-    if (isHome) binding.detour = undefined;
+    const isHome = model === binding?.failover?.home;
+    if (isHome) binding.failover = undefined;
     if (binding?.model === model) {
       binding.isTentative = false;
       binding.isRelocated = false;
@@ -154,7 +160,7 @@ export class AffinityTable {
     this.conversations.set(key, {
       ...createBinding(owner, model, endedAtMs),
       isContinued: binding?.isContinued ?? false,
-      detour: hasLeft ? extendDetour(binding.detour, binding.model, model, endedAtMs) : undefined,
+      failover: hasLeft ? extendFailover(binding.failover, binding.model, model, endedAtMs) : undefined,
     });
   }
 
@@ -182,7 +188,7 @@ export class AffinityTable {
     return undefined;
   }
 
-  private read(table: FairMap<Binding>, key: string, nowMs: number): Binding | undefined {
+  private read(table: MultiOwnerCache<Binding>, key: string, nowMs: number): Binding | undefined {
     const binding = table.get(key);
     if (!binding || nowMs - binding.usedAtMs < this.ttlMs) return binding;
     table.delete(key);

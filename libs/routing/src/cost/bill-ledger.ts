@@ -6,8 +6,8 @@ import { type Prior } from '@secagg/priors';
 import { applyPrice, ASSUMED_TOKENS, findListPrice, isFreePrice } from '@secagg/priors/internal';
 import { BoundedMap } from '../bounded-map';
 import { type KeyedHash } from '../conversation/affinity';
-import { CACHE_TTL_MS } from '../conversation/detour';
-import { FairMap } from '../fair-map';
+import { CACHE_TTL_MS } from '../conversation/failover';
+import { MultiOwnerCache } from '../multi-owner-cache';
 import { type ParsedRequest, type Price } from '../schemas';
 import { getOwnEstimates } from '../score/fleet-advice';
 import { type Bill, type BilledCall, type Quote } from './bills';
@@ -54,7 +54,7 @@ export class BillLedger {
   readonly profiles = new CostProfiles();
   readonly missing = new MissingBills();
   private readonly rankings = new BoundedMap<RankedRequest>(MAX_RANKINGS);
-  private readonly conversations = new FairMap<ConversationCosts>(MAX_CONVERSATIONS);
+  private readonly conversations = new MultiOwnerCache<ConversationCosts>(MAX_CONVERSATIONS);
   private readonly responses = new BoundedMap<ConversationCosts>(MAX_CONVERSATIONS);
   /** When each task and each model–task pair last had a request. */
   private readonly usedAtMs = new BoundedMap<number>(MAX_MODEL_ENTRIES);

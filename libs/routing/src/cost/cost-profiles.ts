@@ -1,6 +1,6 @@
 /** Learns how each caller's traffic uses each model: prompt sizes, the cache, conversations and deviations in price. */
 import { z } from 'zod';
-import { FairMap } from '../fair-map';
+import { MultiOwnerCache } from '../multi-owner-cache';
 import {
   add,
   addToWindow,
@@ -69,7 +69,7 @@ function identifyEffect(kind: string, model: string): string {
 }
 
 export class CostProfiles {
-  private readonly cells = new FairMap<Cell>(MAX_CELLS);
+  private readonly cells = new MultiOwnerCache<Cell>(MAX_CELLS);
   private readonly pooled: Partial<Record<Quantity, Pooled>> = {};
   private pooling: Generator<void> | undefined;
   private pooledAtMs = -Infinity;

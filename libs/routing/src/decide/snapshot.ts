@@ -3,7 +3,7 @@ import { type Random } from '@secagg/priors';
 import { type TrialDraw } from '@secagg/priors/internal';
 import { joinKey } from '@secagg/schema';
 import { type AffinityLookup, type AffinityTable, type KeyedHash } from '../conversation/affinity';
-import { chooseHome } from '../conversation/detour';
+import { chooseHome } from '../conversation/failover';
 import { type Quote } from '../cost/bills';
 import { type SpendingCeiling } from '../cost/ceiling';
 import { openBudget, type RequestBudget } from '../cost/request-budget';
@@ -134,8 +134,8 @@ export function takeSnapshot(state: RoutingState, request: ParsedRequest, contex
     const exempt = isPreview ? defaultRow : undefined;
     const current = findRow(lookup.model);
     const isOverdrawn = current && current !== exempt && budget?.allows(current.model, 'continue') === false;
-    const way = lookup.wayBack;
-    const home = way && chooseHome(way, findRow(way.home), current, request.input_tokens);
+    const failback = lookup.failback;
+    const home = failback && chooseHome(failback, findRow(failback.home), current, request.input_tokens);
     const isTooCostly = isOverdrawn === true && lookup.isMovable();
     ongoing = { current, isTooCostly, home: home?.isAffordable || home === exempt ? home : undefined };
   }

@@ -155,7 +155,7 @@ export class ModelCircuit {
    * incident of the model.
    */
   private attributeFailure(scope: Scope, call: Call): void {
-    if (this.hasOtherUsers(call)) this.releaseFailures(scope);
+    if (this.hasOtherUsers(call)) this.removeFailuresFromPriors(scope);
     else if (call.failure !== 'request' && !this.soleCaller) {
       this.soleCaller = scope;
       this.incidents += 1;
@@ -168,7 +168,7 @@ export class ModelCircuit {
     this.soleCaller = undefined;
     this.open(this.shared, cause, nowMs);
     for (const [caller, scope] of this.callers.entries()) {
-      this.releaseFailures(scope);
+      this.removeFailuresFromPriors(scope);
       this.callers.delete(caller);
     }
   }
@@ -190,7 +190,7 @@ export class ModelCircuit {
   }
 
   private close(scope: Scope, nowMs: number): void {
-    this.releaseFailures(scope);
+    this.removeFailuresFromPriors(scope);
     if (scope !== this.shared) {
       // The failures that opened a caller's breaker are no longer evidence for the shared one.
       const caller = scope.breaker.calls.at(0)?.caller;
@@ -204,7 +204,7 @@ export class ModelCircuit {
    * Requests the removal of the incident's failures from the priors. If the pipeline was not using the model, the
    * failures stay, because they may be its normal behaviour.
    */
-  private releaseFailures({ breaker, ledger }: Scope): void {
+  private removeFailuresFromPriors({ breaker, ledger }: Scope): void {
     const failures = ledger.drain();
     if (failures.length > 0 && this.wasInUse(breaker)) this.onOutageFailures(failures);
   }

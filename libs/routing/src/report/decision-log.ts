@@ -10,7 +10,7 @@ type Details = ReturnType<typeof describe>;
 function describe({ request, rows, defaultRow, ongoing, lookup, isShadow }: WritableSnapshot, choice: Choice) {
   const [chosen, next] = choice.order;
   const rival = defaultRow === chosen ? next : (defaultRow ?? next);
-  const hasStayed = chosen === ongoing?.current || choice.exploration.drawn || chosen.model === lookup?.wayBack?.home;
+  const hasStayed = chosen === ongoing?.current || choice.exploration.drawn || chosen.model === lookup?.failback?.home;
   return {
     task: request.task,
     model: chosen.model,

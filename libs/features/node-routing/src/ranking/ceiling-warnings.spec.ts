@@ -1,5 +1,5 @@
 import { routeRequestSchema } from '@secagg/routing';
-import { ScoreLimitWatch } from './ceiling-warnings';
+import { ScoreLimitDetector } from './ceiling-warnings';
 
 const price = { input_usd_per_token: 1.5e-7, output_usd_per_token: 6e-7 };
 const createRequest = (inputTokens: number) =>
@@ -15,8 +15,8 @@ const createRequest = (inputTokens: number) =>
   });
 
 function listWarnings(sizes: number[]): Set<string> {
-  const watch = new ScoreLimitWatch();
-  return new Set(sizes.flatMap((size) => watch.check(createRequest(size), 2, 0.05)?.reason ?? []));
+  const detector = new ScoreLimitDetector();
+  return new Set(sizes.flatMap((size) => detector.check(createRequest(size), 2, 0.05)?.reason ?? []));
 }
 
 describe('when the judge is too expensive only for short requests', () => {

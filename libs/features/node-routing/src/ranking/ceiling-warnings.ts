@@ -32,7 +32,7 @@ export function checkCeiling(request: ParsedRequest): Condition | undefined {
 }
 
 /** Detects a judge that is too expensive for most requests. It is always too expensive for a very short one. */
-export class ScoreLimitWatch {
+export class ScoreLimitDetector {
   /** The moving average of the fraction of scores that the ceiling allows. */
   private allowed = 1;
 

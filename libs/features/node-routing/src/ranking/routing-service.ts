@@ -14,7 +14,7 @@ import { joinKey } from '@secagg/schema';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingHost } from '../host';
 import { type RoutingFeedback } from '../reports/feedback';
-import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitWatch } from './ceiling-warnings';
+import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitDetector } from './ceiling-warnings';
 import { RankingCoverage } from './ranking-coverage';
 import { saveRegularly } from './regular-saving';
 import { UsageService } from './usage-service';
@@ -47,7 +47,7 @@ export class RoutingService {
   readonly pipeline: RoutingPipeline;
   private readonly bills: BillLedger;
   private readonly hashCaller: RoutingHost['hashCaller'];
-  private readonly scoreLimit = new ScoreLimitWatch();
+  private readonly scoreLimit = new ScoreLimitDetector();
   private pendingRemovals: OutageFailures[] = [];
 
   constructor(

@@ -2,7 +2,7 @@
 import { asList } from '@secagg/gateway-formats/json-values';
 import { z } from 'zod';
 import {
-  cacheMark,
+  cacheControl,
   contentSchema,
   definition,
   formatMessage,
@@ -16,13 +16,13 @@ import { type Endpoint, parseParameters } from './endpoint';
 
 const blockSchema = z.discriminatedUnion('type', [
   textPartSchema,
-  z.object({ type: z.literal('tool_use'), id: z.string(), name: z.string(), input: jsonSchema, ...cacheMark }),
+  z.object({ type: z.literal('tool_use'), id: z.string(), name: z.string(), input: jsonSchema, ...cacheControl }),
   z.object({
     type: z.literal('tool_result'),
     tool_use_id: z.string(),
     content: optional(contentSchema),
     is_error: optional(z.boolean()),
-    ...cacheMark,
+    ...cacheControl,
   }),
   z.object({ type: z.literal('thinking'), thinking: z.string(), signature: optional(z.string()) }),
   z.object({ type: z.literal('redacted_thinking'), data: z.string() }),
@@ -39,7 +39,7 @@ const toolSchema = z.strictObject({
   input_schema: jsonSchema,
   // The AI SDK sets this field by default. It is not copied, because tests do not stream.
   eager_input_streaming: optional(z.boolean().transform(() => undefined)),
-  ...cacheMark,
+  ...cacheControl,
 });
 const parametersSchema = z
   .object({
@@ -57,7 +57,7 @@ const parametersSchema = z
     }),
     output_format: formatSchema,
     output_config: z.strictObject({ effort: optional(z.string()), format: optional(formatSchema) }),
-    ...cacheMark,
+    ...cacheControl,
   })
   .partial();
 const responseSchema = z.object({ content: z.array(blockSchema), stop_reason: z.string().nullish() });

@@ -7,7 +7,7 @@ const GENERATIONS = 3;
  * New entries go into generations that each hold a quarter of the capacity, so the `capacity / 2` most recently written
  * entries are always retained. Older entries compete for the last quarter, the reserve, which the owners share equally.
  */
-export class FairMap<Value extends { readonly owner: string | undefined }> {
+export class MultiOwnerCache<Value extends { readonly owner: string | undefined }> {
   /** The generations from newest to oldest, followed by the reserve. Each map lists its oldest entry first. */
   private maps = Array.from({ length: GENERATIONS + 1 }, () => new Map<string, Value>());
   private readonly generationSize: number;

@@ -7,7 +7,7 @@ const MIN_CACHED_TOKENS = 2048;
 /** The number of turns between attempts to return doubles up to this limit. */
 const MAX_TURNS_BETWEEN_RETURNS = 15;
 
-export interface Detour {
+export interface Failover {
   /** The model that the conversation had to leave. */
   readonly home: string;
   readonly fallback: string;
@@ -19,30 +19,30 @@ export interface Detour {
 }
 
 /** Describes a move from one model to another. A move back to `home` retains the detour, because it may fail. */
-export function extendDetour(detour: Detour | undefined, from: string, to: string, atMs: number): Detour {
-  if (!detour) return { home: from, fallback: to, leftAtMs: atMs, pause: 0, turnsToStay: 0 };
-  if (to === detour.home) return detour;
-  if (from !== detour.home) return { ...detour, fallback: to };
-  const pause = Math.min(2 * detour.pause + 1, MAX_TURNS_BETWEEN_RETURNS);
-  return { ...detour, fallback: to, pause, turnsToStay: pause };
+export function extendFailover(failover: Failover | undefined, from: string, to: string, atMs: number): Failover {
+  if (!failover) return { home: from, fallback: to, leftAtMs: atMs, pause: 0, turnsToStay: 0 };
+  if (to === failover.home) return failover;
+  if (from !== failover.home) return { ...failover, fallback: to };
+  const pause = Math.min(2 * failover.pause + 1, MAX_TURNS_BETWEEN_RETURNS);
+  return { ...failover, fallback: to, pause, turnsToStay: pause };
 }
 
 /** An opportunity to return, for a conversation that no stored response or reasoning ties to its fallback. */
-export interface WayBack {
+export interface Failback {
   readonly home: string;
   /** True if only the fallback is likely to have the prompt in its cache. */
   readonly losesCache: boolean;
 }
 
-export function findWayBack(detour: Detour, usedAtMs: number, nowMs: number): WayBack | undefined {
+export function findFailback(failover: Failover, usedAtMs: number, nowMs: number): Failback | undefined {
   const isIdle = nowMs - usedAtMs >= CACHE_TTL_MS;
-  if (detour.turnsToStay > 0 && !isIdle) return undefined;
-  return { home: detour.home, losesCache: !isIdle && nowMs - detour.leftAtMs >= CACHE_TTL_MS };
+  if (failover.turnsToStay > 0 && !isIdle) return undefined;
+  return { home: failover.home, losesCache: !isIdle && nowMs - failover.leftAtMs >= CACHE_TTL_MS };
 }
 
 /** Returns `home` unless the fallback's prompt cache is worth staying for. */
 export function chooseHome(
-  { losesCache }: WayBack,
+  { losesCache }: Failback,
   home: Row | undefined,
   fallback: Row | undefined,
   inputTokens = 0,
