@@ -3,7 +3,7 @@ import { pause } from '@secagg/client';
 import { Advisor, computeCost, type LoggedBill, type SkipReason } from '@secagg/comparison';
 import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';
-import { type Regression } from '@secagg/schema/internal';
+import { MINUTE_MS, type Regression } from '@secagg/schema/internal';
 import { type ComparisonSettings, type EnabledSettings } from './settings';
 import { Tester } from './tester';
 import { type ComparisonJobs, type LoggedCall } from './worker';
@@ -12,7 +12,7 @@ import { comparisonNotSaved } from './conditions';
 const PLAN_INTERVAL_MS = 1000;
 /** A kill forgets at most this much of the bill, which can only lower the budget. */
 const SAVE_INTERVAL_MS = 5000;
-const PRICE_INTERVAL_MS = { missing: 5000, known: 300_000 };
+const PRICE_INTERVAL_MS = { missing: 5000, known: 5 * MINUTE_MS };
 const STOP_GRACE_MS = 3000;
 
 export type ComparisonHost<Settings = ComparisonSettings> = FeatureHost<Settings, ComparisonJobs>;
@@ -61,7 +61,7 @@ export class ComparisonService {
       if (reason) this.skipped[reason] = (this.skipped[reason] ?? 0) + 1;
       else this.eligible += 1;
     }
-    // These bills come last, because only allowed traffic opens a contest.
+    // These bills come last, because only allowed traffic opens an evaluation.
     for (const { excludedBill: bill } of calls)
       if (bill) this.advisor.addExcludedBill(bill.model, this.getCost(bill) ?? 0);
   }

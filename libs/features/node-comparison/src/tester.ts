@@ -24,7 +24,7 @@ import { SampleSelector } from './sample-selector';
 
 const CONCURRENCY = 4;
 
-/** Why a contest's next test cannot start. */
+/** Why an evaluation's next test cannot start. */
 export type Obstacle = CallFailure | 'no_samples' | 'caller_share' | 'budget' | 'cap';
 
 export interface TesterParts {
@@ -58,7 +58,7 @@ export class Tester {
     this.pauses = new ModelPauses(parts.now);
   }
 
-  /** Starts as many tests as possible. The contest with the largest bill has priority. */
+  /** Starts as many tests as possible. The evaluation with the largest bill has priority. */
   startTests(): void {
     this.pool.dropExpired(this.parts.now());
     for (const evaluation of this.parts.advisor.listEvaluations()) {
@@ -83,7 +83,7 @@ export class Tester {
     return undefined;
   }
 
-  /** The watch prefers the latest sample, so that the few requests that have not moved do not supply all its tests. */
+  /** Monitoring prefers the latest sample, so that the few requests that have not moved do not supply all its tests. */
   private listTests(evaluation: LiveEvaluation): { test: Test; served: string }[] {
     const latest = this.pool.findLatest((pooled) => pooled.evaluation === evaluation)?.served;
     return [...evaluation.servedBy.keys()]

@@ -18,13 +18,14 @@ import { classifyError } from '@secagg/gateway-formats/error-kinds';
 import { readError } from '@secagg/gateway-formats/litellm';
 import { epochSeconds } from '@secagg/gateway-formats/timestamps';
 import { type RawReport, type SettledRow, type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { POOL_BYTES } from './sample-pool';
 import { type ComparisonSettings } from './settings';
 
 /** Tests cannot use samples faster than this, so a busy gateway's other samples would only occupy memory. */
 const SAMPLED_CHARACTERS_PER_MS = 32;
 const MAX_REMEMBERED_IDS = 10_000;
-const MAX_CLOCK_SKEW_MS = 60_000;
+const MAX_CLOCK_SKEW_MS = MINUTE_MS;
 const INTERNAL_CALLS: ReadonlySet<string> = new Set(['comparison_call', 'health_check', 'judge_call']);
 
 export interface LoggedCall {

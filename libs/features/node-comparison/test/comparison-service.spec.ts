@@ -66,7 +66,7 @@ describe('after a switch', () => {
     expect(new Set(mock.calls.map(({ body }) => body.model))).toEqual(new Set(['usual', 'judge']));
   });
 
-  it("counts the model's errors at the rate of the watch", async () => {
+  it("counts the model's errors at the rate of monitoring", async () => {
     await runTests();
     log(1000, fail(500));
     expect(getAnswer()).toMatchObject({ state: 'keep', tested: [{ failures: 15 }] });
@@ -80,7 +80,7 @@ describe('after a switch', () => {
     expect(getAnswer().tested[0].failures).toBe(0);
   });
 
-  it('counts no errors while the watch cannot count wins', () => {
+  it('counts no errors while monitoring cannot count wins', () => {
     nowMs += DAY_MS;
     log(1000, serve('better'));
     log(200, fail(500));

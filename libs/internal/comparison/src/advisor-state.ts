@@ -1,4 +1,7 @@
-/** The stored state of a node's comparisons, which contains no prompts or answers. */
+/**
+ * The stored state of a node's comparisons, which contains no prompts or answers. The names of its fields are part of the
+ * stored format.
+ */
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { createLedger, type SpendingLedger } from './budget';
 import { type Evaluation, createEvaluation } from './evaluation';
@@ -12,31 +15,32 @@ export const HALF_LIFE_DAYS = 14;
 const RECENT_HALF_LIFE_DAYS = 1;
 const AGEING_INTERVAL_MS = HOUR_MS;
 
-/** A contest on live traffic. */
+/** An evaluation on live traffic. */
 export interface LiveEvaluation extends Evaluation {
   /**
    * The models that have been recommended, to which traffic may have moved. The value is the model's share of its own
    * and the baseline's requests before the recommendation.
    */
   readonly successors: Map<string, number>;
-  /** The contest's recent requests, by the model that served them. */
+  /** The evaluation's recent requests, by the model that served them. */
   readonly servedBy: Counts;
   /** The recent samples, by caller. */
   readonly callers: Counts;
   /** Each challenger's tests, by caller. */
   readonly evidence: Map<string, Counts>;
-  /** The watch's unspent share of the bill. It is negative after a test. */
+  /** The money that monitoring has earned from the bill and not yet spent. It is negative after a test. */
   watchUsd: number;
   notice?: Notice | undefined;
 }
 
 export interface AdvisorState {
-  /** The judge whose verdicts the contests contain. */
+  /** The judge whose verdicts the evaluations contain. */
   judge: string;
   agedAtMs: number;
   /** When the latest notice expires, and the next one can be accepted. */
   noticedUntilMs?: number;
   readonly ledger: SpendingLedger;
+  /** The evaluation of each baseline model. */
   readonly contests: Map<string, LiveEvaluation>;
   readonly recentRequests: Counts;
 }
@@ -76,7 +80,7 @@ export function ageState(state: AdvisorState, nowMs: number): void {
     for (const counts of evaluation.evidence.values()) scaleCounts(counts, factor);
     scaleCounts(evaluation.servedBy, recentFactor);
     scaleCounts(evaluation.callers, recentFactor);
-    // The watch spends evenly, so it must not save up while it cannot run.
+    // Monitoring spends evenly, so it must not save up while it cannot run.
     if (evaluation.watchUsd > 0) evaluation.watchUsd *= recentFactor;
     for (const model of evaluation.successors.keys())
       if (model !== evaluation.recommended && !evaluation.servedBy.has(model)) evaluation.successors.delete(model);
@@ -101,12 +105,14 @@ export function restoreState(saved: string, judge: string): AdvisorState {
   // Earlier releases stored fewer fields.
   for (const [name, evaluation] of state.contests)
     state.contests.set(name, { ...createLiveEvaluation(name), ...evaluation });
-  for (const evaluation of state.judge === judge ? [] : state.contests.values()) {
-    evaluation.tallies.clear();
-    evaluation.findings.clear();
-    evaluation.evidence.clear();
-    evaluation.malformed = 0;
-    evaluation.truncated = 0;
-  }
+  if (state.judge !== judge) for (const evaluation of state.contests.values()) discardVerdicts(evaluation);
   return { ...state, judge };
+}
+
+function discardVerdicts(evaluation: LiveEvaluation): void {
+  evaluation.tallies.clear();
+  evaluation.findings.clear();
+  evaluation.evidence.clear();
+  evaluation.malformed = 0;
+  evaluation.truncated = 0;
 }

@@ -1,4 +1,10 @@
-/** Runs a contest for each model in a gateway's traffic, and plans the tests. The node and the study both use it. */
+/**
+ * Maintains an evaluation for each model in a gateway's traffic, and plans the tests. The node and the study both use it.
+ *
+ * Tests have three sources, in order of priority: monitoring of a recommended model, a notice of a fleet's alarm
+ * (`notice.ts`), and the search for a better model (`search.ts`). If traffic moves to a recommended model, it stays in
+ * the evaluation of its former baseline, so that monitoring can advise switching back.
+ */
 import { DAY_MS } from '@secagg/schema/internal';
 import {
   type AdvisorState,
@@ -39,7 +45,7 @@ const MIN_BILL_SHARE = 0.05;
 /** A smaller rise in a recommended model's traffic is treated as a fluctuation, and not as a switch. */
 const MIN_MOVED_SHARE = 0.2;
 const MAX_EVALUATIONS = 64;
-/** The watch is stalled if it has not spent what it earns in this time. */
+/** Monitoring is stalled if it has not spent what it earns in this time. */
 const STALLED_MONITORING_DAYS = 0.5;
 
 export interface Test {
@@ -75,7 +81,7 @@ export class Advisor {
   }
 
   /**
-   * Counts logged requests, and returns the contest to which they belong.
+   * Counts logged requests, and returns the evaluation to which they belong.
    * @param uniform a random number in [0, 1)
    */
   addTraffic(model: string, logged: LoggedTraffic, calledAtMs: number, uniform: number): LiveEvaluation {
@@ -83,6 +89,7 @@ export class Advisor {
     addCount(this.state.recentRequests, model, logged.requests);
     const evaluation = this.findFormerEvaluation(model, uniform) ?? this.openEvaluation(model);
     const { traffic, mix } = evaluation;
+    // Convert the bill to what the baseline would have cost. A free model's requests count at the baseline's mean.
     const ratio = getBilledRatio(evaluation.tallies.get(model)) ?? 1;
     const baselineUsd = ratio > 0 ? logged.usd / ratio : (logged.requests * traffic.usd) / traffic.requests;
     traffic.requests += logged.requests;
@@ -103,16 +110,17 @@ export class Advisor {
     if (evaluation) evaluation.mix.excludedUsd += usd;
   }
 
-  /** Returns the contests of the models with a significant share of the bill, with the largest first. */
+  /** Returns the evaluations of the models with a significant share of the bill, with the largest first. */
   listEvaluations(): LiveEvaluation[] {
     ageState(this.state, this.now());
-    const contests = [...this.state.contests.values()];
-    const minUsd = MIN_BILL_SHARE * sumBy(contests, ({ traffic }) => traffic.usd);
-    return contests
+    const evaluations = [...this.state.contests.values()];
+    const minUsd = MIN_BILL_SHARE * sumBy(evaluations, ({ traffic }) => traffic.usd);
+    return evaluations
       .filter(({ traffic }) => traffic.usd > 0 && traffic.usd >= minUsd)
       .sort((a, b) => b.traffic.usd - a.traffic.usd);
   }
 
+  /** Divides the decayed count by the days that it covers, which are the integral of the decay since the first call. */
   getDailyRequests({ traffic }: LiveEvaluation): number {
     const decayedDays = ((1 - 0.5 ** (this.budget.days / HALF_LIFE_DAYS)) * HALF_LIFE_DAYS) / Math.LN2;
     return traffic.requests / Math.max(1, decayedDays);
@@ -186,7 +194,7 @@ export class Advisor {
 
   /**
    * Counts a logged error as a loss if its request has moved from a baseline. The loss weighs as much as the chance
-   * that the watch tests an answered request.
+   * that monitoring tests an answered request.
    * @param uniform a random number in [0, 1)
    */
   addModelError(model: string, caller: string, uniform: number): void {
@@ -196,9 +204,10 @@ export class Advisor {
     const test: Test = { evaluation, challenger: model, purpose: 'monitor' };
     const monitoringShare = MONITORING_PART * this.rules.budgetShare;
     const dailyUsd = (this.getDailyRequests(evaluation) * evaluation.traffic.usd) / evaluation.traffic.requests;
-    // Without the watch's wins, even rare errors would eventually put the model behind.
+    // Without the wins that monitoring finds, even rare errors would eventually put the model behind.
     if (evaluation.watchUsd > STALLED_MONITORING_DAYS * monitoringShare * dailyUsd || !this.acceptsCaller(test, caller))
       return;
+    // A monitoring test costs the baseline's answer and the judge's verdicts.
     const weight = Math.min(TESTED_SHARE, monitoringShare / (1 + tally.judgeUsd / tally.baselineUsd));
     tally.failure += weight;
     this.addToShare(test, caller, weight);
@@ -221,10 +230,12 @@ export class Advisor {
       successors.set(recommended, this.getRequestShare(recommended, evaluation));
   }
 
-  /** Returns a model's share of the recent requests that it served or that belong to a contest. */
+  /** Returns a model's share of the recent requests that it served or that belong to an evaluation. */
   private getRequestShare(model: string, { servedBy }: LiveEvaluation): number {
     const own = this.state.recentRequests.get(model) ?? 0;
-    return own && own / (own + sumBy(servedBy, ([name, count]) => (name === model ? 0 : count)));
+    if (own === 0) return 0;
+    const others = sumBy(servedBy, ([name, count]) => (name === model ? 0 : count));
+    return own / (own + others);
   }
 
   /**
@@ -240,21 +251,26 @@ export class Advisor {
       const share = 1 - before / this.getRequestShare(model, evaluation);
       if (share >= MIN_MOVED_SHARE) origins.push({ evaluation, share });
     }
-    let remaining =
-      uniform *
-      Math.max(
-        1,
-        sumBy(origins, ({ share }) => share),
-      );
-    return origins.find(({ share }) => (remaining -= share) < 0)?.evaluation;
+    const totalShare = sumBy(origins, ({ share }) => share);
+    let remaining = uniform * Math.max(1, totalShare);
+    for (const { evaluation, share } of origins) {
+      remaining -= share;
+      if (remaining < 0) return evaluation;
+    }
+    return undefined;
   }
 
+  /** Returns a model's evaluation. If there is no capacity for a new one, it replaces that with the smallest bill. */
   private openEvaluation(model: string): LiveEvaluation {
-    const { contests } = this.state;
-    if (contests.has(model)) return contests.get(model)!;
-    if (contests.size >= MAX_EVALUATIONS) contests.delete(findBest(contests, ([, { traffic }]) => -traffic.usd)![0]);
+    const evaluations = this.state.contests;
+    const existing = evaluations.get(model);
+    if (existing) return existing;
+    if (evaluations.size >= MAX_EVALUATIONS) {
+      const [smallest] = findBest(evaluations, ([, { traffic }]) => -traffic.usd)!;
+      evaluations.delete(smallest);
+    }
     const evaluation = createLiveEvaluation(model);
-    contests.set(model, evaluation);
+    evaluations.set(model, evaluation);
     return evaluation;
   }
 }

@@ -3,7 +3,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 
 /** The budget of this many days is available from the first day. */
 export const ADVANCE_DAYS = 28;
-/** The part of the budget that watches recommended models. By default, it is 1.5% of the bill. */
+/** The part of the budget that is reserved for monitoring recommended models. By default, it is 1.5% of the bill. */
 export const MONITORING_PART = 0.3;
 
 export interface BudgetLimits {
@@ -14,6 +14,7 @@ export interface BudgetLimits {
 
 export const DEFAULT_LIMITS: BudgetLimits = { budgetShare: 0.05, maxUsd: 100 };
 
+/** A test either searches for a better model, or monitors a model that is already recommended or in use. */
 export type Purpose = 'search' | 'monitor';
 
 export interface SpendingLedger {
@@ -79,14 +80,15 @@ export class TestBudget {
     ledger.peakDailyUsd = Math.max(ledger.peakDailyUsd, ledger.loggedUsd / this.days);
   }
 
-  /** Returns what all tests may have cost by now. The search leaves the watch its part of the advance and the cap. */
+  /** Returns what all tests may have cost by now. The search may not use monitoring's part of the advance or the cap. */
   getAllowance(purpose: Purpose): number {
     const { days, limits } = this;
     const dailyUsd = limits.budgetShare * this.dailyBillUsd;
     const allowedUsd = Math.min(this.capUsd, dailyUsd * Math.max(ADVANCE_DAYS, days));
-    return purpose === 'monitor'
-      ? allowedUsd
-      : allowedUsd * (1 - MONITORING_PART * Math.max(0, 1 - days / ADVANCE_DAYS));
+    if (purpose === 'monitor') return allowedUsd;
+    // The reserve shrinks to zero as the days of the advance pass.
+    const reservedPart = MONITORING_PART * Math.max(0, 1 - days / ADVANCE_DAYS);
+    return allowedUsd * (1 - reservedPart);
   }
 
   getAvailableUsd(purpose: Purpose): number {

@@ -1,4 +1,5 @@
 /** Limits each caller's share of the evidence, because a caller can choose prompts that favour a model. */
+import { clamp } from '@secagg/schema/internal';
 import { type Counts, sumBy } from './counts';
 
 /** The limit applies if the other callers have this many recent samples, which stand for about 50 requests. */
@@ -18,6 +19,6 @@ export function isWithinShare(caller: string, samples: Counts, evidence: Counts 
   if (!evidence || sumBy(samples, ([name, count]) => (name === caller ? 0 : count)) < MIN_OTHER_SAMPLES) return true;
   // Rare callers count only in part, because they cannot supply the share that the busy callers would have to leave.
   const callers = sumBy(samples.values(), (count) => Math.min(1, count / MIN_OTHER_SAMPLES));
-  const share = Math.min(MAX_SHARE, Math.max(MIN_SHARE, 2 / callers));
+  const share = clamp(2 / callers, MIN_SHARE, MAX_SHARE);
   return own < FREE_COMPARISONS + share * sumBy(evidence.values(), (count) => count);
 }

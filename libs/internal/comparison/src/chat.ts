@@ -11,7 +11,7 @@ export const optional = <T extends z.ZodType>(schema: T) =>
     .transform((value) => value ?? undefined)
     .optional();
 
-/** Asks the provider to cache the prompt up to this point. An invalid mark does not make a request ineligible. */
+/** Asks the provider to cache the prompt up to this point. An invalid value does not make a request ineligible. */
 export const cacheControl = {
   cache_control: z
     .object({ type: z.literal('ephemeral'), ttl: optional(z.enum(['5m', '1h'])) })

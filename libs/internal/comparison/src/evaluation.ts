@@ -1,5 +1,6 @@
 /**
- * A contest compares challengers with one baseline model. This module decides what to recommend.
+ * An evaluation collects the comparisons of challengers with one baseline model, which is a model that the gateway's
+ * traffic uses. This module records each test's result, checks the judge, and decides which challenger to recommend.
  *
  * Recommendations are not per task, because tasks would divide the evidence.
  */
@@ -139,19 +140,27 @@ export function addVerdictProblem(evaluation: Evaluation, problem: VerdictProble
 export const countJudged = ({ tallies }: Evaluation): number =>
   sumBy(tallies.values(), (tally) => countComparisons(tally) - tally.failure);
 
+/** Checks whether the judge returns verdicts, and whether they agree when the two answers are swapped. */
 export function checkJudge(evaluation: Evaluation, { maxContradictions }: Rules): JudgeCheck {
-  const { tallies, malformed } = evaluation;
+  const { tallies, findings, malformed } = evaluation;
   const contradictions = sumBy(tallies.values(), (tally) => tally.contradiction);
-  const forfeits = sumBy(evaluation.findings.values(), ({ sums }) => sums.forfeits);
-  const decisive = contradictions + Math.max(0, sumBy(tallies.values(), (tally) => tally.win + tally.loss) - forfeits);
-  const conclude = (state: JudgeCheck['state']) => ({ state, decisive, contradictions });
-  if (malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(evaluation)) return conclude('malformed');
-  if (maxContradictions >= 1) return conclude('passed');
-  if (decisive < PRIOR_COMPARISONS) return conclude('unchecked');
-  const excess = contradictions - maxContradictions * decisive;
-  if (excess <= 0) return conclude('passed');
-  const error = Math.sqrt(decisive * maxContradictions * (1 - maxContradictions));
-  return conclude(excess > REJECTION_ERRORS * error ? 'inconsistent' : 'unchecked');
+  const winsAndLosses = sumBy(tallies.values(), (tally) => tally.win + tally.loss);
+  // A forfeit was decided without the judge.
+  const forfeits = sumBy(findings.values(), ({ sums }) => sums.forfeits);
+  const decisive = contradictions + Math.max(0, winsAndLosses - forfeits);
+  const isMalformed = malformed >= MIN_MALFORMED && 2 * malformed >= countJudged(evaluation);
+  const state = isMalformed ? 'malformed' : testConsistency(contradictions, decisive, maxContradictions);
+  return { state, decisive, contradictions };
+}
+
+/** Compares the contradictions with a binomial count at the highest allowed share. A small excess is inconclusive. */
+function testConsistency(contradictions: number, decisive: number, maxShare: number): JudgeCheck['state'] {
+  if (maxShare >= 1) return 'passed';
+  if (decisive < PRIOR_COMPARISONS) return 'unchecked';
+  const excess = contradictions - maxShare * decisive;
+  if (excess <= 0) return 'passed';
+  const error = Math.sqrt(decisive * maxShare * (1 - maxShare));
+  return excess > REJECTION_ERRORS * error ? 'inconsistent' : 'unchecked';
 }
 
 export const isJudgeRejected = ({ state }: Pick<JudgeCheck, 'state'>): boolean =>
@@ -161,17 +170,24 @@ export const isJudgeRejected = ({ state }: Pick<JudgeCheck, 'state'>): boolean =
 export const getBilledRatio = (tally: Tally | undefined): number | undefined =>
   tally && tally.baselineUsd > 0 ? tally.challengerUsd / tally.baselineUsd : undefined;
 
+/** Recommends the cheapest or the best of the qualified challengers, depending on the goal. */
 export function updateRecommendation(evaluation: Evaluation, rules: Rules): void {
   const judge = checkJudge(evaluation, rules);
+  if (isJudgeRejected(judge)) {
+    evaluation.recommended = undefined;
+    return;
+  }
   const qualified: { model: string; score: number }[] = [];
-  for (const [model, tally] of isJudgeRejected(judge) ? [] : evaluation.tallies) {
+  for (const [model, tally] of evaluation.tallies) {
+    const costRatio = getBilledRatio(tally) ?? Infinity;
+    const isEligible = costRatio <= 1 && rules.candidates.includes(model);
     const { lead, error, weight } = estimateLead(tally);
-    const cost = getBilledRatio(tally) ?? Infinity;
     // Only real comparisons earn the tolerance. Otherwise, a large tolerance would qualify a model without evidence.
     const margin = lead + (rules.tolerance * countComparisons(tally)) / weight;
     const isProven = judge.state === 'passed' && margin >= PROOF_ERRORS * error;
-    if (cost <= 1 && (model === evaluation.recommended ? margin >= 0 : isProven) && rules.candidates.includes(model))
-      qualified.push({ model, score: rules.goal === 'cost' ? -cost : lead });
+    // A new recommendation needs a proof, but the current one lasts until its model falls behind.
+    const isGoodEnough = model === evaluation.recommended ? margin >= 0 : isProven;
+    if (isEligible && isGoodEnough) qualified.push({ model, score: rules.goal === 'cost' ? -costRatio : lead });
   }
   evaluation.recommended = findBest(qualified, ({ score }) => score)?.model;
 }

@@ -1,31 +1,62 @@
-/** Turns a fleet's alarm into tests. One member can fake an alarm, so the alarm itself is never evidence. */
-import { type Evaluation, type Rules } from './evaluation';
+/**
+ * Turns a fleet's regression alarm into private tests (docs/reference/compare.md).
+ *
+ * One member can fake an alarm, so an alarm is never evidence. It only creates a notice, which moves the tests of one
+ * challenger ahead of the usual search. The results of those tests count like any others.
+ */
 import { findBest } from './counts';
+import { type Evaluation, type Rules } from './evaluation';
 import { type Prices } from './prices';
-import { predictCostRatio } from './search';
-import { createTally, estimateLead } from './tally';
+import { predictCostRatio, predictCurrentCostRatio } from './search';
+import { createTally, estimateLead, type LeadEstimate } from './tally';
 
-/** A node accepts one notice in this time, which limits what false alarms can cost. */
+/** A node accepts at most one notice in this time, which limits what false alarms can cost. */
 export const NOTICE_DAYS = 28;
 
 export interface Notice {
+  /** The model whose tests have priority. */
   readonly challenger: string;
-  /** The tests that still precede the search. */
+  /** The number of tests that still have priority. */
   remaining: number;
 }
 
 /**
- * Plans as many tests as double the evidence on a model. For the baseline, it tests the leading cheaper challenger.
- * @returns undefined if the contest could not recommend the model
+ * Returns the notice for an alarm, or undefined if no test could change the evaluation's recommendation.
+ *
+ * The existing comparisons mostly predate the regression. The notice therefore plans as many new tests as the
+ * challenger's estimate already contains, including its imaginary comparisons, so that old and new evidence weigh the same.
+ * @param regressedModel The model that the alarm names.
  */
-export function planNotice(evaluation: Evaluation, model: string, rules: Rules, prices: Prices): Notice | undefined {
-  const { baseline, recommended, tallies } = evaluation;
-  const getCost = (name: string) => predictCostRatio(evaluation, name, prices);
-  const estimate = (name: string) => estimateLead(tallies.get(name) ?? createTally());
-  const maxCost = rules.goal === 'cost' && recommended !== undefined ? Math.min(1, getCost(recommended)) : 1;
-  const cheaper = rules.candidates.filter((name) => name !== baseline && getCost(name) < maxCost);
-  const challenger = model === baseline ? findBest(cheaper, (name) => estimate(name).lead) : model;
-  return challenger !== undefined && (challenger === recommended || cheaper.includes(challenger))
-    ? { challenger, remaining: Math.round(estimate(challenger).weight) }
-    : undefined;
+export function planNotice(
+  evaluation: Evaluation,
+  regressedModel: string,
+  rules: Rules,
+  prices: Prices,
+): Notice | undefined {
+  const challenger = chooseChallenger(evaluation, regressedModel, listCheaperCandidates(evaluation, rules, prices));
+  if (challenger === undefined) return undefined;
+  return { challenger, remaining: Math.round(estimateChallenger(evaluation, challenger).weight) };
 }
+
+function chooseChallenger(
+  evaluation: Evaluation,
+  regressedModel: string,
+  cheaper: readonly string[],
+): string | undefined {
+  // Every test includes the baseline. If it has become worse, the leading cheaper candidate may now prove its lead.
+  if (regressedModel === evaluation.baseline)
+    return findBest(cheaper, (model) => estimateChallenger(evaluation, model).lead);
+  const couldBeRecommended = regressedModel === evaluation.recommended || cheaper.includes(regressedModel);
+  return couldBeRecommended ? regressedModel : undefined;
+}
+
+/** Lists the candidates that cost less than the baseline and, if the goal is `cost`, than the recommended model. */
+function listCheaperCandidates(evaluation: Evaluation, rules: Rules, prices: Prices): string[] {
+  const costRatioToBeat = rules.goal === 'cost' ? predictCurrentCostRatio(evaluation, prices) : 1;
+  return rules.candidates.filter(
+    (model) => model !== evaluation.baseline && predictCostRatio(evaluation, model, prices) < costRatioToBeat,
+  );
+}
+
+const estimateChallenger = ({ tallies }: Evaluation, model: string): LeadEstimate =>
+  estimateLead(tallies.get(model) ?? createTally());

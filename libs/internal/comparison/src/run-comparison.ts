@@ -74,7 +74,8 @@ export async function runComparison(
   if ('problem' in challenger) return fail(challenger.cause);
   if (challenger.text === '')
     return fail(challenger.isTruncated ? "no answer within the request's output limit" : 'empty answer');
-  const [isBaselineInvalid, isInvalid] = [baseline, challenger].map(({ text }) => isInvalidJson(request, text));
+  const isBaselineInvalid = isInvalidJson(request, baseline.text);
+  const isInvalid = isInvalidJson(request, challenger.text);
   if (isInvalid && !isBaselineInvalid) return fail('invalid JSON');
 
   const measured = { ...unjudged, ...measureAnswers(sample, pairing, [baseline, challenger], prices) };

@@ -39,11 +39,21 @@ export const countComparisons = (tally: Tally): number =>
 export interface LeadEstimate {
   /** Wins minus losses per comparison, shrunk towards 0. */
   readonly lead: number;
+  /** The standard error of `lead`. */
   readonly error: number;
   /** The real and the imaginary comparisons together. */
   readonly weight: number;
 }
 
+/**
+ * Scores a win as 1, a loss as -1 and anything else as 0, and estimates the mean score. The imaginary comparisons have
+ * the mean 0, and a quarter of them are decisive:
+ *
+ *     lead  = (wins - losses) / weight
+ *     error = sqrt(wins + losses + PRIOR_COMPARISONS / 4) / weight
+ *
+ * The error assumes equal models, as in a sign test.
+ */
 export function estimateLead(tally: Tally): LeadEstimate {
   const losses = tally.loss + tally.failure;
   const weight = countComparisons(tally) + PRIOR_COMPARISONS;

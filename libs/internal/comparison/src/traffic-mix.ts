@@ -1,7 +1,7 @@
 /** Divides a model's logged bill into the part that can be compared and the rest. */
 import { type Tokens } from './chat';
 
-/** These totals are separate from `Traffic`, because a contest from an earlier release starts without them. */
+/** These totals are separate from `Traffic`, because an evaluation from an earlier release starts without them. */
 export interface TrafficMix {
   /** The bill for the requests that can be compared, for those that cannot, and for callers that are not allowed. */
   eligibleUsd: number;

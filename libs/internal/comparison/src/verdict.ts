@@ -52,7 +52,8 @@ export function parseVerdict(response: string, material: readonly string[]): Ver
   if (!fields && suspects.length > 0) return undefined;
   const verdict = verdictSchema.safeParse(fields ?? { winner: [...winners][0], reason: findReason(text) }).data;
   if (!verdict) return undefined;
-  const [object, reason] = [text, JSON.stringify(verdict.reason)].map(normalise);
+  const object = normalise(text);
+  const reason = normalise(JSON.stringify(verdict.reason));
   const isCopied = (part: string) => part.includes(object) || (verdict.reason !== '' && part.includes(reason));
   return suspects.some(isCopied) ? undefined : verdict;
 }

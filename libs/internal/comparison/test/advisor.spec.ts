@@ -166,7 +166,7 @@ describe('after traffic has moved', () => {
     expect(advisor.budget.dailyBillUsd).toBeCloseTo(10);
   });
 
-  it('spends 1.5% of the bill on the watch', () => {
+  it('spends 1.5% of the bill on monitoring', () => {
     const { advisor, evaluation } = move();
     let tests = 0;
     for (let test; (test = advisor.planTests(evaluation, 'tenth').at(0)); tests++) advisor.reserve(test, 0.011);
@@ -211,7 +211,7 @@ describe('the budget', () => {
     ]);
   });
 
-  it("leaves the watch's part of the advance", () => {
+  it('reserves a part of the advance for monitoring', () => {
     expect(setUp().advisor.budget.getAllowance('search')).toBeCloseTo(10 * (0.05 * 28 - 0.015 * 27));
   });
 

@@ -5,6 +5,7 @@ import { type GatewayClient } from '@secagg/gateway-client';
 import { type FeatureHost } from '@secagg/node-feature/main';
 import { type AdmittedDraw } from '@secagg/node-feature/worker';
 import { type DrawOutcome } from '@secagg/node-feature/pair-draw/ledger';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { type SharingSettings } from '../settings';
 import { comparePair } from './compare-pair';
 import { type SharingCounts, type SharingJobs, type SharingSummary } from './worker';
@@ -14,7 +15,7 @@ const MAX_REQUEST_LENGTH = 2 * MAX_REQUEST_BYTES;
 /** Bounds the memory. It is reached only if several days' comparisons are drawn within minutes. */
 const MAX_PENDING = 500;
 const STATUS_INTERVAL_MS = 1000;
-const PRICE_INTERVAL_MS = { missing: 5000, known: 300_000 };
+const PRICE_INTERVAL_MS = { missing: 5000, known: 5 * MINUTE_MS };
 const STOP_GRACE_MS = 3000;
 
 export class SharingService {
