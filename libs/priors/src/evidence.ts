@@ -7,6 +7,7 @@ import {
   type RoundLayout,
   type Withheld,
 } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
 import { z } from 'zod';
 
 // This tuple is a released type, so it does not grow with the measures that the schema declares.
@@ -133,7 +134,7 @@ const MAX_SIZE_CLASS = 16;
 
 /** Returns the binary logarithm of a prompt's size, rounded down, or 0 if the size is unknown. */
 export const getSizeClass = (inputTokens: number): number =>
-  inputTokens > 0 ? Math.min(MAX_SIZE_CLASS, Math.max(MIN_SIZE_CLASS, Math.floor(Math.log2(inputTokens)))) : 0;
+  inputTokens > 0 ? clamp(Math.floor(Math.log2(inputTokens)), MIN_SIZE_CLASS, MAX_SIZE_CLASS) : 0;
 
 const summariseOutput = ({
   success,

@@ -2,6 +2,7 @@
  * Computes published priors with version 1 of the model, so that packs from earlier releases can still be verified.
  * That version has no brief dips and no rare failures, and it estimates each pair's quality from its own scores only.
  */
+import { clamp } from '@secagg/schema/internal';
 import { capMass, fitBeta } from './beta';
 import { sumSuccesses } from './catalogue';
 import { type KeyEvidence, priorOf, selectCells } from './combine';
@@ -34,7 +35,7 @@ function estimateQuality(key: string, evidence: KeyEvidence, options: PriorOptio
   const ratios = poolRatios(selectCells(key, evidence, options).used, 'quality');
   if (ratios.length === 0) return null;
   const { count, sum: total, getNoisyLogLikelihood } = combineEvidence({ count: 0, sum: 0 }, ratios);
-  const sum = Math.min(Math.max(0, total), count);
+  const sum = clamp(total, 0, count);
   const logDensity = (mean: number): number =>
     sum * Math.log(mean) + (count - sum) * Math.log1p(-mean) + getNoisyLogLikelihood(mean, mean * (1 - mean));
   const posterior = computeMoments(logDensity, 0, 1);

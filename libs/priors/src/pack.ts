@@ -3,7 +3,7 @@
  */
 import { joinKey, DEFAULT_TASKS, printableText, SecaggError } from '@secagg/schema';
 import { z } from 'zod';
-import { HOUR_MS, isWatchKey } from '@secagg/schema/internal';
+import { clamp, HOUR_MS, isWatchKey, MINUTE_MS } from '@secagg/schema/internal';
 import { capMass } from './beta';
 import { catalogueOf } from './catalogue';
 import { priorOf, summariseBeta } from './combine';
@@ -99,7 +99,7 @@ export function checkPack(pack: PriorsPack, nowMs: number, isAnyOption = false):
   const { kind, options, rounds, priors, made_at: madeAt, expires_at: expires } = pack;
   if (rounds.length === 0) throw invalidPack('rounds', 'the pack has no rounds, so it cannot be verified');
   // Allow five minutes of clock skew.
-  if (Date.parse(madeAt) > nowMs + 300_000) throw invalidPack('made_at', `made_at is in the future (${madeAt})`);
+  if (Date.parse(madeAt) > nowMs + 5 * MINUTE_MS) throw invalidPack('made_at', `made_at is in the future (${madeAt})`);
   const own = priors.find(({ own_requests: requests }) => requests > 0);
   if (kind === 'published' && own)
     throw invalidPack('priors', `a published pack must not include a router's own requests, but ${own.model} does`);
@@ -297,8 +297,7 @@ export function toSemanticRouter(
   mapping: TaskMapping = {},
 ): Exported<SemanticRouter> {
   const { cells, left } = groupForExport(priors, mapping);
-  const getScore = ({ quality, success }: Prior): number =>
-    Math.min(1, Math.max(0, quality?.mean ?? summariseBeta(success).mean));
+  const getScore = ({ quality, success }: Prior): number => clamp(quality?.mean ?? summariseBeta(success).mean, 0, 1);
   const scored = cells.map(({ category, model, priors: of }) => {
     const score = of.reduce((sum, prior) => sum + getScore(prior), 0) / of.length;
     return { category, entry: { model, score, use_reasoning: false } };

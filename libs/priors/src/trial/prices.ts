@@ -38,7 +38,9 @@ export function applyPrice(price: ListPrice, usage: TokenUsage): number {
   let rates: Rates = price;
   let threshold = -1;
   for (const tier of price.tiers ?? [])
-    if (usage.input > tier.above_input_tokens && tier.above_input_tokens > threshold)
-      [rates, threshold] = [tier, tier.above_input_tokens];
+    if (usage.input > tier.above_input_tokens && tier.above_input_tokens > threshold) {
+      rates = tier;
+      threshold = tier.above_input_tokens;
+    }
   return applyRates(rates, usage);
 }

@@ -1,4 +1,5 @@
 /** Remembers which model each conversation uses. The tables hold keyed hashes, never ids or text. */
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { MultiOwnerCache } from '../multi-owner-cache';
 import { type Conversation } from '../schemas';
 import { type Failover, extendFailover, findFailback, type Failback } from './failover';
@@ -23,7 +24,7 @@ export interface AnsweredTurn extends Pick<Conversation, 'session' | 'opening'> 
  * (`NEW_OPENING_MS`, only for the same task) or last continued (`ACTIVE_OPENING_MS`).
  */
 const NEW_OPENING_MS = 10_000;
-const ACTIVE_OPENING_MS = 300_000;
+const ACTIVE_OPENING_MS = 5 * MINUTE_MS;
 
 interface Binding {
   /** The keyed hash of the caller id. */

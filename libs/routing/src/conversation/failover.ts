@@ -1,12 +1,14 @@
 /** Decides when a conversation that had to use a fallback returns to its own model. */
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { type Row } from '../decide/row';
 
 /** Providers cache a prompt for about this long, and only if it is about this large. */
-export const CACHE_TTL_MS = 300_000;
+export const CACHE_TTL_MS = 5 * MINUTE_MS;
 const MIN_CACHED_TOKENS = 2048;
 /** The number of turns between attempts to return doubles up to this limit. */
 const MAX_TURNS_BETWEEN_RETURNS = 15;
 
+/** A conversation's stay on a fallback. It lasts until the original model answers again. */
 export interface Failover {
   /** The model that the conversation had to leave. */
   readonly home: string;
@@ -18,7 +20,7 @@ export interface Failover {
   turnsToStay: number;
 }
 
-/** Describes a move from one model to another. A move back to `home` retains the detour, because it may fail. */
+/** Describes a move from one model to another. A move back to `home` retains the failover, because it may fail. */
 export function extendFailover(failover: Failover | undefined, from: string, to: string, atMs: number): Failover {
   if (!failover) return { home: from, fallback: to, leftAtMs: atMs, pause: 0, turnsToStay: 0 };
   if (to === failover.home) return failover;
@@ -49,6 +51,7 @@ export function chooseHome(
 ): Row | undefined {
   if (!home || !fallback || fallback.breaker || !losesCache || inputTokens < MIN_CACHED_TOKENS) return home;
   // A lost cache costs one full prompt, which a cheaper model repays in later turns.
-  const [homeUsd, fallbackUsd] = [home, fallback].map(({ entry }) => entry.expected_conversation_cost_usd);
-  return (homeUsd ?? Infinity) < (fallbackUsd ?? 0) ? home : undefined;
+  const homeUsd = home.entry.expected_conversation_cost_usd ?? Infinity;
+  const fallbackUsd = fallback.entry.expected_conversation_cost_usd ?? 0;
+  return homeUsd < fallbackUsd ? home : undefined;
 }

@@ -84,7 +84,8 @@ export class BillLedger {
       const price = findListPrice(request, names[i]);
       if (price) this.prices.set(model, price);
       const profile = this.profiles.find(traffic, model) ?? forecastFromPrior(price, priors[i]).profile;
-      const [read, warmRead] = [isWarm(model), isActive].map((warm) => profile[selectRead(isFirstTurn, warm)]);
+      const read = profile[selectRead(isFirstTurn, isWarm(model))];
+      const warmRead = profile[selectRead(isFirstTurn, isActive)];
       const output = request.billing_class ? this.profiles.findMean(traffic, model, 'output', FULL_CALLS) : undefined;
       return { profile, isFirstTurn, read, warmRead, output };
     });
@@ -183,7 +184,8 @@ export class BillLedger {
     if (!ranked.isReported) {
       replaces = { usd: chosen.usd, defaultUsd: baseline?.usd ?? null, isCompared: ranked.isCompared };
       // After a free call, any model may answer as a fallback.
-      [ranked.isReported, ranked.isCompared] = [true, isMeasured || (isDefault && !isFree)];
+      ranked.isReported = true;
+      ranked.isCompared = isMeasured || (isDefault && !isFree);
     }
     if (isFree || model !== billed[0]) return { billedUsd, defaultUsd: 0, replaces };
     if (isDefault) return { billedUsd, defaultUsd: billedUsd, replaces };

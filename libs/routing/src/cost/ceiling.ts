@@ -7,7 +7,7 @@
  *
  * Checking the last 24 hours instead would let early savings fund a burst that exceeds the next window's limit.
  */
-import { clamp, HOUR_MS } from '@secagg/schema/internal';
+import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Bill } from './bills';
 
 /** The ceiling that `secagg join` writes into a new configuration. */
@@ -27,7 +27,7 @@ const MAX_PRICE_STEP = 0.1;
 /** At this weight, quality hardly counts against cost. A higher weight would only delay the recovery. */
 const MAX_COST_WEIGHT = 1000;
 /** Conversations do not announce their end, so the credit that is set aside for their later turns decays. */
-const COMMITMENT_HALF_LIFE_MS = 1_800_000;
+const COMMITMENT_HALF_LIFE_MS = 30 * MINUTE_MS;
 const DAY_HOURS = 24;
 
 /** An amount that was spent, and what the default model would have cost. Both are negative in a refund. */
@@ -112,7 +112,7 @@ export class SpendingCeiling {
     return this.commitment.usd * 2 ** (-Math.max(0, nowMs - this.commitment.atMs) / COMMITMENT_HALF_LIFE_MS);
   }
 
-  /** Sets credit aside, or releases it if the amount is negative. */
+  /** Sets credit aside, or frees it if the amount is negative. */
   commit(usd: number, nowMs: number): void {
     this.commitment = { usd: clamp(this.getCommitted(nowMs) + usd, 0, this.maxCredit), atMs: nowMs };
   }

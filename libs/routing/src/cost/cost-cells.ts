@@ -25,7 +25,14 @@ export const cellSchema = z.object({
 });
 export type Cell = z.infer<typeof cellSchema> & { readonly owner: string | undefined };
 
-export function add(cell: Cell, name: string, sum: number, weight: number, count: number): Cell['totals'][string] {
+/** The totals of one quantity. They are a tuple because that is their stored form. */
+type Totals = [sum: number, weight: number, count: number];
+
+export const getMean = (totals: Totals): number => totals[0] / totals[1];
+export const hasWeight = (totals: Totals | undefined): totals is Totals => totals !== undefined && totals[1] > 0;
+export const getCount = (totals: Totals | undefined): number => totals?.[2] ?? 0;
+
+export function add(cell: Cell, name: string, sum: number, weight: number, count: number): Totals {
   const totals = (cell.totals[name] ??= [0, 0, 0]);
   totals[0] += sum;
   totals[1] += weight;
@@ -33,9 +40,11 @@ export function add(cell: Cell, name: string, sum: number, weight: number, count
   return totals;
 }
 
+/** Adds one measurement, and scales the totals down so that they never count more than `CALL_WINDOW`. */
 export function addToWindow(cell: Cell, name: string, value: number, weight: number): void {
   const totals = add(cell, name, weight * value, weight, 1);
-  if (totals[2] > CALL_WINDOW) scale(totals, CALL_WINDOW / totals[2]);
+  const count = getCount(totals);
+  if (count > CALL_WINDOW) scale(totals, CALL_WINDOW / count);
 }
 
 /** Counts are rounded, because ageing makes them fractional. */
@@ -43,7 +52,7 @@ export const reaches = (count: number, minimum: number): boolean => Math.round(c
 
 /** Counts the calls that had tokens or a cost. */
 export const countBills = ({ totals }: Pick<Cell, 'totals'>): number =>
-  Math.max((totals.firstInput?.[2] ?? 0) + (totals.laterInput?.[2] ?? 0), totals.correction?.[2] ?? 0);
+  Math.max(getCount(totals.firstInput) + getCount(totals.laterInput), getCount(totals.correction));
 
 function scale(totals: number[], factor: number): void {
   for (let i = 0; i < totals.length; i++) totals[i] *= factor;
@@ -67,7 +76,9 @@ export function findSoleCaller(cells: readonly Cell[]): string | undefined {
     total += count;
   }
   const [busiest] = [...calls].sort((a, b) => b[1] - a[1]);
-  return busiest && total - busiest[1] < MIN_OTHER_CALLS ? busiest[0] : undefined;
+  if (!busiest) return undefined;
+  const [caller, ownCalls] = busiest;
+  return total - ownCalls < MIN_OTHER_CALLS ? caller : undefined;
 }
 
 /** Returns the combinations of kind and model that have enough bills. A bounded caller cannot supply them alone. */

@@ -3,7 +3,12 @@
  *
  * The prediction is the traffic's level times the model's effect. Effects come from comparing models within the same
  * traffic, so a model does not look expensive because a caller with long conversations uses it.
+ *
+ * 1. The level of a kind of request is the average of the callers' means for that kind.
+ * 2. The level of one caller's traffic moves from its kind's level to its own mean as its measurements grow.
+ * 3. A model's effect is the average, over the callers, of its measurements divided by their traffic's level.
  */
+import { clamp } from '@secagg/schema/internal';
 import { FULL_CALLS } from './cost-cells';
 
 /** One caller's requests of one kind. */
@@ -44,80 +49,83 @@ export const blend = (predicted: number, mean: number, count: number, fullCount:
   predicted + Math.min(1, count / fullCount) * (mean - predicted);
 
 /** A weighted mean, `sum / weight`, and the number of measurements behind it. */
-interface Vote {
+interface WeightedMean {
   sum: number;
   weight: number;
   count: number;
 }
 
-/** Votes by subject and caller. */
-type Ballot = Map<string, Map<string | undefined, Vote>>;
+/** Each caller's mean for each subject, which is a kind of request or a model. */
+type CallerMeans = Map<string, Map<string | undefined, WeightedMean>>;
 
-function addVote(ballot: Ballot, subject: string, owner: string | undefined, added: Vote): Vote {
-  const votes = ballot.get(subject) ?? new Map<string | undefined, Vote>();
-  const vote = votes.get(owner) ?? { sum: 0, weight: 0, count: 0 };
-  vote.sum += added.sum;
-  vote.weight += added.weight;
-  vote.count += added.count;
-  ballot.set(subject, votes.set(owner, vote));
-  return vote;
-}
+/** Returns false for a caller whose measurements may determine the predictions for all callers. */
+type BoundedTest = (owner: string | undefined) => boolean;
 
-/** @param isBounded false for a caller whose measurements may determine the predictions for all callers */
-export function pool(
-  measurements: readonly Measurement[],
-  { assumed, fullCount, isOfModel }: PoolingRule,
-  isBounded: (owner: string | undefined) => boolean,
-): Pooled {
+export function pool(measurements: readonly Measurement[], rule: PoolingRule, isBounded: BoundedTest): Pooled {
+  const { assumed, fullCount, isOfModel } = rule;
+  const meansByKind: CallerMeans = new Map();
+  for (const { traffic, mean, count } of isOfModel ? [] : measurements) {
+    const weight = Math.min(count, fullCount);
+    addToMean(meansByKind, traffic.kind, traffic.owner, { sum: weight * mean, weight, count: weight });
+  }
+  const byKind = averageOverCallers(meansByKind, assumed, FULL_CALLS, isBounded);
+
   const byTraffic = new Map<string, number>();
-  const kinds: Ballot = new Map();
-  const levels = measurements.map(({ traffic, mean, count: all }) => {
-    if (isOfModel) return undefined;
-    const count = Math.min(all, fullCount);
-    return addVote(kinds, traffic.kind, traffic.owner, { sum: count * mean, weight: count, count });
-  });
-  const byKind = tally(kinds, assumed, FULL_CALLS, isBounded);
-  const models: Ballot = new Map();
-  measurements.forEach(({ traffic, model, mean, count: all }, index) => {
-    const own = levels[index];
+  const ratiosByModel: CallerMeans = new Map();
+  for (const { traffic, model, mean, count } of measurements) {
     let level = byKind.get(traffic.kind) ?? assumed;
-    let count = Math.min(all, fullCount);
+    let weight = Math.min(count, fullCount);
+    const own = meansByKind.get(traffic.kind)?.get(traffic.owner);
     if (own && own.weight > 0) {
       level = blend(level, own.sum / own.weight, own.count, FULL_CALLS);
       byTraffic.set(traffic.key, level);
       // As far as the level comes from this model, comparing the two reveals nothing.
-      count *= 1 - count / Math.max(own.count, FULL_CALLS);
+      weight *= 1 - weight / Math.max(own.count, FULL_CALLS);
     }
-    addVote(models, model, traffic.owner, { sum: count * mean, weight: count * level, count });
-  });
-  return { byKind, byTraffic, effects: tally(models, 1, fullCount, isBounded) };
+    addToMean(ratiosByModel, model, traffic.owner, { sum: weight * mean, weight: weight * level, count: weight });
+  }
+  return { byKind, byTraffic, effects: averageOverCallers(ratiosByModel, 1, fullCount, isBounded) };
+}
+
+function addToMean(means: CallerMeans, subject: string, owner: string | undefined, added: WeightedMean): void {
+  const byOwner = means.get(subject) ?? new Map<string | undefined, WeightedMean>();
+  const total = byOwner.get(owner) ?? { sum: 0, weight: 0, count: 0 };
+  total.sum += added.sum;
+  total.weight += added.weight;
+  total.count += added.count;
+  byOwner.set(owner, total);
+  means.set(subject, byOwner);
 }
 
 /**
- * Averages the callers' votes on each subject. A bounded caller counts only within the range of the other callers and
- * the neutral value, so it cannot move the result beyond what another caller has measured.
+ * Averages the callers' means for each subject. No caller counts as more than `fullCount` measurements. A bounded
+ * caller's mean is limited to the range of the other callers and the neutral value, so it cannot move the result beyond
+ * what another caller has measured.
+ * @param neutral The result without measurements.
  */
-function tally(
-  ballot: Ballot,
+function averageOverCallers(
+  means: CallerMeans,
   neutral: number,
   fullCount: number,
-  isBounded: (owner: string | undefined) => boolean,
+  isBounded: BoundedTest,
 ): Map<string, number> {
-  const results = new Map<string, number>();
-  for (const [subject, byOwner] of ballot) {
-    const votes = [...byOwner].filter(([, { weight }]) => weight > 0);
-    if (votes.length === 0) continue;
-    const means = [neutral, ...votes.map(([, { sum, weight }]) => sum / weight)].sort((a, b) => a - b);
-    const low = Math.min(neutral, means[1]);
-    const high = Math.max(neutral, means[means.length - 2]);
+  const averages = new Map<string, number>();
+  for (const [subject, byOwner] of means) {
+    const callers = [...byOwner].filter(([, { weight }]) => weight > 0);
+    if (callers.length === 0) continue;
+    // Only the lowest and the highest caller can be outside the range of the others.
+    const sorted = [neutral, ...callers.map(([, { sum, weight }]) => sum / weight)].sort((a, b) => a - b);
+    const low = Math.min(neutral, sorted[1]);
+    const high = Math.max(neutral, sorted[sorted.length - 2]);
     const total = { sum: 0, weight: 0, count: 0 };
-    for (const [owner, { sum, weight, count }] of votes) {
+    for (const [owner, { sum, weight, count }] of callers) {
       const share = Math.min(1, fullCount / count);
-      total.sum += share * (isBounded(owner) ? Math.min(high * weight, Math.max(low * weight, sum)) : sum);
+      const limitedSum = isBounded(owner) ? clamp(sum, low * weight, high * weight) : sum;
+      total.sum += share * limitedSum;
       total.weight += share * weight;
       total.count += share * count;
     }
-    results.set(subject, blend(neutral, total.sum / total.weight, total.count, fullCount));
+    averages.set(subject, blend(neutral, total.sum / total.weight, total.count, fullCount));
   }
-  return results;
+  return averages;
 }

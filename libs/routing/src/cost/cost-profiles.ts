@@ -12,6 +12,9 @@ import {
   findSoleCaller,
   FULL_CALLS,
   FULL_CONVERSATIONS,
+  getCount,
+  getMean,
+  hasWeight,
   reaches,
 } from './cost-cells';
 import { blend, type Measurement, pool, type Pooled, type PoolingRule, type Traffic } from './cost-pooling';
@@ -97,7 +100,7 @@ export class CostProfiles {
   /** Returns the mean of the traffic's own measurements of the model, or undefined if there are too few. */
   findMean(traffic: Traffic, model: string, name: Quantity | 'output', minCount = 1): number | undefined {
     const totals = this.cells.get(`${traffic.key}\n${model}`)?.totals[name];
-    return totals && reaches(totals[2], minCount) ? totals[0] / totals[1] : undefined;
+    return totals && reaches(getCount(totals), minCount) ? getMean(totals) : undefined;
   }
 
   /** Adds the length of an answer. Lengths are not pooled, because the priors predict them. */
@@ -117,7 +120,7 @@ export class CostProfiles {
     for (const [name, value] of Object.entries(values) as [CallQuantity, number][]) {
       if (!Number.isFinite(value)) continue;
       const limit = MAX_SURPRISE * Math.max(1, this.estimate(name, traffic, model, cell));
-      const firstLimit = reaches(cell.totals[name]?.[2] ?? 0, FULL_CALLS) ? 0 : MAX_FIRST_SURPRISE;
+      const firstLimit = reaches(getCount(cell.totals[name]), FULL_CALLS) ? 0 : MAX_FIRST_SURPRISE;
       addToWindow(cell, name, Math.min(value, Math.max(limit, firstLimit)), weight);
     }
     this.unpooledCalls += 1;
@@ -141,7 +144,8 @@ export class CostProfiles {
     const isDue =
       Math.abs(nowMs - this.pooledAtMs) >= POOL_AFTER.ms * size || this.unpooledCalls >= POOL_AFTER.calls * size;
     if (!this.pooling && this.unpooledCalls > 0 && isDue) {
-      [this.pooledAtMs, this.unpooledCalls] = [nowMs, 0];
+      this.pooledAtMs = nowMs;
+      this.unpooledCalls = 0;
       this.pooling = this.poolInSteps(nowMs);
     }
     for (let work = 0; this.pooling && work < CELLS_PER_REFRESH; work += size)
@@ -156,7 +160,8 @@ export class CostProfiles {
   restore(text: string): void {
     for (const cell of z.array(cellSchema).safeParse(JSON.parse(text)).data ?? [])
       this.cells.set(`${identifyTraffic(cell.owner, cell.kind).key}\n${cell.model}`, { owner: undefined, ...cell });
-    [this.pooledAtMs, this.unpooledCalls] = [-Infinity, 1];
+    this.pooledAtMs = -Infinity;
+    this.unpooledCalls = 1;
   }
 
   private *poolInSteps(nowMs: number): Generator<void> {
@@ -171,23 +176,30 @@ export class CostProfiles {
     for (const name of QUANTITIES) {
       yield;
       const measurements: Measurement[] = [];
-      cells.forEach(({ totals: { [name]: totals } }, i) => {
-        if (totals?.[1] > 0)
-          measurements.push({ traffic: traffics[i], model: effects[i], mean: totals[0] / totals[1], count: totals[2] });
+      cells.forEach((cell, i) => {
+        const totals = cell.totals[name];
+        if (hasWeight(totals))
+          measurements.push({
+            traffic: traffics[i],
+            model: effects[i],
+            mean: getMean(totals),
+            count: getCount(totals),
+          });
       });
       this.pooled[name] = pool(measurements, RULES[name], isBounded);
     }
     this.measuredKinds = measuredKinds;
   }
 
+  /** Uses the cell's own mean as far as it has measurements, and otherwise the prediction of `cost-pooling.ts`. */
   private estimate(name: Quantity, traffic: Traffic, model: string, cell: Cell | undefined): number {
     const { assumed, fullCount } = RULES[name];
     const totals = cell?.totals[name];
-    if (totals && totals[2] >= fullCount) return totals[0] / totals[1];
+    if (totals && getCount(totals) >= fullCount) return getMean(totals);
     const pooled = this.pooled[name];
     const level = pooled?.byTraffic.get(traffic.key) ?? pooled?.byKind.get(traffic.kind) ?? assumed;
     const predicted = level * (pooled?.effects.get(identifyEffect(traffic.kind, model)) ?? 1);
-    return totals && totals[1] > 0 ? blend(predicted, totals[0] / totals[1], totals[2], fullCount) : predicted;
+    return hasWeight(totals) ? blend(predicted, getMean(totals), getCount(totals), fullCount) : predicted;
   }
 
   private useCell({ owner, kind, key }: Traffic, model: string, nowMs: number): Cell {

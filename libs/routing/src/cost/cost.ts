@@ -17,6 +17,7 @@ import {
   findListPrice,
   type TokenUsage,
 } from '@secagg/priors/internal';
+import { clamp } from '@secagg/schema/internal';
 import { type Price } from '../schemas';
 import { FULL_CALLS } from './cost-cells';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';
@@ -77,6 +78,7 @@ export function estimateCosts(
       ? totalSize * ANSWER_USD_PER_TOKEN[request.prefer ?? 'balanced']
       : turns * request.answer_usd;
 
+  // A model without a price is assumed to cost as much as the most expensive candidate.
   let highestUsd = size * ASSUMED_USD_PER_TOKEN;
   let highestConversationUsd = totalSize * ASSUMED_USD_PER_TOKEN;
   const costs = candidates.map((model, i) => {
@@ -109,7 +111,8 @@ function toFlatPrice(prior: Estimates | undefined): Price | undefined {
   return mean === undefined ? undefined : { input_usd_per_token: mean, output_usd_per_token: mean };
 }
 
-const findMedian = (values: number[]): number | undefined => values.sort((a, b) => a - b)[(values.length - 1) >> 1];
+const findMedian = (values: number[]): number | undefined =>
+  values.sort((a, b) => a - b)[Math.floor((values.length - 1) / 2)];
 
 type Lengths = Pick<TokenUsage, 'input' | 'output'>;
 
@@ -145,7 +148,7 @@ export function forecastFromPrior(price: Price | undefined, prior: Prior | undef
     tier.input_usd_per_token,
     tier.output_usd_per_token,
   ]);
-  const explained = Math.min(Math.max(...rates), Math.max(Math.min(...rates), observed.mean));
+  const explained = clamp(observed.mean, Math.min(...rates), Math.max(...rates));
   if (explained === 0 || Math.abs(observed.mean - explained) <= BILL_DEVIATIONS * observed.standard_deviation)
     return LIST_FORECAST;
   return { ...LIST_FORECAST, profile: { ...DEFAULT_PROFILE, correction: observed.mean / explained } };

@@ -19,7 +19,8 @@ export function estimateDefaultCost(
   const { traffic, isFirstTurn, isActive, conversation, baseline } = ranked;
   if (!baseline?.price) return undefined;
   const { price } = baseline;
-  const [own, used] = [baseline.model, model].map((name) => profiles.find(traffic, name) ?? DEFAULT_PROFILE);
+  const own = profiles.find(traffic, baseline.model) ?? DEFAULT_PROFILE;
+  const used = profiles.find(traffic, model) ?? DEFAULT_PROFILE;
   const read = own[selectRead(isFirstTurn, isActive)];
   const size = isFirstTurn ? 'firstInput' : 'laterInput';
   const findOwn = (name: CallQuantity) => profiles.findMean(traffic, baseline.model, name);
@@ -36,7 +37,8 @@ export function estimateDefaultCost(
   const callUsd = predictCall(price, own, { input, output }, read);
   if (isFirstTurn || conversation?.traffic.key !== traffic.key) return callUsd;
 
-  const [ownUsd, usedUsd] = [own, used].map((shape) => predictLaterTurns(price, own, conversation.estimate, shape));
+  const ownUsd = predictLaterTurns(price, own, conversation.estimate, own);
+  const usedUsd = predictLaterTurns(price, own, conversation.estimate, used);
   const turnUsd = predictCall(price, own, usage, read) * divide(ownUsd, usedUsd);
   // A conversation looks short while it runs, or if the ceiling moved it. Counting that as a saving would add credit.
   return Math.min(turnUsd, callUsd);

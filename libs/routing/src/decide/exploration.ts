@@ -66,7 +66,8 @@ export function explore(snapshot: Snapshot, { trial, random }: Coins, usual: Row
   if (!isScored || !mayExplore) return { drawn: findRow(trialModel), isComparable, draw: undefined };
 
   const prospects = listProspects();
-  const [routed, baseline] = [usual, defaultRow].map((row) => candidates.indexOf(row?.model ?? ''));
+  const routed = candidates.indexOf(usual.model);
+  const baseline = candidates.indexOf(defaultRow?.model ?? '');
   const own = tabulateExploration(
     prospects,
     candidates.map(findRow).map(isOpen),

@@ -1,4 +1,5 @@
 /** Remembers how long a model usually takes, to decide whether a call that got no answer is evidence against it. */
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { BoundedMap } from '../bounded-map';
 import { type Call, MIN_NORMAL_RATE } from './change-detection';
 import { type Silence } from './outcomes';
@@ -24,7 +25,7 @@ const SLOWEST_FACTOR = 2;
 const COMPARABLE_WAIT = 0.8;
 /** The waits that count if the model's usual time is unknown. */
 const UNKNOWN_MODEL_WAIT_MS = 1000;
-const UNKNOWN_MODEL_PENDING_MS = 300_000;
+const UNKNOWN_MODEL_PENDING_MS = 5 * MINUTE_MS;
 
 interface Sample extends Pick<Call, 'caller' | 'task' | 'latencyMs' | 'endedAtMs'> {
   /** The time to the first content of a stream, or else the duration of the call. */
@@ -56,12 +57,12 @@ export class AnswerTimes {
     const times = this.findSimilar(call, MIN_SAMPLES)
       .map(getTime)
       .sort((a, b) => a - b);
-    const medianMs = times[(times.length - 1) >> 1];
+    const medianMs = times[Math.floor((times.length - 1) / 2)];
     // This caller would abandon the same share of normal calls.
     const slowerShare = times.filter((time) => time > waitedMs).length / times.length;
     const isLong = waitedMs >= MEDIAN_FACTOR * medianMs;
-    if (waitedMs < Math.max(MIN_WAIT_MS, WEAK_MEDIAN_FACTOR * medianMs) || (!isLong && slowerShare > 0))
-      return undefined;
+    if (waitedMs < Math.max(MIN_WAIT_MS, WEAK_MEDIAN_FACTOR * medianMs)) return undefined;
+    if (!isLong && slowerShare > 0) return undefined;
     const normalRate = isLong
       ? Math.max(MIN_NORMAL_RATE, slowerShare, this.estimateAbandonedShare(call, waitedMs))
       : WEAK_NORMAL_RATE;

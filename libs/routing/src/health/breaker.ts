@@ -1,4 +1,5 @@
 /** The state machine of one circuit breaker: closed, open, and half-open with probes. */
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { type FailureCause, type Health } from '../schemas';
 import { type Call, showsIncident, SUCCESS_EVIDENCE, weighCall } from './change-detection';
 
@@ -17,9 +18,9 @@ const OTHER_CALLER_WAIT_MS = 10_000;
 /** The net number of successes that closes the breaker. More are needed after a relapse, to limit flapping. */
 const RECOVERY_SUCCESSES = 5;
 export const RELAPSE_RECOVERY_SUCCESSES = 15;
-const RELAPSE_WINDOW_MS = 300_000;
+const RELAPSE_WINDOW_MS = 5 * MINUTE_MS;
 /** An open breaker expires if no failure is reported for this long, which happens if the model gets no traffic. */
-const EXPIRY_MS = 600_000;
+const EXPIRY_MS = 10 * MINUTE_MS;
 
 interface Incident {
   readonly sinceMs: number;

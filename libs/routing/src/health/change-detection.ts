@@ -57,7 +57,10 @@ export function findSuspectCalls(calls: readonly Call[]): { calls: Call[]; evide
   let start = calls.length;
   for (let index = calls.length - 1; index >= 0; index--) {
     sum += weighCall(calls[index]);
-    if (sum > evidence) [evidence, start] = [sum, index];
+    if (sum > evidence) {
+      evidence = sum;
+      start = index;
+    }
   }
   return { calls: calls.slice(start), evidence };
 }

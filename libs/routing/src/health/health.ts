@@ -6,6 +6,7 @@
  */
 import { type PriorIndex } from '@secagg/priors';
 import { joinKey } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { BoundedMap } from '../bounded-map';
 import { type KeyedHash } from '../conversation/affinity';
 import { type ModelHealth } from '../schemas';
@@ -19,7 +20,7 @@ import { type RetrySchedule } from './retries';
 const MAX_MODELS = 1000;
 const MAX_REMEMBERED_IDS = 40_000;
 /** Older reports do not describe the current state of a model. */
-const MAX_REPORT_AGE_MS = 300_000;
+const MAX_REPORT_AGE_MS = 5 * MINUTE_MS;
 /** Added to the prior of a model–task pair, so that a model with little history is assumed to be reliable. */
 const ASSUMED_SUCCESSES = 20;
 

@@ -4,6 +4,7 @@
  * Any failure could be caused by the request, so a caller's failures first open only that caller's breaker. The shared
  * breaker opens if the evidence is sufficient without any single caller.
  */
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { BoundedMap } from '../bounded-map';
 import { type FailureCause, type ModelHealth } from '../schemas';
 import { AnswerTimes } from './answer-times';
@@ -14,9 +15,9 @@ import { type OutageFailures } from './outcomes';
 
 const MAX_CALLERS = 512;
 /** A caller is the model's only user if no other caller has had a success for this long. */
-const SOLE_CALLER_MS = 300_000;
+const SOLE_CALLER_MS = 5 * MINUTE_MS;
 /** A model was in use if the pipeline chose it at most this long before the incident. */
-const IN_USE_MS = 600_000;
+const IN_USE_MS = 10 * MINUTE_MS;
 
 /** A breaker and the failures of its current incident. */
 interface Scope {

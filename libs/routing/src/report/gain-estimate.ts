@@ -28,6 +28,17 @@ const FORECAST_CEILINGS = [0.1, 0.25, 0.5, 1, 2, 4, 8, 16];
 type Quality = NonNullable<UsageReport['quality']>;
 type Forecast = NonNullable<UsageReport['forecasts']>[number];
 
+/** A policy's gain in quality per request, and the standard deviation of that estimate. */
+interface Gain {
+  readonly gain: number;
+  readonly sd: number;
+}
+
+/** A point on the curve of gain against cost. `ratio` is the bill as a multiple of the default model's. */
+interface CurvePoint extends Gain {
+  readonly ratio: number;
+}
+
 export function describeGain(
   { gain, qualityRequests, defaultQuality }: UsageTotals,
   cost: UsageReport['cost'],
@@ -53,8 +64,12 @@ const getVariance = ({ squaredError, weight, scores }: Side): number =>
 const isMeasured = ({ sampled }: GainTotals, { others, baseline }: Contrast): boolean =>
   sampled > 0 && Math.min(others.scores, baseline.scores) >= MIN_SCORES;
 
-/** Corrects a policy's believed gain by the errors that the scores of `contrast` revealed. */
-function estimateGain({ sampled }: GainTotals, { others, baseline }: Contrast, { believedGain, moved }: Policy) {
+/**
+ * Corrects a policy's believed gain by the errors that the scores of a contrast revealed:
+ *
+ *     gain = (believed gain + moved requests × (mean error of the others - mean error of the default)) / requests
+ */
+function estimateGain({ sampled }: GainTotals, { others, baseline }: Contrast, { believedGain, moved }: Policy): Gain {
   return {
     gain: (believedGain + moved * (getMeanError(others) - getMeanError(baseline))) / sampled,
     sd: SD_ALLOWANCE * (moved / sampled) * Math.sqrt(getVariance(others) + getVariance(baseline)),
@@ -72,12 +87,18 @@ function estimateQuality(totals: GainTotals, contrast: Contrast, believedDefault
   }
   const { gain, sd } = estimateGain(totals, contrast, contrast);
   const difference = clamp(gain, -1, 1);
+  const servedQuality = totals.level.score / totals.level.weight;
+  const defaultQuality = servedQuality - estimateGain(totals, totals.served, totals.served).gain;
   // Noise can put a level outside the scale. Moving both levels preserves their difference.
-  const level = totals.level.score / totals.level.weight - estimateGain(totals, totals.served, totals.served).gain;
-  const baseline = clamp(level, Math.max(0, -difference), Math.min(1, 1 - difference));
-  const shortfall = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2 - 1;
+  const baseline = clamp(defaultQuality, Math.max(0, -difference), Math.min(1, 1 - difference));
   const estimate = { chosen: baseline + difference, default: baseline, difference_sd: sd };
-  return { ...common, ...estimate, measured: true, scores_needed: Math.max(0, Math.ceil(scores * shortfall)) };
+  return { ...common, ...estimate, measured: true, scores_needed: countNeededScores(scores, { gain, sd }) };
+}
+
+/** Returns the further scores after which the gain would be two standard deviations, which fall with 1 / sqrt(scores). */
+function countNeededScores(scores: number, { gain, sd }: Gain): number {
+  const growthFactor = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2;
+  return Math.max(0, Math.ceil(scores * (growthFactor - 1)));
 }
 
 /** Returns the bill with `policy` as a multiple of the default model's, given that multiple for the served models. */
@@ -87,28 +108,40 @@ const forecastCostRatio = (totals: GainTotals, policy: Policy, servedRatio: numb
 /** Forecasts the gain under the ceilings that would change routing, lowest first, and then without a ceiling. */
 function forecastCeilings(totals: GainTotals, servedRatio: number): Forecast[] {
   if (!isMeasured(totals, totals.routed)) return [];
-  const routed = totals.alternatives.map((policy) => ({
+  const curve = buildCostCurve(totals, servedRatio);
+  const limited = FORECAST_CEILINGS.flatMap((ceiling) => interpolateCeiling(curve, ceiling) ?? []);
+  const unlimited = curve[0];
+  return [
+    ...limited,
+    { max_cost_ratio: null, cost_ratio: unlimited.ratio, gain: unlimited.gain, gain_sd: unlimited.sd },
+  ];
+}
+
+/** Lists the policies that a falling ceiling would lead to, starting with routing without a ceiling. */
+function buildCostCurve(totals: GainTotals, servedRatio: number): CurvePoint[] {
+  const policies = totals.alternatives.map((policy) => ({
     ratio: forecastCostRatio(totals, policy, servedRatio),
     isBelievedWorse: policy.believedGain < 0,
     ...estimateGain(totals, totals.routed, policy),
   }));
   // Under a ceiling near 1, a node explores less and stays on the default model, instead of moving to worse models.
-  const kept = routed.filter(({ ratio, isBelievedWorse }, i) => i === 0 || ratio < 1 || !isBelievedWorse);
-  const needsDefault = kept.every(({ ratio, isBelievedWorse }) => ratio > 1 || isBelievedWorse) && kept[0].ratio > 1;
-  const points = needsDefault
-    ? [...kept.filter(({ ratio }) => ratio > 1), { ratio: 1, gain: 0, sd: 0 }, ...kept.filter(({ ratio }) => ratio < 1)]
-    : kept;
-  const limited = FORECAST_CEILINGS.flatMap((ceiling) => {
-    const cheaper = points.findIndex(({ ratio }) => ratio <= ceiling);
-    if (cheaper <= 0) return [];
-    // A node meets a ceiling between two points by alternating between their policies.
-    const low = points[cheaper];
-    const high = points[cheaper - 1];
-    const share = (ceiling - low.ratio) / (high.ratio - low.ratio);
-    const gain = low.gain + share * (high.gain - low.gain);
-    const sd = low.sd + share * (high.sd - low.sd);
-    return [{ max_cost_ratio: ceiling, cost_ratio: ceiling, gain, gain_sd: sd }];
-  });
-  const [{ ratio, gain, sd }] = points;
-  return [...limited, { max_cost_ratio: null, cost_ratio: ratio, gain, gain_sd: sd }];
+  const useful = policies.filter(({ ratio, isBelievedWorse }, i) => i === 0 || ratio < 1 || !isBelievedWorse);
+  const startsAboveDefault = useful[0].ratio > 1;
+  const everySavingIsWorse = useful.every(({ ratio, isBelievedWorse }) => ratio > 1 || isBelievedWorse);
+  if (!startsAboveDefault || !everySavingIsWorse) return useful;
+  const defaultModel: CurvePoint = { ratio: 1, gain: 0, sd: 0 };
+  return [...useful.filter(({ ratio }) => ratio > 1), defaultModel, ...useful.filter(({ ratio }) => ratio < 1)];
+}
+
+/** Returns undefined if no policy meets the ceiling, or if routing meets it anyway. */
+function interpolateCeiling(curve: readonly CurvePoint[], ceiling: number): Forecast | undefined {
+  const firstWithin = curve.findIndex(({ ratio }) => ratio <= ceiling);
+  if (firstWithin <= 0) return undefined;
+  // A node meets a ceiling between two points by alternating between their policies.
+  const below = curve[firstWithin];
+  const above = curve[firstWithin - 1];
+  const share = (ceiling - below.ratio) / (above.ratio - below.ratio);
+  const gain = below.gain + share * (above.gain - below.gain);
+  const sd = below.sd + share * (above.sd - below.sd);
+  return { max_cost_ratio: ceiling, cost_ratio: ceiling, gain, gain_sd: sd };
 }

@@ -1,6 +1,15 @@
 /**
  * Accumulates the evidence for routing's gain over the default model (docs/reference/spending.md). The totals are plain
- * numbers, so that the totals of several hours can be added.
+ * numbers, so that the totals of several hours can be added. `gain-estimate.ts` turns them into an estimate.
+ *
+ * A request is scored with the probability s, and its model is then drawn with the probabilities p_i. Otherwise it
+ * receives a policy's usual model. Compared with always using the default model, the policy changes the probability of
+ * model i by:
+ *
+ *     shift_i = s p_i + (1 - s) [i is the usual model] - [i is the default model]
+ *
+ * The gain per request is Σ shift_i × quality_i. The score of model i is observed with the probability s p_i, so its
+ * importance weight is shift_i / (s p_i).
  */
 import { ASSUMED_QUALITY } from '@secagg/priors';
 import { type Draw } from '../decide/exploration';
@@ -32,14 +41,18 @@ export interface ComparedScore {
   readonly before?: number | undefined;
 }
 
-/** Sums over scores. An error is a score minus the belief. */
+/** Sums over scores. An error is the score minus the belief, times the score's importance weight. */
 const createSide = () => ({ scores: 0, weight: 0, error: 0, squaredError: 0 });
 export type Side = ReturnType<typeof createSide>;
 
-/** How a way of choosing models differs from the default model, according to the node's beliefs. */
+/**
+ * How a way of choosing models differs from the default model, according to the node's beliefs. `moved` is the number of
+ * requests that it gives to other models.
+ */
 const createPolicy = () => ({ believedGain: 0, moved: 0, extraUsd: 0 });
 export type Policy = ReturnType<typeof createPolicy>;
 
+/** A policy with the scores that correct its believed gain: those of the default model and those of the others. */
 const createContrast = () => ({ ...createPolicy(), others: createSide(), baseline: createSide() });
 export type Contrast = ReturnType<typeof createContrast>;
 
@@ -78,9 +91,10 @@ export function addDraw(totals: GainTotals, draw: Draw, hour: number): Compariso
 
   /** Adds the policy that explores as usual and otherwise uses `usual`. Returns the weight of the drawn model. */
   const addPolicy = (policy: Policy, usual: number): number => {
-    const shifts = probabilities.map(
-      (probability, i) => scoredShare * probability + (i === usual ? 1 - scoredShare : 0) - Number(i === baseline),
-    );
+    const shifts = probabilities.map((probability, i) => {
+      const policyProbability = scoredShare * probability + (i === usual ? 1 - scoredShare : 0);
+      return policyProbability - (i === baseline ? 1 : 0);
+    });
     shifts.forEach((shift, i) => {
       policy.believedGain += (shift * beliefs[i]) / scoredShare;
       if (defaultUsd !== null) policy.extraUsd += (shift * (costs[i] ?? defaultUsd)) / scoredShare;
@@ -99,22 +113,29 @@ export function addDraw(totals: GainTotals, draw: Draw, hour: number): Compariso
   };
 }
 
-export function addScore({ level, served, routed }: GainTotals, { comparison, quality, before }: ComparedScore): void {
+/** Adds a score, or replaces the earlier score of the same request. */
+export function addScore({ level, served, routed }: GainTotals, score: ComparedScore): void {
+  const { comparison, quality, before } = score;
   if (before === undefined) level.weight += comparison.levelWeight;
   level.score += comparison.levelWeight * (quality - (before ?? 0));
-  const add = (contrast: Contrast, signedWeight: number, score: number, count: number): void => {
-    const side = signedWeight < 0 ? contrast.baseline : contrast.others;
-    const weight = Math.abs(signedWeight);
-    const error = weight * (score - comparison.belief);
-    addNumbers(side, { scores: count, weight: count * weight, error: count * error, squaredError: count * error ** 2 });
-  };
-  for (const [contrast, weight] of [
-    [served, comparison.servedWeight],
-    [routed, comparison.routedWeight],
-  ] as const) {
-    // If only the default model could be drawn, the score compares nothing.
-    if (Math.abs(weight) < MIN_WEIGHT) continue;
-    if (before !== undefined) add(contrast, weight, before, -1);
-    add(contrast, weight, quality, 1);
-  }
+  addToContrast(served, comparison.servedWeight, score);
+  addToContrast(routed, comparison.routedWeight, score);
+}
+
+function addToContrast(contrast: Contrast, signedWeight: number, { comparison, quality, before }: ComparedScore): void {
+  const weight = Math.abs(signedWeight);
+  // If only the default model could be drawn, the score compares nothing.
+  if (weight < MIN_WEIGHT) return;
+  const side = signedWeight < 0 ? contrast.baseline : contrast.others;
+  if (before !== undefined) addError(side, weight, before - comparison.belief, -1);
+  addError(side, weight, quality - comparison.belief, 1);
+}
+
+/** @param sign -1 removes an error that was added earlier. */
+function addError(side: Side, weight: number, error: number, sign: 1 | -1): void {
+  const weightedError = weight * error;
+  side.scores += sign;
+  side.weight += sign * weight;
+  side.error += sign * weightedError;
+  side.squaredError += sign * weightedError ** 2;
 }

@@ -55,6 +55,7 @@ const isContradicted = (prior: Estimates, own: Estimates): boolean =>
 /** Returns whether the node's own scores reject the fleet's proposal in favour of their own choice. */
 export function isVetoed(proposal: Assessment, choice: Assessment, costWeight = 1): boolean {
   if ((proposal.prior?.scores ?? 0) < MIN_OWN_EVIDENCE) return true;
-  const [proposed, chosen] = [proposal, choice].map((own) => computeUtility(own, own.quality.mean, costWeight));
+  const proposed = computeUtility(proposal, proposal.quality.mean, costWeight);
+  const chosen = computeUtility(choice, choice.quality.mean, costWeight);
   return chosen - proposed > MAX_DEFICIT * Math.hypot(proposal.quality.sd, choice.quality.sd);
 }

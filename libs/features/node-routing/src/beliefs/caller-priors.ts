@@ -1,12 +1,12 @@
 /** Selects the priors that apply to a caller (docs/reference/priors.md, "Callers"). */
 import { type Prior } from '@secagg/priors';
 import { type Priors } from '@secagg/routing';
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
 
 /** Rankings are assumed to use the ids of the reports for this long after one of them did. */
 const MATCH_LIFETIME_MS = DAY_MS;
 /** After startup, views are prepared for this long in case the rankings turn out to need them. */
-const STARTUP_MS = 600_000;
+const STARTUP_MS = 10 * MINUTE_MS;
 
 /** All callers are identified by their keyed hashes. */
 export interface PriorSets {

@@ -1,6 +1,7 @@
 /** Computes separate priors for the callers whose own evidence the shared priors discount. */
 import { catalogueOf, type KeyEvidence, type OwnBucket, type Prior, priorOf, type PriorOptions } from '@secagg/priors';
 import { splitSignalKey } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
 import { type BoundedStatistics } from './bounded-statistics';
 
 /** Priors that replace the shared ones in the rankings of one caller. */
@@ -29,7 +30,7 @@ export function* computeCallerViews(
   options: PriorOptions,
 ): Generator<CallerView> {
   const { keys, own: shared } = evidence;
-  const limit = Math.min(MAX_VIEWS, Math.max(MIN_VIEWS, Math.floor(MAX_VIEWED_PAIRS / keys.length)));
+  const limit = clamp(Math.floor(MAX_VIEWED_PAIRS / keys.length), MIN_VIEWS, MAX_VIEWS);
   for (const { caller, keys: discounted } of statistics.listLosses().slice(0, limit)) {
     const buckets = new Map<string, readonly OwnBucket[]>();
     for (const key of discounted) {

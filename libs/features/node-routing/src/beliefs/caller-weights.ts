@@ -57,26 +57,59 @@ export function weighCallers(
   return weights;
 }
 
+/**
+ * Limits the number of a caller's observations that count. With n of them, and N in the reference, the caller moves
+ * the mean by `distance × n / (n + N)`. The limit is the n at which that shift reaches `computeMaxShift`.
+ */
 function computeWeight(own: Summary, others: Summary, scale: Scale): number {
   if (others.count <= 0) return 0;
+  const reference = describeReference(others, scale);
+  const distance = Math.abs(own.sum / own.count - reference.mean);
+  const maxShift = computeMaxShift(own, reference, distance, scale);
+  const canExceedShift = distance > maxShift * (1 + 1e-9);
+  const countWithinShift = canExceedShift ? (reference.count * maxShift) / (distance - maxShift) : Infinity;
+  // One failure always counts. Otherwise rare failures would be underestimated if each came from a different caller.
+  const guaranteedCount = scale === 'success' ? 1 : 0;
+  const maxCount = Math.min(MAX_WEIGHT_RATIO * others.count, Math.max(countWithinShift, guaranteedCount));
+  if (maxCount >= own.count) return 1;
+  return maxCount < MIN_COUNT ? 0 : maxCount / own.count;
+}
+
+/** What the other callers reported, together with the imaginary observations. */
+interface Reference {
+  readonly count: number;
+  readonly mean: number;
+  /** The variance of one observation. */
+  readonly variance: number;
+  /** The usual difference between honest callers, in the unit of the mean. */
+  readonly callerSpread: number;
+}
+
+function describeReference(others: Summary, scale: Scale): Reference {
   const count = others.count + ASSUMED[scale].count;
   const mean = (others.sum + ASSUMED[scale].sum) / count;
+  // A rate is assumed to vary as much as a value that is either 0 or 1, and an amount by at least its mean.
+  if (scale !== 'amount') return { count, mean, variance: mean * (1 - mean), callerSpread: CALLER_SPREAD[scale] };
+  const variance = Math.max(mean * mean, others.squares / count - mean * mean);
+  return { count, mean, variance, callerSpread: CALLER_SPREAD.amount * mean };
+}
+
+/**
+ * Returns how far a caller may move the mean: about one standard error of the reference, and less for an outlier.
+ *
+ *     expected distance = sqrt(variance × (1 / N + 1 / n) + callerSpread²)
+ *     trust             = min(1, (OUTLIER_DEVIATIONS × expected distance / distance)²)
+ *     maximum shift     = trust × sqrt(variance / N + (FREE_SHIFT × callerSpread)²)
+ *
+ * For a rate, the expected distance uses the caller's own variance if that is larger.
+ */
+function computeMaxShift(own: Summary, reference: Reference, distance: number, scale: Scale): number {
+  const { count, variance, callerSpread } = reference;
   const ownMean = own.sum / own.count;
-  const distance = Math.abs(ownMean - mean);
-  const isAmount = scale === 'amount';
-  const spread = CALLER_SPREAD[scale] * (isAmount ? mean : 1);
-  // An amount is assumed to vary by at least its mean, and a rate as much as a value that is either 0 or 1.
-  const variance = isAmount ? Math.max(mean * mean, others.squares / count - mean * mean) : mean * (1 - mean);
-  const pooledVariance = isAmount ? variance : Math.max(variance, ownMean * (1 - ownMean));
-  const expectedDistance = Math.sqrt(pooledVariance * (1 / count + 1 / own.count) + spread * spread);
+  const largerVariance = scale === 'amount' ? variance : Math.max(variance, ownMean * (1 - ownMean));
+  const expectedDistance = Math.sqrt(largerVariance * (1 / count + 1 / own.count) + callerSpread * callerSpread);
   const trust = distance > 0 ? Math.min(1, ((OUTLIER_DEVIATIONS * expectedDistance) / distance) ** 2) : 1;
-  const maxShift = trust * Math.sqrt(variance / count + (FREE_SHIFT * spread) ** 2);
-  // With n observations, the caller moves the mean by distance * n / (n + count).
-  const withinShift = distance > maxShift * (1 + 1e-9) ? (count * maxShift) / (distance - maxShift) : Infinity;
-  // One failure always counts. Otherwise rare failures would be underestimated if each came from a different caller.
-  const limit = Math.min(MAX_WEIGHT_RATIO * others.count, Math.max(withinShift, scale === 'success' ? 1 : 0));
-  if (limit >= own.count) return 1;
-  return limit < MIN_COUNT ? 0 : limit / own.count;
+  return trust * Math.sqrt(variance / count + (FREE_SHIFT * callerSpread) ** 2);
 }
 
 /** Returns the median of the callers' means. Sending more requests does not give a caller more than one vote. */
@@ -85,6 +118,10 @@ function findTypicalValue(callers: readonly Pick<Summary, 'count' | 'sum'>[]): n
     .filter(({ count }) => count > 0)
     .map(({ count, sum }) => ({ mean: sum / count, vote: Math.min(count, FULL_VOTE) }))
     .sort((a, b) => a.mean - b.mean);
-  let remaining = votes.reduce((total, { vote }) => total + vote, 0) / 2;
-  return votes.find(({ vote }) => (remaining -= vote) <= 0)?.mean ?? 0;
+  let votesUntilMedian = votes.reduce((total, { vote }) => total + vote, 0) / 2;
+  for (const { mean, vote } of votes) {
+    votesUntilMedian -= vote;
+    if (votesUntilMedian <= 0) return mean;
+  }
+  return 0;
 }

@@ -19,7 +19,7 @@ import {
 } from '@secagg/priors';
 import { type FleetAgreement, preferOwnEstimates } from '@secagg/priors/internal';
 import { joinKey, SecaggError } from '@secagg/schema';
-import { HOUR_MS, type OwnValues } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS, type OwnValues } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
@@ -29,7 +29,7 @@ import { type OwnCounts, type PriorsPart } from './prior-calculator';
 /** The minimum interval between recomputations. Local requests arrive continuously. */
 const SETTLE_MS = 2_000;
 /** The maximum interval between recomputations, because evidence loses weight over time. */
-const AGE_MS = 300_000;
+const AGE_MS = 5 * MINUTE_MS;
 const RETRY_MS = 5_000;
 const MAX_PROVISIONAL_PRIORS = 10_000;
 

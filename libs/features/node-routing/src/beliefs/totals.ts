@@ -9,9 +9,10 @@ import { cellOf, TOTALS } from '@secagg/priors';
 import { bitOf, noiseOf, openTotal } from '@secagg/protocol';
 import { listNoiseByKey } from '@secagg/protocol/internal';
 import { SecaggError, type Total } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { type RoutingHost } from '../host';
 
-const BACKOFF = { firstMs: 1_000, mostMs: 300_000 };
+const BACKOFF = { firstMs: 1_000, mostMs: 5 * MINUTE_MS };
 
 type Follower = Pick<RoutingHost, 'config' | 'environment' | 'log' | 'metrics' | 'now' | 'totals' | 'waitForFleet'>;
 

@@ -80,7 +80,9 @@ function readMedian(side: Side, quantity: Median): Reading | undefined {
   if (!median || !histogram || histogram.count < MIN_SKEWED_VALUES) return undefined;
   const { value, low, high } = median;
   const { knots, shares, count } = histogram;
-  const [lower, upper] = [-1, 1].map((sign) => estimateQuantile(knots, shares, 0.5 + sign / Math.sqrt(count)));
+  const rankMargin = 1 / Math.sqrt(count);
+  const lower = estimateQuantile(knots, shares, 0.5 - rankMargin);
+  const upper = estimateQuantile(knots, shares, 0.5 + rankMargin);
   return {
     value,
     below: Math.hypot(value - low, value - lower),

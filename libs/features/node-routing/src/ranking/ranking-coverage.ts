@@ -41,7 +41,8 @@ export class RankingCoverage {
     const period = Math.floor(this.now() / PERIOD_MS);
     if (period !== this.period) {
       this.previous = period === this.period + 1 ? this.current : createCounts();
-      [this.current, this.period] = [createCounts(), period];
+      this.current = createCounts();
+      this.period = period;
     }
     return this.current;
   }

@@ -1,8 +1,9 @@
 import { pause } from '@secagg/client';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 
 /** A crash loses the updates of at most this interval. Saving each would add a disk write to every request. */
-const SAVE_INTERVAL_MS = 60_000;
+const SAVE_INTERVAL_MS = MINUTE_MS;
 
 /** Calls `save` immediately, then regularly, and once more when the signal aborts. */
 export async function saveRegularly(subject: string, log: Logger, signal: AbortSignal, save: () => Promise<void>) {

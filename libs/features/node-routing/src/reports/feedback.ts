@@ -62,7 +62,7 @@ function toBilledCall(row: ObservationRow, isRepeated: boolean, responseId?: str
   const { observation, call } = row;
   const { model, success, cost_usd: statedUsd, fallback_of: rankingId = observation.ranking_id } = observation;
   const usage = call?.usage?.input ? call.usage : undefined;
-  // A marked call is billed by the hook's report, which identifies its ranking.
+  // If the hook reports a call, the bill comes from that report, which identifies the ranking.
   if (rankingId === undefined || rankingId === REPORTED_BY_HOOK) return undefined;
   // A gateway that receives no token counts computes a cost of 0 from them.
   const costUsd = statedUsd === 0 && call?.usage?.input === 0 ? undefined : statedUsd;
