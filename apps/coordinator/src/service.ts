@@ -46,7 +46,9 @@ import { scheduleWarnings } from './rounds/plan-problems';
 import { ProofSource, ViewSource } from './rounds/proofs';
 import { createRetentionTask } from './rounds/retention';
 import { RoundLister, ServedSignals } from './rounds/results';
-import { RoundDriver, RoundFinisher, traceRounds } from './rounds/round-driver';
+import { RoundDriver } from './rounds/round-driver';
+import { RoundFinisher } from './rounds/round-finisher';
+import { traceRounds } from './rounds/round-traces';
 import { RoundTriggers } from './rounds/start-rounds';
 import { logUnsignedModels } from './rounds/unsigned-models';
 import { createOperations } from './routes';
@@ -266,8 +268,8 @@ function wire(
     registry && registration(() => metrics.addTo(registry, refreshGauges)),
     replica?.clusters,
     regressions,
-    // On replicas, the task runner invokes the finisher, so it does not watch the journal itself.
-    { start: () => (replica ? undefined : finisher.watch()), stop: () => finisher.stop() },
+    // On replicas, the task runner invokes the finisher, so it does not follow the journal itself.
+    { start: () => (replica ? undefined : finisher.start()), stop: () => finisher.stop() },
     replica?.tasks,
     persistContacts(runtime, contacts, unexpected),
     face,

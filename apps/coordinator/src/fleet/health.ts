@@ -12,7 +12,7 @@ import { type TriggeredCluster } from '../cluster-config';
 import { formatTime } from '../conditions/format';
 import { inCluster } from '../conditions/render';
 import { checkAdvancingMarks } from '../rounds/advancing-marks';
-import { budgetReport } from '../rounds/budget';
+import { buildBudgetReport } from '../rounds/budget';
 import { explainWait, listObstacles, type NextFacts } from '../rounds/obstacles';
 import { checkOverdue } from '../rounds/overdue';
 import { checkParticipantLimit } from '../rounds/participant-limit';
@@ -94,7 +94,7 @@ function assessCluster(
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
   const next = sources.triggers.next(cluster);
   const { announced, ended } = pastRounds(state, cluster);
-  const budget = planned && budgetReport(state, planned, [], nowMs);
+  const budget = planned && buildBudgetReport(state, planned, [], nowMs);
   const isInProgress = announced > ended;
   const facts: NextFacts = {
     cluster,

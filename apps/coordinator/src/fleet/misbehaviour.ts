@@ -17,7 +17,7 @@ import {
 import { type Bytes, type EvidenceKind, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../runtime-state';
-import { storedContributions } from '../rounds/round-driver';
+import { readContributions } from '../rounds/round-driver';
 
 const MAX_ATTEMPTS = 10;
 const RETRY_INTERVAL_MS = 3000;
@@ -64,7 +64,7 @@ export class EvidenceRecorder {
     const routers = round ? disputedRouters(round) : [];
     if (!round || routers.length === 0) return;
     try {
-      const stored = await retryWhileUnavailable(() => storedContributions(store, key, routers));
+      const stored = await retryWhileUnavailable(() => readContributions(store, key, routers));
       for (const evidence of evidenceOfDisputes(round, stored)) await this.storeWithRetry(evidence);
     } catch (error) {
       this.log.error(failureFields(asSecaggError(error), error), 'failed to assemble evidence from disputed proofs');

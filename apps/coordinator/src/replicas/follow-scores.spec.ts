@@ -5,7 +5,7 @@ import { followScores } from './sharing';
 const published = (key: string): CoordinatorEvent => ({ type: 'round-published', key, sums: [] });
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-function follow(written: (key: string) => Promise<void>, refresh: (cluster: string) => Promise<void>) {
+function follow(waitUntilWritten: (key: string) => Promise<void>, refresh: (cluster: string) => Promise<void>) {
   const rounds = new Map(['a/1', 'b/7'].map((key) => [key, { verified: { config: { cluster: key.split('/')[0] } } }]));
   let report: EventListener = () => undefined;
   const journal = {
@@ -17,7 +17,7 @@ function follow(written: (key: string) => Promise<void>, refresh: (cluster: stri
   const errors: unknown[] = [];
   const following = followScores(
     { journal: journal as Pick<CoordinatorJournal, 'state' | 'onEvent'> as CoordinatorJournal },
-    { written },
+    { waitUntilWritten },
     refresh,
     (error) => errors.push(error),
   );

@@ -8,7 +8,7 @@ import { type RouterActivity } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type LiveClusters, type OtherReplicas } from '../rounds/clusters';
 import { type ReplicaStore } from './replica-store';
-import { type RoundFinisher } from '../rounds/round-driver';
+import { type RoundFinisher } from '../rounds/round-finisher';
 
 /** How many superseded configurations are remembered. A replica that starts with an even older one keeps it. */
 const MAX_REPLACED = 100;
@@ -179,7 +179,7 @@ const SCORES_EVERY_MS = 15_000;
  */
 export function followScores(
   { journal }: Pick<RuntimeState, 'journal'>,
-  finisher: Pick<RoundFinisher, 'written'>,
+  finisher: Pick<RoundFinisher, 'waitUntilWritten'>,
   refresh: (cluster: string) => Promise<void>,
   onError: (error: unknown) => void,
 ): Part {
@@ -195,7 +195,7 @@ export function followScores(
         const cluster = journal.state.rounds.get(event.key)?.verified.config.cluster;
         if (cluster !== undefined)
           finisher
-            .written(event.key)
+            .waitUntilWritten(event.key)
             .then(() => refresh(cluster))
             .catch(onError);
       });

@@ -13,7 +13,8 @@ import { sql } from 'kysely';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
 import { isFinal } from '../rounds/live-rounds';
-import { publish, type RoundFinisher } from '../rounds/round-driver';
+import { publish } from '../rounds/round-driver';
+import { type RoundFinisher } from '../rounds/round-finisher';
 import { type TaskChange, type TaskKind } from '../store/journal-log';
 import { type PartialSum, type ReplicaStore, type Task } from './replica-store';
 

@@ -3,7 +3,7 @@ import { coordinatorRole, LocalFleet, runCommittee } from '@secagg/protocol';
 import { accumulate, decodeCanonical, defaultFields, encodeCanonical, getAdaptiveMinimum } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 import { withAdaptiveMinimum } from './adaptive-minimum';
-import { withCost } from './budget';
+import { withTargetCost } from './round-cost';
 import { withOverrides } from './clusters';
 import { nextDue } from './next-round';
 
@@ -36,7 +36,7 @@ function setUp() {
   /** Runs a round in which the given number of routers contribute. */
   const runRound = (routers: number, isCommitteeLate = false) => {
     nowMs += 3_600_000;
-    const { key, config } = fleet.announce(withCost(state, withAdaptiveMinimum(state, plan), nowMs), nowMs);
+    const { key, config } = fleet.announce(withTargetCost(state, withAdaptiveMinimum(state, plan), nowMs), nowMs);
     const open = fleet.coordinator.open(key);
     for (const router of fleet.routers.slice(0, routers)) {
       const bytes = router.build(router.check(open, nowMs), accumulate(config.layout, []).vector, nowMs);
@@ -93,7 +93,7 @@ describe('after a round with ten routers', () => {
 
   it('starts no second retry while the first is in progress', () => {
     context.runRound(7);
-    context.fleet.announce(withCost(context.state, context.plan, START + 7_300_000), START + 7_300_000);
+    context.fleet.announce(withTargetCost(context.state, context.plan, START + 7_300_000), START + 7_300_000);
     expect(context.getDelayMs()).toBeGreaterThan(60_000);
   });
 

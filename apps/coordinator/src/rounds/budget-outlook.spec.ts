@@ -7,7 +7,7 @@ import {
   emptyLedger,
   type LedgerState,
 } from '@secagg/dp-noise';
-import { budgetOutlook } from './budget';
+import { computeBudgetOutlook } from './budget-outlook';
 
 const today = 20_000;
 const nowMs = today * DAY_MS + 1;
@@ -20,7 +20,7 @@ const createLedger = (...units: number[]): LedgerState => ({
 });
 
 it('shows the daily balance and when the budget runs out', () => {
-  const outlook = budgetOutlook(createLedger(10, 10), { units: 50, window: 'lifetime' }, 10, nowMs);
+  const outlook = computeBudgetOutlook(createLedger(10, 10), { units: 50, window: 'lifetime' }, 10, nowMs);
   expect(outlook?.past).toEqual([
     { day: date(today - 2), left: 1 },
     { day: date(today - 1), left: 0.8 },
@@ -34,12 +34,16 @@ it('shows the daily balance and when the budget runs out', () => {
 
 it('projects no exhaustion if the window frees budget in time', () => {
   const budget: Budget = { units: 50, window: { days: 3 } };
-  expect(budgetOutlook(createLedger(10, 10, 10), budget, 10, nowMs)?.runs_out).toBeNull();
-  expect(budgetOutlook(createLedger(10, 10, 10), { ...budget, units: 30 }, 10, nowMs)?.runs_out).toBe(date(today + 1));
+  expect(computeBudgetOutlook(createLedger(10, 10, 10), budget, 10, nowMs)?.runs_out).toBeNull();
+  expect(computeBudgetOutlook(createLedger(10, 10, 10), { ...budget, units: 30 }, 10, nowMs)?.runs_out).toBe(
+    date(today + 1),
+  );
 });
 
 it('returns null if costs do not accumulate', () => {
-  expect(budgetOutlook(createLedger(10), { units: 50, window: 'lifetime', protects: 'event' }, 10, nowMs)).toBeNull();
+  expect(
+    computeBudgetOutlook(createLedger(10), { units: 50, window: 'lifetime', protects: 'event' }, 10, nowMs),
+  ).toBeNull();
 });
 
 const HOUR = DAY_MS / 24;
@@ -82,7 +86,7 @@ describe.each<[string, Budget['window']]>([
       const { atMs, ledger } = ledgers[Math.max(second, Math.floor(share * (ledgers.length - 1)))];
       const announced = { firstAtMs: firstMs, announcedAtMs: atMs };
       for (const laterMs of [1, everyMs / 2, everyMs - 1]) {
-        const told = budgetOutlook(ledger, budget, COST, atMs + laterMs, announced)?.runs_out;
+        const told = computeBudgetOutlook(ledger, budget, COST, atMs + laterMs, announced)?.runs_out;
         if (refused === null) expect(told).toBeNull();
         else {
           const off = Date.parse(told ?? '') / DAY_MS - refused;
@@ -94,7 +98,7 @@ describe.each<[string, Budget['window']]>([
 });
 
 it('makes no projection from a single round', () => {
-  const outlook = budgetOutlook(createLedger(10), { units: 50, window: 'lifetime' }, 10, nowMs);
+  const outlook = computeBudgetOutlook(createLedger(10), { units: 50, window: 'lifetime' }, 10, nowMs);
   expect(outlook).toMatchObject({ ahead: [{ left: 0.8 }], runs_out: null });
 });
 
@@ -103,7 +107,7 @@ describe('when a manual round follows the first round by a minute', () => {
   const ledger = { ...emptyLedger(), settled: new Map([[today, { units: 2 * COST, rounds: 2 }]]) };
   const announced = { firstAtMs: nowMs, announcedAtMs: nowMs + 60_000 };
   const project = (everyMs?: number, spreadBudget = false) =>
-    budgetOutlook(
+    computeBudgetOutlook(
       ledger,
       budget,
       COST,

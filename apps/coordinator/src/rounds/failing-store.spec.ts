@@ -9,7 +9,8 @@ import { type RuntimeState } from '../runtime-state';
 import { type StoredContribution } from '../store/journal-log';
 import { type FinishedRound } from '../store/round-store';
 import { JournalContributionStore } from './contributions';
-import { RoundDriver, RoundFinisher } from './round-driver';
+import { RoundDriver } from './round-driver';
+import { RoundFinisher } from './round-finisher';
 
 const start = Date.UTC(2026, 0, 1);
 
@@ -97,11 +98,11 @@ it('publishes a round after a failed read of its contributions', async () => {
 
 it("writes a round's record after failed writes", async () => {
   const { key, left, driver, finisher, phase, errors, records } = answeredRound();
-  finisher.watch();
+  finisher.start();
   left.failingWrites = 2;
   driver.start();
   await until(() => phase() === 'published');
-  await finisher.written(key);
+  await finisher.waitUntilWritten(key);
   driver.stop();
   await finisher.stop();
   expect(records.get(key)).toMatchObject({ phase: 'published', contributions: 3 });

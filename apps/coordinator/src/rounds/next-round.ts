@@ -18,7 +18,8 @@ import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protoco
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { findRetryTime } from './adaptive-minimum';
-import { getAccount, estimateNextCost } from './budget';
+import { getAccount } from './budget';
+import { estimateNextCost } from './round-cost';
 import { getSamplingPpm, withActiveInterval } from './sampling';
 import { waitOfPhase } from './live-rounds';
 import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';

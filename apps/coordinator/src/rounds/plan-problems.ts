@@ -20,7 +20,7 @@ import { summarise } from '../conditions/render';
 import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, requireCluster } from '../fleet/routers';
-import { plannedCost, targetUnits } from './budget';
+import { estimateCost, getTargetUnits } from './round-cost';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
@@ -196,9 +196,9 @@ function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluste
       ];
     return rho.kind === 'horizon' && rho.rounds < maxRounds ? checkHorizon(rho.rounds, budget, everyMs) : [];
   }
-  const units = targetUnits(plan.privacy) ?? 0;
+  const units = getTargetUnits(plan.privacy) ?? 0;
   try {
-    const cost = plannedCost(state.view, plan, units, clusterLedger(state, plan.cluster).settled);
+    const cost = estimateCost(state.view, plan, units, clusterLedger(state, plan.cluster).settled);
     const advice = findScheduleProblem({ budget, unit, delta: 1 / deltaInverse, ...cost, everyMs });
     if (!advice || advice.rounds_possible >= maxRounds) return [];
     const condition = trigger.kind === 'waiting' ? 'at the highest rate that the trigger allows: ' : '';

@@ -1,18 +1,17 @@
-/** Predicts the cost and the capacity of a plan's next round, without announcing it. */
+/**
+ * Predicts the cost and the capacity of a plan's next round, without announcing it. participant-limit.ts uses this to
+ * find how many routers fit in a round, and plan-problems.ts to reject a plan before its first round fails.
+ *
+ * The steps follow the protocol's `announceRound`, and each depends on the previous one: the policy determines the
+ * fields, the fields and the cost determine the noise, the noise determines the width of a word, and that width
+ * determines the cipher suite.
+ */
 import { pieces, suiteHasRoom } from '@secagg/crypto';
-import {
-  chooseSuite,
-  clusterPolicy,
-  type FleetView,
-  leastColluders,
-  noiseStdDevUnits,
-  planInputs,
-  planLayout,
-} from '@secagg/protocol';
+import { chooseSuite, clusterPolicy, type FleetView, noiseStdDevUnits, planInputs, planLayout } from '@secagg/protocol';
 import { countRouters, fitParticipants } from '@secagg/protocol/internal';
 import { requiredWordBits } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
-import { planRoundNoise, targetUnits } from './budget';
+import { getAssumedColluders, getTargetUnits, planRoundNoise, type RoundNoise } from './round-cost';
 import { getSamplingPpm, withActiveFields } from './sampling';
 
 interface RoundSize {
@@ -20,30 +19,41 @@ interface RoundSize {
   readonly chargeUnits: number | undefined;
   /** The limit that the round announces. Proofs can lower the plan's limit. */
   readonly maxParticipants: number;
+  /** Whether the selected cipher suite can add up that many contributions. */
   readonly fitsSuite: boolean;
 }
 
+const ZERO_VARIANCE = { numerator: 0, denominator: 1 };
+
 /** @throws SecaggError if the noise is infeasible, or if the words or the transcript would be too large */
 export function predictRoundSize(view: FleetView, requested: ClusterPlan): RoundSize {
-  const fleet = view.policy;
+  const fleetPolicy = view.policy;
   const policy = clusterPolicy(view, requested.cluster);
-  const inputs = planInputs(fleet, policy, withActiveFields(view, requested));
-  const plan = withActiveFields(view, { ...requested, ...inputs?.changes });
-  const units = targetUnits(plan.privacy);
-  const colluders = plan.privacy.assumedColluders ?? leastColluders(fleet.committee, policy);
-  const samplingPpm = getSamplingPpm(view, plan);
-  const noise = units === undefined ? undefined : planRoundNoise(plan, units, colluders, samplingPpm, inputs?.clipNorm);
+
+  // If the policy requires proofs, they can change the plan's fields, limits and suite.
+  const verifiedInputs = planInputs(fleetPolicy, policy, withActiveFields(view, requested));
+  const plan = withActiveFields(view, { ...requested, ...verifiedInputs?.changes });
+
+  const noise = predictNoise(view, plan, verifiedInputs?.clipNorm);
+  const variance = noise?.shareVariance ?? ZERO_VARIANCE;
+
+  // A word must be wide enough for the sum of all contributions and their noise.
   const { shape, dimension } = planLayout(plan);
-  const variance = noise?.shareVariance ?? { numerator: 0, denominator: 1 };
   const bits = requiredWordBits({ ...shape, noiseStdDevUnits: noiseStdDevUnits(plan.maxParticipants, variance) });
-  const { size, threshold } = fleet.committee;
+
+  const { size, threshold } = fleetPolicy.committee;
   const committee = { size, pieces: pieces(size, threshold) };
-  inputs?.wordBits(variance, committee);
-  const proven = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
-  const maxParticipants = policy.layout?.pairs?.proofs
-    ? fitParticipants(proven, committee, countRouters(view, policy))
-    : plan.maxParticipants;
-  const suite = chooseSuite(plan.suite === undefined ? fleet.suites : [plan.suite], {
+  // The result is not needed, but the call throws if the round cannot have proofs with this noise and committee.
+  verifiedInputs?.wordBits(variance, committee);
+
+  let { maxParticipants } = plan;
+  if (policy.layout?.pairs?.proofs) {
+    const provenTerms = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
+    maxParticipants = fitParticipants(provenTerms, committee, countRouters(view, policy));
+  }
+
+  const allowedSuites = plan.suite === undefined ? fleetPolicy.suites : [plan.suite];
+  const suite = chooseSuite(allowedSuites, {
     dimension,
     bits,
     maxParticipants,
@@ -53,4 +63,15 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
   });
   const fitsSuite = suiteHasRoom(suite, dimension, bits, maxParticipants);
   return { chargeUnits: noise?.chargeUnits, maxParticipants, fitsSuite };
+}
+
+/**
+ * Returns undefined if the plan has no noise, or if its cost depends on the remaining budget. Both are sized as rounds
+ * without noise.
+ * @param clipNorm Replaces the sensitivity that follows from the plan's layout.
+ */
+function predictNoise(view: FleetView, plan: ClusterPlan, clipNorm: number | undefined): RoundNoise | undefined {
+  const targetUnits = getTargetUnits(plan.privacy);
+  if (targetUnits === undefined) return undefined;
+  return planRoundNoise(plan, targetUnits, getAssumedColluders(view, plan), getSamplingPpm(view, plan), clipNorm);
 }

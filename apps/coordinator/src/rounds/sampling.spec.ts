@@ -3,7 +3,7 @@ import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { LocalFleet, runCommittee, worstCaseUnits } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import { cluster } from '../cluster-config';
-import { estimateNextCost, withCost } from './budget';
+import { estimateNextCost, withTargetCost } from './round-cost';
 import { nextRound } from './next-round';
 import { listWarnings } from './plan-problems';
 
@@ -32,7 +32,7 @@ function setUp(settings: object = {}, policy: Partial<ClusterPolicy> = {}, versi
     ...settings,
   });
   const { state } = fleet.coordinator;
-  const announce = () => fleet.announce(withCost(state, configured.plan, NOW), NOW);
+  const announce = () => fleet.announce(withTargetCost(state, configured.plan, NOW), NOW);
   const situation = { lastMs: NOW, nowMs: NOW, waiting: { now: 2, atAnnouncement: 2 } };
   const getHours = () => (Number(nextRound(state, configured, situation).atMs) - NOW) / HOUR_MS;
   return { fleet, state, configured, announce, getHours };

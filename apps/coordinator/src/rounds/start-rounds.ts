@@ -8,7 +8,7 @@ import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type UsedNonce } from '../store/journal-log';
 import { withAdaptiveMinimum } from './adaptive-minimum';
-import { withCost } from './budget';
+import { withTargetCost } from './round-cost';
 import { getActiveDuration } from './duration';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
@@ -194,7 +194,7 @@ export const createAnnouncementStep =
     const startMs = requireStart(state, plan, marks, now());
     const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, withRosterLimit(state.view, plan)));
     const durationMs = getActiveDuration(state.view, plan);
-    return announceRound(state, context, { ...withCost(state, sized, now()), startMs, durationMs }, now(), force);
+    return announceRound(state, context, { ...withTargetCost(state, sized, now()), startMs, durationMs }, now(), force);
   };
 
 /**

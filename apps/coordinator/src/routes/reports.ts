@@ -35,7 +35,7 @@ import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { buildOverview } from '../fleet/overview';
 import { eligibleRouters, requireCluster } from '../fleet/routers';
 import { quarantineRounds, suspicionReport } from '../fleet/scores';
-import { budgetReport } from '../rounds/budget';
+import { buildBudgetReport } from '../rounds/budget';
 import { plannedCluster } from '../rounds/clusters';
 import { liveRound, getRoundStatus } from '../rounds/live-rounds';
 import { listWarnings } from '../rounds/plan-problems';
@@ -119,7 +119,7 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       async handle({ params: { cluster } }) {
         requireCluster(journal.state.view, cluster);
         const latest = journal.state.latestRound.get(cluster);
-        if (latest !== undefined) await parts.finisher.written(roundKey(cluster, latest));
+        if (latest !== undefined) await parts.finisher.waitUntilWritten(roundKey(cluster, latest));
         return jsonReply(await parts.regressions.get(cluster));
       },
     }),
@@ -174,7 +174,7 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       },
       async handle(call) {
         const planned = plannedCluster(clusters, call.params.cluster);
-        return jsonReply(budgetReport(journal.state, planned, listWarnings(journal.state, planned), now()));
+        return jsonReply(buildBudgetReport(journal.state, planned, listWarnings(journal.state, planned), now()));
       },
     }),
     defineOperation({

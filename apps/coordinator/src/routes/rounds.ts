@@ -257,7 +257,7 @@ export const roundRoutes = (
       const key = roundKey(cluster, round);
       // Read the phase first, because a round that finishes during the query would otherwise appear to have expired.
       const livePhase = journal.state.rounds.get(key)?.phase;
-      await finisher.written(key);
+      await finisher.waitUntilWritten(key);
       const download = await store.transcripts.open(key);
       if (download) return downloadReply(download);
       const phase = livePhase ?? (await recordedStatus(store, cluster, round)).phase;
@@ -348,7 +348,7 @@ export const roundRoutes = (
     async handle(call) {
       const { cluster } = call.params;
       const newest = journal.state.latestRound.get(cluster);
-      if (newest !== undefined) await finisher.written(roundKey(cluster, newest));
+      if (newest !== undefined) await finisher.waitUntilWritten(roundKey(cluster, newest));
       const signal = await store.latestSignal(cluster);
       if (signal === undefined) throw new SecaggError('not_found', `cluster ${cluster} has no published signal yet`);
       const { rounds } = call.query;

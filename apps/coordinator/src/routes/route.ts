@@ -13,7 +13,7 @@ import { type RegressionReports } from '../regressions/regression-reports';
 import { type LiveClusters } from '../rounds/clusters';
 import { type ProofSource, type ViewSource } from '../rounds/proofs';
 import { type RoundLister, type ServedSignals } from '../rounds/results';
-import { type RoundFinisher } from '../rounds/round-driver';
+import { type RoundFinisher } from '../rounds/round-finisher';
 import { type RoundTriggers } from '../rounds/start-rounds';
 
 /** The services that operations use in addition to the runtime state. */

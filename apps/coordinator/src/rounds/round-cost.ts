@@ -1,0 +1,196 @@
+/**
+ * Predicts the privacy cost of a cluster's next round. Costs are in budget units, each of which is 2^-40 of zCDP's rho.
+ *
+ * A round has three costs:
+ * - The target comes from the plan. It is either fixed, or allocated from the remaining budget.
+ * - The charge is booked before any contribution is sent. It assumes the worst case, in which only the minimum number
+ *   of routers contribute and the assumed colluders among them add no noise. It never exceeds the target.
+ * - The final cost replaces the charge once the round is published. It is lower if more routers added their noise.
+ */
+import {
+  costOfRound,
+  type DayTotal,
+  honestQuorum,
+  type LedgerState,
+  type NoisePlan,
+  planNoise,
+  rhoToBudgetUnits,
+} from '@secagg/dp-noise';
+import { amplifiedUnits } from '@secagg/dp-noise/internal';
+import {
+  allocatedRho,
+  clusterLedger,
+  clusterPolicy,
+  type CoordinatorState,
+  type FleetView,
+  leastColluders,
+  planLayout,
+  type RoundPlan,
+  withPrivacyErrors,
+} from '@secagg/protocol';
+import { getNoiseUnits, PPM } from '@secagg/protocol/internal';
+import { type FleetPolicy, unlessRefused } from '@secagg/schema';
+import { type ClusterPlan } from '../cluster-config';
+import { getSamplingPpm, withActiveFields } from './sampling';
+
+/**
+ * Returns a plan's fixed target. Returns undefined if there is no noise, or if the target is allocated from the ledger,
+ * in which case it never exceeds the policy's limit.
+ */
+export function getTargetUnits({ rho }: ClusterPlan['privacy']): number | undefined {
+  if (rho === 'unsafe-none') return undefined;
+  if (typeof rho === 'number') return rhoToBudgetUnits(rho);
+  return rho.kind === 'fixed' ? rho.units : undefined;
+}
+
+/** Returns the number of colluders that the plan assumes, which defaults to the fewest that the policy allows. */
+export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number {
+  return plan.privacy.assumedColluders ?? leastColluders(view.policy.committee, clusterPolicy(view, plan.cluster));
+}
+
+/**
+ * Returns the plan with the target of its next round filled in, ready to be announced.
+ * @throws SecaggError `budget_exhausted` if the allocation is used up, or `policy` if the cluster is unknown
+ */
+export function withTargetCost(state: CoordinatorState, plan: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
+  const { rho: target, expectedParticipants, ...otherSettings } = plan.privacy;
+  const privacy = { ...otherSettings, samplingPpm: getSamplingPpm(state.view, plan) };
+  // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target.
+  if (typeof target !== 'object') return { ...plan, privacy: { ...privacy, rho: target } };
+
+  const policy = clusterPolicy(state.view, plan.cluster);
+  const assumedColluders = getAssumedColluders(state.view, plan);
+  const { minParticipantsPerGroup } = plan;
+  const participation = { minParticipantsPerGroup, assumedColluders, expectedParticipants };
+  const rho = allocatedRho(state, policy, target, participation, nowMs);
+  return { ...plan, privacy: { ...privacy, assumedColluders, rho } };
+}
+
+export interface RoundNoise {
+  /** The largest L2 norm by which one privacy unit can change the sum. */
+  readonly sensitivity: number;
+  readonly dimension: number;
+  /** The variance of the noise that each router adds to each word. */
+  readonly shareVariance: NoisePlan['shareVariance'];
+  readonly chargeUnits: number;
+}
+
+/**
+ * Calibrates each router's noise so that the charge does not exceed the target.
+ * @param samplingPpm The sampling rate of a sampled round, which needs less noise for the same target.
+ * @throws SecaggError if the sampler supports no such noise
+ */
+export function planRoundNoise(
+  plan: ClusterPlan,
+  targetUnits: number,
+  colluders: number,
+  samplingPpm: number | undefined,
+  sensitivity = planLayout(plan).clipNorm,
+): RoundNoise {
+  const { dimension } = planLayout(plan);
+  const { deltaInverse } = plan.privacy;
+  return withPrivacyErrors(() => {
+    const { shareVariance, worstCase } = planNoise({
+      units: getNoiseUnits(targetUnits, samplingPpm, deltaInverse),
+      sensitivity,
+      honestQuorum: honestQuorum(plan.minParticipantsPerGroup, colluders),
+      dimension,
+    });
+    const chargeUnits = amplifyBySampling(worstCase.units, samplingPpm, deltaInverse);
+    return { sensitivity, dimension, shareVariance, chargeUnits };
+  });
+}
+
+/** Lowers a cost by privacy amplification if the round contains only a secret random sample of the requests. */
+function amplifyBySampling(units: number, samplingPpm: number | undefined, deltaInverse: number): number {
+  if (samplingPpm === undefined) return units;
+  return amplifiedUnits(units, { rate: samplingPpm / PPM, delta: 1 / deltaInverse });
+}
+
+interface EstimatedCost {
+  readonly chargeUnits: number;
+  /** The expected final cost. */
+  readonly costUnits: number;
+}
+
+/** The number and the total final cost of a ledger's settled rounds, by day. */
+type SettledDays = LedgerState['settled'];
+
+/**
+ * Computes the charge of a round with the given target, and estimates its final cost.
+ *
+ * The estimate is the average of recent rounds. The plan may have changed since then, so the average is limited to the
+ * range between the cost of a full round and the charge. Without any history, the estimate assumes the expected number
+ * of participants, which defaults to the minimum.
+ */
+export function estimateCost(
+  view: FleetView,
+  plan: ClusterPlan,
+  targetUnits: number,
+  settled: SettledDays = new Map(),
+): EstimatedCost {
+  const { privacy, minParticipantsPerGroup: minParticipants, maxParticipants } = plan;
+  const colluders = getAssumedColluders(view, plan);
+  const samplingPpm = getSamplingPpm(view, plan);
+  const { chargeUnits, ...noise } = planRoundNoise(withActiveFields(view, plan), targetUnits, colluders, samplingPpm);
+
+  const computeFinalCost = (participants: number): number =>
+    withPrivacyErrors(() => {
+      const groupSize = Math.max(minParticipants, participants);
+      const { units } = costOfRound(noise, [groupSize], colluders);
+      return amplifyBySampling(units, samplingPpm, privacy.deltaInverse);
+    });
+
+  const recent = sumDays(listRecentDays(settled));
+  if (recent.rounds === 0)
+    return { chargeUnits, costUnits: computeFinalCost(privacy.expectedParticipants ?? minParticipants) };
+  const averageUnits = Math.ceil(recent.units / recent.rounds);
+  const fullRoundUnits = computeFinalCost(maxParticipants);
+  return { chargeUnits, costUnits: Math.min(chargeUnits, Math.max(fullRoundUnits, averageUnits)) };
+}
+
+/** The number of days with rounds from which the final cost is estimated. */
+const RECENT_DAYS = 7;
+
+function listRecentDays(settled: SettledDays): DayTotal[] {
+  const latestFirst = [...settled].sort(([day], [otherDay]) => otherDay - day);
+  return latestFirst.slice(0, RECENT_DAYS).map(([, total]) => total);
+}
+
+/** Adds up the costs and the rounds of several days of a ledger. */
+export function sumDays(days: Iterable<DayTotal>): Pick<DayTotal, 'units' | 'rounds'> {
+  let units = 0;
+  let rounds = 0;
+  for (const day of days) {
+    units += day.units;
+    rounds += day.rounds;
+  }
+  return { units, rounds };
+}
+
+/** An estimate with its inputs. Both inputs are replaced when they change, so they can be compared by identity. */
+interface CachedEstimate {
+  readonly policy: FleetPolicy;
+  readonly settled: SettledDays;
+  readonly cost: EstimatedCost | undefined;
+}
+
+const cachedEstimates = new WeakMap<ClusterPlan, CachedEstimate>();
+
+/**
+ * Returns the cost of the next round of a plan with a fixed target. Returns undefined for any other plan, and if the
+ * plan is infeasible, which is reported when the round starts. The result is cached until the plan, the policy or the
+ * ledger changes.
+ */
+export function estimateNextCost(state: CoordinatorState, plan: ClusterPlan): EstimatedCost | undefined {
+  const { policy } = state.view;
+  const { settled } = clusterLedger(state, plan.cluster);
+  const cached = cachedEstimates.get(plan);
+  if (cached?.policy === policy && cached.settled === settled) return cached.cost;
+
+  const targetUnits = getTargetUnits(plan.privacy);
+  const cost =
+    targetUnits === undefined ? undefined : unlessRefused(() => estimateCost(state.view, plan, targetUnits, settled));
+  cachedEstimates.set(plan, { policy, settled, cost });
+  return cost;
+}

@@ -1,0 +1,202 @@
+/**
+ * Stores the outcome of each finished round outside the journal, from which retention soon removes the round.
+ *
+ * Every finished round gets a record. A decided round also gets a transcript, and a published round gets a signal, a
+ * summary for regressions and suspicion scores. The write follows the round's last event in a separate transaction. It
+ * is due whenever the round's phase is final and differs from the phase in the stored record. That rule also covers a
+ * crash between the two transactions, and an undecided round that a late vote decides.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { countPublished } from '@secagg/client';
+import { WordSum } from '@secagg/crypto';
+import {
+  type CoordinatorState,
+  headerHash,
+  type OpenedRound,
+  type PublishedResult,
+  publishedResult,
+  roundCost,
+  type RoundState,
+  suspicionEvent,
+  type SuspicionEvent,
+  type VerifiedDecision,
+} from '@secagg/protocol';
+import { decisionMessage, SecaggError } from '@secagg/schema';
+import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
+import { countRound } from '../fleet/scores';
+import { encodeSummary } from '../regressions/round-summaries';
+import { type RuntimeState } from '../runtime-state';
+import { type FinishedRound, type RoundOutput } from '../store/round-store';
+import { encodeOutline } from '../store/transcript-parts';
+import { isFinal } from './live-rounds';
+
+/** The maximum wait for a transcript that is being written, and the polling interval during that wait. */
+const MAX_WAIT_MS = 8000;
+const POLL_MS = 50;
+/** The initial and maximum delays for retrying a failed record write. The delay doubles after each attempt. */
+const FIRST_RETRY_MS = 200;
+const MAX_RETRY_MS = 30_000;
+
+export class RoundFinisher {
+  /** The background writes, by round key. Each includes its retries. */
+  private readonly writesInProgress = new Map<string, Promise<void>>();
+  private readonly stopping = new AbortController();
+
+  constructor(
+    private readonly runtime: RuntimeState,
+    private readonly onFinished: (round: FinishedRound, state: RoundState, result?: PublishedResult) => Promise<void>,
+    private readonly onError: (error: unknown, key: string) => void,
+  ) {}
+
+  /**
+   * Starts writing records as rounds finish, and writes any record that a crash left missing. Replicas do not call this,
+   * because their task queue calls {@link finishRound} instead.
+   */
+  start(): void {
+    const { journal } = this.runtime;
+    journal.onEvent((event) => {
+      // Later attestations are not part of the record.
+      if ('key' in event && event.type !== 'outcome-attested') this.finishInBackground(event.key);
+    });
+    for (const key of journal.state.rounds.keys()) this.finishInBackground(key);
+  }
+
+  /** Waits for writes in progress, and cancels retries. */
+  async stop(): Promise<void> {
+    this.stopping.abort();
+    await Promise.all(this.writesInProgress.values());
+  }
+
+  /**
+   * Waits until the outcome of a published or aborted round is stored. Does not wait for a round in any other phase.
+   * @throws SecaggError `unavailable` if the wait times out
+   */
+  async waitUntilWritten(key: string): Promise<void> {
+    const deadlineMs = performance.now() + MAX_WAIT_MS;
+    for (;;) {
+      const round = await this.findUnwrittenRound(key);
+      if (!round || round.phase === 'undecided') return;
+      if (performance.now() > deadlineMs)
+        throw new SecaggError('unavailable', "the round's outcome is still being written; try again");
+      // Check again when this process completes its write, and also poll, because another replica may be the writer.
+      await Promise.race([this.writesInProgress.get(key) ?? pause(POLL_MS), pause(POLL_MS)]);
+    }
+  }
+
+  /** Writes a round's record and output, if the round has finished and they have not been written yet. */
+  async finishRound(key: string): Promise<void> {
+    const round = await this.findUnwrittenRound(key);
+    if (round) await this.write(key, round);
+  }
+
+  /** Returns the round if it has finished but its stored record is missing or out of date. */
+  private async findUnwrittenRound(key: string): Promise<RoundState | undefined> {
+    const round = this.runtime.journal.state.rounds.get(key);
+    if (!round || !isFinal(round.phase)) return undefined;
+    const record = await this.runtime.store.finishedRound(key);
+    return record?.phase === round.phase ? undefined : round;
+  }
+
+  private finishInBackground(key: string): void {
+    const round = this.runtime.journal.state.rounds.get(key);
+    if (!round || !isFinal(round.phase) || this.writesInProgress.has(key)) return;
+    const writing = this.finishWithRetry(key).finally(() => this.writesInProgress.delete(key));
+    this.writesInProgress.set(key, writing);
+  }
+
+  /** Retries until the round leaves memory or the service stops, because nothing else would trigger the write again. */
+  private async finishWithRetry(key: string): Promise<void> {
+    const { signal } = this.stopping;
+    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_MS)) {
+      try {
+        await this.finishRound(key);
+        // Check again, because an undecided round may have been decided during the write.
+        if (!(await this.findUnwrittenRound(key))) return;
+      } catch (error) {
+        this.onError(error, key);
+      }
+      await pause(delayMs, undefined, { signal }).catch(() => undefined);
+      if (signal.aborted || !this.runtime.journal.state.rounds.has(key)) return;
+    }
+  }
+
+  private async write(key: string, round: RoundState): Promise<void> {
+    const { journal, store, now } = this.runtime;
+    // The final phase may be in memory before it is committed, and a record must never outlive a rollback.
+    const waitUntilDurable = journal.reading();
+    await waitUntilDurable();
+
+    const record = createRecord(key, round, now());
+    const { output, suspicion, result } = deriveOutcome(journal.state, key, round);
+    const updateScores = suspicion && countRound(journal.state.view, record.cluster, suspicion);
+    await store.finishRound(record, output, updateScores);
+    await this.onFinished(record, round, result);
+  }
+}
+
+function createRecord(key: string, round: RoundState, finishedAtMs: number): FinishedRound {
+  const { phase, decision, accepted } = round;
+  const { config } = round.verified;
+  const record = {
+    key,
+    cluster: config.cluster,
+    round: config.round,
+    phase,
+    contributions: accepted.size,
+    finishedAtMs,
+  };
+  if (phase !== 'aborted' || !decision) return record;
+  return { ...record, decision: decisionMessage.encode(decision.decision) };
+}
+
+/** What a finished round yields in addition to its record. */
+interface Outcome {
+  /** Present if the round was published or aborted. */
+  readonly output?: RoundOutput;
+  /** The round's effect on the routers' suspicion scores. Only a published round has one. */
+  readonly suspicion?: SuspicionEvent;
+  /** Present if the round was published. */
+  readonly result?: PublishedResult;
+}
+
+function deriveOutcome(state: CoordinatorState, key: string, round: RoundState): Outcome {
+  if (round.phase === 'undecided') return {};
+  const transcriptOutline = encodeOutline(state, key);
+  if (round.phase !== 'published') return { output: transcriptOutline };
+
+  const opened = toOpenedRound(state.view, round);
+  const result = publishedResult(opened);
+  const signal = addBounds(omitWatchKeys(result), opened.round.config.layout);
+  const output: RoundOutput = {
+    ...transcriptOutline,
+    signal: JSON.stringify(signal),
+    summary: encodeSummary(opened, result),
+    isEmpty: countPublished(signal) === 0,
+  };
+  // Skip scoring if there is only one group, because there is nothing to compare and scoring would scan every key.
+  const groupScores = opened.set.groups.length > 1 ? result.robust?.scores : [];
+  return { output, suspicion: suspicionEvent(opened, groupScores), result };
+}
+
+/** Builds the result that an auditor would compute, reusing the data that was verified during the round. */
+function toOpenedRound(view: OpenedRound['view'], state: RoundState): OpenedRound {
+  const { verified: round, proposal, decision, result } = state;
+  if (!proposal || !decision || !result) throw new SecaggError('no_decision', 'the round has not been opened');
+  const sums = result.map(({ group, words }) => {
+    const sum = new WordSum(round.dimension, round.config.layout.word_bits);
+    sum.addPacked(words);
+    const size = proposal.set.groups.find((entry) => entry.group === group)?.members.length ?? 0;
+    return { group, size, values: sum.toSigned() };
+  });
+  const groupSizes = sums.map(({ size }) => size);
+  return {
+    kind: 'opened',
+    view,
+    round,
+    decision: decision satisfies VerifiedDecision,
+    set: proposal.set,
+    sums,
+    cost: roundCost(round.config, groupSizes),
+    hashOf: headerHash,
+  };
+}

@@ -1,0 +1,47 @@
+/** Emits an OpenTelemetry span for each phase of a round when the phase ends, and one for the whole round at its end. */
+import { type Traces } from '@secagg/host';
+import { type RoundState } from '@secagg/protocol';
+import { getRoundKey } from '../journal-entries';
+import { type RuntimeState } from '../runtime-state';
+import { isFinal } from './live-rounds';
+
+/** The phase in which a round was last seen. Its span has not been emitted yet. */
+interface OpenSpan {
+  readonly phase: RoundState['phase'];
+  readonly startMs: number;
+}
+
+export function traceRounds({ journal, now }: Pick<RuntimeState, 'journal' | 'now'>, traces: Traces): void {
+  const openSpans = new Map<string, OpenSpan>();
+  // If a phase began before this process started, trace only the remainder.
+  for (const [key, { phase }] of journal.state.rounds) {
+    if (!isFinal(phase)) openSpans.set(key, { phase, startMs: now() });
+  }
+
+  journal.onEvent((event, isFromOtherReplica) => {
+    const key = getRoundKey(event);
+    if (key === undefined) return;
+    const round = journal.state.rounds.get(key);
+    if (!round) return;
+    const { phase } = round;
+    const announcedMs = round.verified.config.round_time_ms;
+
+    const span = openSpans.get(key);
+    if (!span) {
+      const startMs = event.type === 'round-announced' ? announcedMs : now();
+      if (!isFinal(phase)) openSpans.set(key, { phase, startMs });
+      return;
+    }
+    if (span.phase === phase) return;
+
+    // Every replica follows the phases, but only the one that performed the step emits the spans.
+    const endMs = now();
+    if (!isFromOtherReplica) traces.step(key, span.phase, span.startMs, endMs);
+    if (isFinal(phase)) {
+      openSpans.delete(key);
+      if (!isFromOtherReplica) traces.round(key, phase, announcedMs, endMs);
+    } else {
+      openSpans.set(key, { phase, startMs: endMs });
+    }
+  });
+}
