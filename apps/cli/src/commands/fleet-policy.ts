@@ -4,7 +4,7 @@ import { clusterName, fleetDir } from '../authority/directory/fleet-lookup';
 import { collectList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
-import { applyPolicyOptions } from '../authority/policy/next-policy';
+import { applyPolicyOptions } from '../authority/policy/change-policy';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(

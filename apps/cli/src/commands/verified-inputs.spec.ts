@@ -1,6 +1,7 @@
 import { createClusterHash } from '@secagg/schema';
 import { inputLimits } from '../parse';
-import { buildPolicyTerms, type PolicyOptions } from '../authority/policy/policy-options';
+import { buildPolicyTerms } from '../authority/policy/policy-terms';
+import { type PolicyOptions } from '../authority/policy/policy-options';
 
 const cluster = createClusterHash('eu', 'a-salt-for-tests-only');
 const first = buildPolicyTerms(undefined, cluster, { verifiedInputs: inputLimits('2000,200') }, 0);

@@ -43,7 +43,7 @@ import { withCoordinator } from '../services';
 import { describePeriods } from '../authority/policy/signed-terms/describe';
 import { describeSharing } from './describe-sharing';
 import { listSharingOptions, planOptIn, type SharingOptions } from './opt-in';
-import { warnAboutRefill } from '../authority/policy/policy-options';
+import { warnAboutRefill } from '../authority/policy/policy-warnings';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { saveGuarantee, warnAboutLowerMinimum } from './guarantee';
 

@@ -9,7 +9,7 @@ import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
 import { checkCatalogue, type NameKind } from '../policy/catalogue-names';
 import { checkAuthority } from '../maintainer/loop';
-import { warnAboutRefill } from '../policy/policy-options';
+import { warnAboutRefill } from '../policy/policy-warnings';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from '../policy/vector-advice';
 import { createVectorSettings, type VectorOptions } from '../policy/vector-options';
 import { type ConfiguredCluster, apply, type ClusterOptions } from './configuration';

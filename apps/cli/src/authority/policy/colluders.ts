@@ -19,10 +19,10 @@ export const countOtherColluders = (committee: Committee, cluster: ClusterPolicy
 /** Returns the cluster's terms, assuming that the corrupt candidates and `others` further routers collude. */
 export function withColluders(terms: ClusterTerms, others: number, committee: Committee): ClusterTerms {
   const corrupt = corruptCandidates(committee, terms);
-  const least = terms.min_participants_per_group;
-  if (corrupt + others >= least)
+  const minParticipants = terms.min_participants_per_group;
+  if (corrupt + others >= minParticipants)
     throw new CommandError(
-      `a group of ${least} with ${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(others, 'other assumed colluder')} ` +
+      `a group of ${minParticipants} with ${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(others, 'other assumed colluder')} ` +
         'has no honest router; raise --min-participants, lower --assumed-colluders, or choose --members that ' +
         'are not candidates',
     );
@@ -31,15 +31,15 @@ export function withColluders(terms: ClusterTerms, others: number, committee: Co
 
 /** Describes the cluster's collusion assumption in one sentence. */
 export function describeColluders(committee: Committee, terms: ClusterPolicy): string {
-  const { min_participants_per_group: least, min_assumed_colluders: colluders } = terms;
+  const { min_participants_per_group: minParticipants, min_assumed_colluders: colluders } = terms;
   const corrupt = corruptCandidates(committee, terms);
-  const which =
+  const breakdown =
     corrupt > 0
       ? `${pluralise(corrupt, 'corrupt committee member')} and ${pluralise(colluders - corrupt, 'other router')}`
       : 'no committee candidate is a router of the cluster';
   return (
-    `of at least ${least} routers in a group, ${colluders} ${colluders === 1 ? 'is' : 'are'} assumed to collude or to add no noise ` +
-    `(${which}), so privacy relies on the noise of ${least - colluders}`
+    `of at least ${minParticipants} routers in a group, ${colluders} ${colluders === 1 ? 'is' : 'are'} assumed to collude or to add no noise ` +
+    `(${breakdown}), so privacy relies on the noise of ${minParticipants - colluders}`
   );
 }
 

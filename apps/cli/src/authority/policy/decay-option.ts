@@ -9,7 +9,8 @@ const DENOMINATOR = 1_000_000;
 
 /** Parses `0.02`, `2%` or `1/50`, and rounds the fraction to millionths. */
 export function parseDecay(text: string): number {
-  const [numerator, denominator = 1, ...rest] = text.trim().replace(/%$/, '/100').split('/').map(Number);
+  const quotient = text.trim().replace(/%$/, '/100');
+  const [numerator, denominator = 1, ...rest] = quotient.split('/').map(Number);
   const fraction = Math.round((numerator / denominator) * DENOMINATOR) / DENOMINATOR;
   if (rest.length === 0 && fraction > 0 && fraction < 1) return fraction;
   throw new InvalidArgumentError('It must be a fraction from 0.000001 to 0.999999, such as 0.02, 2% or 1/50.');
@@ -25,6 +26,7 @@ export function checkDecay(options: PolicyOptions & { readonly decay?: number; r
     throw new UsageError('--decay requires --budget-protects window, because otherwise rounds share no budget');
 }
 
+/** Returns the value of `privacy.allocation` in the coordinator's plan. */
 export const createDecayAllocation = (fraction: number): object => ({
   kind: 'decay',
   numerator: Math.round(fraction * DENOMINATOR),
@@ -40,11 +42,12 @@ export function predictDecayedRho(policy: ClusterPolicy, fraction: number, round
 }
 
 export function describeDecay(policy: ClusterPolicy, fraction: number, delta = 1e-6): string {
-  const [first, later] = [1, 100].map((round) =>
-    Number(rhoToEpsilon(predictDecayedRho(policy, fraction, round), delta).toPrecision(3)),
-  );
+  const predictEpsilon = (round: number): number => {
+    const rho = predictDecayedRho(policy, fraction, round);
+    return Number(rhoToEpsilon(rho, delta).toPrecision(3));
+  };
   return (
     `each round may spend ${Number((100 * fraction).toPrecision(6))}% of the remaining budget, up to --epsilon; ` +
-    `round 1 gets epsilon ${first}, and round 100 gets at least ${later}`
+    `round 1 gets epsilon ${predictEpsilon(1)}, and round 100 gets at least ${predictEpsilon(100)}`
   );
 }

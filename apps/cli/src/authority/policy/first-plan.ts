@@ -1,8 +1,11 @@
-/** The round plan that `secagg fleet init` writes into the coordinator's configuration. */
+/**
+ * Creates the round plan that `secagg fleet init` writes into the coordinator's configuration. The policy only sets
+ * limits, whereas the plan selects the actual cost, fields and schedule of the rounds, which must be within those limits.
+ */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
-import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { clamp, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { createDecayAllocation, predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 import { pluralise } from '../../output';
@@ -18,6 +21,7 @@ const DELTA = 1e-6;
 const REQUESTS_PER_ROUTER = 1000;
 /** A resolution at which the sums fit the 36-bit words of the suite `rlwe-2048`. */
 const COARSE_UNITS_PER_REQUEST = 1024;
+const MIN_UNITS_PER_REQUEST = 16;
 /** Half of the largest standard deviation that the noise sampler supports. */
 const MAX_NOISE_UNITS = 2 ** 24;
 /** The number of rounds in a budget window with the default settings. */
@@ -37,18 +41,17 @@ export function createFirstPlan(
   roundCost: RoundCost,
   isSampled = false,
 ): object {
-  const { rho, cost } = planSignalCost(policy, roundCost);
+  const { rho, setting } = planSignalCost(policy, roundCost);
+  // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
+  const minParticipantsPerGroup = policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group;
+  const protectsRequests = policy.privacy_units.includes('request');
   return {
-    // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
-    minParticipantsPerGroup: policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group,
+    minParticipantsPerGroup,
     adaptiveMinimum: true,
-    ...(!policy.layout && {
-      fields: {
-        ...FIRST_FIELDS,
-        ...(suites.every((suite) => suite === 'rlwe-2048') && { unitsPerRequest: COARSE_UNITS_PER_REQUEST }),
-      },
-    }),
-    ...(policy.privacy_units.includes('request') ? { privacy: cost } : planUnitRouter(policy, rho, cost)),
+    // A signed layout determines the fields itself.
+    ...(!policy.layout && { fields: chooseFields(suites) }),
+    // The privacy unit `router` needs other fields, which replace those above.
+    ...(protectsRequests ? { privacy: setting } : planUnitRouter(policy, rho, setting)),
     durationMs: 30_000,
     trigger: {
       kind: 'interval',
@@ -58,6 +61,11 @@ export function createFirstPlan(
   };
 }
 
+function chooseFields(suites: FleetPolicy['suites']): object {
+  const hasOnlyNarrowWords = suites.every((suite) => suite === 'rlwe-2048');
+  return hasOnlyNarrowWords ? { ...FIRST_FIELDS, unitsPerRequest: COARSE_UNITS_PER_REQUEST } : FIRST_FIELDS;
+}
+
 /**
  * Returns the same fields for a vector cluster. Its rounds cost the policy's maximum and start only on request, because
  * a round spends budget even if no node has a vector.
@@ -65,7 +73,7 @@ export function createFirstPlan(
 export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): object {
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
-    privacy: planCost(policy, epsilon, decay).cost,
+    privacy: planCost(policy, epsilon, decay).setting,
     durationMs: 30_000,
     trigger: { kind: 'manual' },
   };
@@ -95,35 +103,51 @@ export function warnAboutEpsilon(policy: ClusterPolicy, epsilon: number): string
   ];
 }
 
-export const planSignalCost = (policy: ClusterPolicy, { epsilon, decay }: RoundCost): ReturnType<typeof planCost> =>
-  planCost(policy, policy.layout?.pairs ? epsilon : Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon), decay);
+interface PlannedCost {
+  /** The cost of a round. With a decay, this is the cost of a window's last round, which has the most noise. */
+  readonly rho: number;
+  /** The part of the plan's `privacy` setting that selects this cost. */
+  readonly setting: object;
+}
 
-/** Limits the cost of a round to what the policy allows. With a decay, `rho` is that of a window's noisiest round. */
-function planCost(
-  policy: ClusterPolicy,
-  epsilon: number,
-  decay?: number,
-): { readonly rho: number; readonly cost: object } {
+/** Plans the cost of a round of signals. Without signed pairs, `--epsilon` can only lower the default cost. */
+export function planSignalCost(policy: ClusterPolicy, { epsilon, decay }: RoundCost): PlannedCost {
+  const plannedEpsilon = policy.layout?.pairs ? epsilon : Math.min(epsilon, DEFAULT_ROUND_PLAN.epsilon);
+  return planCost(policy, plannedEpsilon, decay);
+}
+
+/** Limits the cost of a round to what the policy allows. */
+function planCost(policy: ClusterPolicy, epsilon: number, decay?: number): PlannedCost {
   if (decay !== undefined)
     return {
       rho: predictDecayedRho(policy, decay, ROUNDS_PER_WINDOW),
-      cost: { allocation: createDecayAllocation(decay) },
+      setting: { allocation: createDecayAllocation(decay) },
     };
-  const wantedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
-  const units = Math.min(wantedUnits, policy.max_round_rho_units, policy.budget_rho_units);
+  const requestedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
+  const units = Math.min(requestedUnits, policy.max_round_rho_units, policy.budget_rho_units);
   const rho = unitsToRho(units);
-  return { rho, cost: policy.unsafe_no_noise ? { rho: 'unsafe-none' } : units === wantedUnits ? { epsilon } : { rho } };
+  if (policy.unsafe_no_noise) return { rho, setting: { rho: 'unsafe-none' } };
+  // Write the operator's own epsilon if the policy allows it. Otherwise only rho states the policy's limit exactly.
+  return { rho, setting: units === requestedUnits ? { epsilon } : { rho } };
 }
 
-/** Chooses the clip norm, and a resolution that is coarse enough for the noise to stay within the sampler's range. */
-function planUnitRouter(policy: ClusterPolicy, rho: number, cost: object): object {
-  const honest = policy.min_participants_per_group - policy.min_assumed_colluders;
-  // Each router's noise has the standard deviation norm / sqrt(2 rho honest). A request's norm is below 2 resolutions.
-  const finest = Math.floor((MAX_NOISE_UNITS * Math.sqrt(2 * rho * honest)) / (2 * REQUESTS_PER_ROUTER));
-  const fields = {
-    ...DEFAULT_ROUND_PLAN.fields,
-    unitsPerRequest: Math.max(16, Math.min(COARSE_UNITS_PER_REQUEST, finest)),
-  };
+/**
+ * Plans rounds that protect whole routers. It chooses the clip norm, and a resolution (units per request) that is coarse
+ * enough for the noise to stay within the sampler's range.
+ *
+ * With h honest routers, each adds noise with the standard deviation clipNorm / sqrt(2 rho h). The norm of one request is
+ * less than twice the resolution, so clipNorm < 2 * resolution * REQUESTS_PER_ROUTER. Limiting the standard deviation
+ * to MAX_NOISE_UNITS and solving for the resolution gives `maxResolution`.
+ */
+function planUnitRouter(policy: ClusterPolicy, rho: number, costSetting: object): object {
+  const honestRouters = policy.min_participants_per_group - policy.min_assumed_colluders;
+  const maxResolution = Math.floor((MAX_NOISE_UNITS * Math.sqrt(2 * rho * honestRouters)) / (2 * REQUESTS_PER_ROUTER));
+  const unitsPerRequest = clamp(maxResolution, MIN_UNITS_PER_REQUEST, COARSE_UNITS_PER_REQUEST);
+  const fields = { ...DEFAULT_ROUND_PLAN.fields, unitsPerRequest };
   const routerClipNorm = requestNorm({ fields: defaultFields(fields) }) * REQUESTS_PER_ROUTER;
-  return { fields, maxRequestsPerRouter: REQUESTS_PER_ROUTER, privacy: { unit: 'router', routerClipNorm, ...cost } };
+  return {
+    fields,
+    maxRequestsPerRouter: REQUESTS_PER_ROUTER,
+    privacy: { unit: 'router', routerClipNorm, ...costSetting },
+  };
 }

@@ -1,56 +1,112 @@
-/** Checks that the nodes support the new terms, and then signs and publishes them. */
-import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
-import { CommandError, type CommandOutput, UsageError, addWarnings } from '../../output';
-import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
-import { chooseUpgradeOptions, describeOldNodes, fetchRunningPlan, warnAboutSharedFile } from './owners/upgrade';
-import { findSignedCluster } from './signed-terms/configured-terms';
-import { signAndPublish } from '../publishing/publish';
+/**
+ * Implements `secagg fleet upgrade`, which adds newer terms to the policy of a running fleet.
+ *
+ * A party rejects a policy with terms that its release does not know. The command therefore first requests the nodes'
+ * releases from the coordinator, and stops if any may be too old. With `--owners`, it also requests the coordinator's
+ * plan, whose models, tasks and cost it signs. It then signs and publishes the policy.
+ */
+import { addWarnings, CommandError, type CommandOutput, UsageError } from '../../output';
 import { withCoordinator } from '../../services';
-import { applyPolicyOptions } from './next-policy';
+import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
+import { signAndPublish } from '../publishing/publish';
+import { applyPolicyOptions, type PolicyChangeOptions } from './change-policy';
+import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
+import {
+  chooseUpgradeOptions,
+  describeOldNodes,
+  fetchRunningPlan,
+  type RequiredRelease,
+  type RunningPlan,
+  warnAboutSharedFile,
+} from './owners/upgrade';
+import { findSignedCluster } from './signed-terms/configured-terms';
 
-type UpgradeOptions = Parameters<typeof applyPolicyOptions>[0] & {
+type UpgradeOptions = PolicyChangeOptions & {
   readonly coordinator?: string;
+  /** Signs the policy even if some nodes may reject it. */
   readonly force?: true;
 };
 
-export async function upgradeFleet({ coordinator, force, ...options }: UpgradeOptions, output: CommandOutput) {
-  const { dir: directory, owners, readers } = options;
+/** What the command learns before it signs. */
+interface Upgrade {
+  readonly clusterId: string;
+  readonly hash: string;
+  /** Present with `--owners`. */
+  readonly plan: RunningPlan | undefined;
+  readonly warnings: string[];
+}
+
+export async function upgradeFleet(
+  { coordinator, force, ...options }: UpgradeOptions,
+  output: CommandOutput,
+): Promise<object> {
+  const { dir: directory, owners } = options;
   // A coordinator's advice names the cluster by its hash.
-  const cluster = clusterName(options.cluster ?? onlyCluster(directory), directory);
-  const changesRounds = Boolean(
-    owners ?? options.input ?? options.measures ?? options.periods ?? options.minRoutersPerPair,
-  );
-  if (!changesRounds && !readers)
+  const clusterId = clusterName(options.cluster ?? onlyCluster(directory), directory);
+  if (!changesRounds(options) && !options.readers)
     throw new UsageError(
       'pass --owners one|several or --readers members|anyone; or pass --input requests, or --input signals if any router sends precomputed signals',
     );
-  if (!Object.hasOwn(directory.record().clusters, cluster))
-    throw new UsageError(`${directory.path} has no cluster named ${cluster}; see secagg fleet show`);
+  if (!Object.hasOwn(directory.record().clusters, clusterId))
+    throw new UsageError(`${directory.path} has no cluster named ${clusterId}; see secagg fleet show`);
   const url = coordinatorUrl(coordinator, directory);
-  const { hash } = directory.record().clusters[cluster];
-  // Signed pairs and signed reads came with the same release.
-  const needsPairs = owners !== undefined || readers === 'members';
-  const needsVersion2 = (options.minRoutersPerPair ?? 1) > 1 || options.measures?.includes('speed');
-  const release = needsVersion2 ? '0.8.0' : needsPairs ? '0.7.0' : '0.6.0';
-  const oldNodes =
-    (changesRounds || needsPairs) &&
-    (await withCoordinator(url, { directory }, (client) => describeOldNodes(client, release)));
-  if (oldNodes && !force && !options.dryRun)
-    throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
-  const plan =
-    owners && (await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash)));
-  const warnings = [...(oldNodes ? [oldNodes] : []), ...(owners ? warnAboutSharedFile(directory, owners) : [])];
-  const sign = (): object => {
-    const { implied, differences = [] } = owners && plan ? chooseUpgradeOptions(directory, hash, owners, plan) : {};
-    // The result appears only after the policy is signed and published.
-    if (!options.dryRun) for (const difference of differences) output.err(`Warning: ${difference}`);
-    const listed = output.isReadable && !options.dryRun ? warnings : [...differences, ...warnings];
-    const minimum = options.minRoutersPerPair ?? findSignedCluster(directory, hash)?.layout?.pairs?.minimum;
-    const hint = {
-      ...(!owners && !directory.record().owners && { recommendation: OWNERS_HINT }),
-      ...(owners === 'several' && minimum === undefined && { recommendation: MINIMUM_HINT }),
-    };
-    return addWarnings({ ...applyPolicyOptions({ ...implied, ...options, cluster }), ...hint }, listed);
-  };
+  const { hash } = directory.record().clusters[clusterId];
+
+  const warnings: string[] = [];
+  const release = findRequiredRelease(options);
+  if (release) {
+    const oldNodes = await withCoordinator(url, { directory }, (client) => describeOldNodes(client, release));
+    if (oldNodes && !force && !options.dryRun)
+      throw new CommandError(`${oldNodes}; upgrade, start or revoke them, or pass --force`);
+    if (oldNodes) warnings.push(oldNodes);
+  }
+
+  let plan: RunningPlan | undefined;
+  if (owners) {
+    plan = await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash));
+    warnings.push(...warnAboutSharedFile(directory, owners));
+  }
+
+  // `signAndPublish` calls this again if another operator has published a policy in the meantime.
+  const sign = (): object => signUpgrade(options, { clusterId, hash, plan, warnings }, output);
   return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
+}
+
+const changesRounds = ({ owners, input, measures, periods, minRoutersPerPair }: PolicyChangeOptions): boolean =>
+  [owners, input, measures, periods, minRoutersPerPair].some((value) => value !== undefined);
+
+/** Returns the oldest release that knows the requested terms, or undefined if every release does. */
+function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | undefined {
+  const needsLayoutVersion2 = (options.minRoutersPerPair ?? 1) > 1 || options.measures?.includes('speed');
+  if (needsLayoutVersion2) return '0.8.0';
+  // Signed pairs and signed reads came with the same release.
+  if (options.owners !== undefined || options.readers === 'members') return '0.7.0';
+  return changesRounds(options) ? '0.6.0' : undefined;
+}
+
+function signUpgrade(options: PolicyChangeOptions, upgrade: Upgrade, output: CommandOutput): object {
+  const { dir: directory, owners, dryRun } = options;
+  const { clusterId, hash, plan, warnings } = upgrade;
+  const ownerTerms = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);
+  const differences = ownerTerms?.differences ?? [];
+  // Print the differences now, because the result appears only after the policy is signed and published.
+  if (!dryRun) for (const difference of differences) output.err(`Warning: ${difference}`);
+
+  const recommendation = chooseRecommendation(options, hash);
+  const result = applyPolicyOptions({ ...ownerTerms?.implied, ...options, cluster: clusterId });
+  // A reader has already seen the differences, but a program that parses the result has not.
+  const hasSeenDifferences = output.isReadable && !dryRun;
+  return addWarnings(
+    { ...result, ...(recommendation && { recommendation }) },
+    hasSeenDifferences ? warnings : [...differences, ...warnings],
+  );
+}
+
+/** Recommends the next upgrade, if there is one. Call it before the new policy is saved. */
+function chooseRecommendation(options: PolicyChangeOptions, hash: string): string | undefined {
+  const { dir: directory, owners } = options;
+  const minimumPerPair = options.minRoutersPerPair ?? findSignedCluster(directory, hash)?.layout?.pairs?.minimum;
+  if (owners === 'several' && minimumPerPair === undefined) return MINIMUM_HINT;
+  if (!owners && !directory.record().owners) return OWNERS_HINT;
+  return undefined;
 }

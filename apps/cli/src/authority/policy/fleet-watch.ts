@@ -1,4 +1,7 @@
-/** The settings with which `fleet init` and `cluster watch` make a cluster watch models. */
+/**
+ * The settings with which `fleet init` and `cluster watch` make a cluster watch models. The nodes of such a cluster
+ * compare the watched models' answers with a judge, and the rounds add up the verdicts to detect regressions.
+ */
 import { lookAlike } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
@@ -11,6 +14,7 @@ export interface WatchSettings {
   readonly judge?: string;
 }
 
+/** Returns the keys that watching adds to a round's catalogue. */
 export const listWatchKeys = (watch: WatchSettings | undefined): string[] =>
   watch ? buildWatchKeys(watch.models, watch.judge ?? undefined) : [];
 
@@ -56,12 +60,19 @@ export function chooseFirstWatch(options: {
   return createWatchSettings(watch, judge);
 }
 
-export const describeWatch = ({ models, judge }: WatchSettings): string[] => [
-  `members compare ${models.join(', ')} only if their owners allow these models with secagg join --watch or secagg watch`,
-  judge === undefined
-    ? 'name a judge with --judge, because a change of judges can cause false alarms'
-    : `a node warns its owner if its judge is not ${judge}`,
-  ...(judge !== undefined && models.includes(judge)
-    ? [`the judge ${judge} is also watched, so its own regression could distort the verdicts; choose another judge`]
-    : []),
-];
+/** Returns notes for the operator on what the members must do, and on the choice of the judge. */
+export function describeWatch({ models, judge }: WatchSettings): string[] {
+  const notes = [
+    `members compare ${models.join(', ')} only if their owners allow these models with secagg join --watch or secagg watch`,
+  ];
+  if (judge === undefined) {
+    notes.push('name a judge with --judge, because a change of judges can cause false alarms');
+    return notes;
+  }
+  notes.push(`a node warns its owner if its judge is not ${judge}`);
+  if (models.includes(judge))
+    notes.push(
+      `the judge ${judge} is also watched, so its own regression could distort the verdicts; choose another judge`,
+    );
+  return notes;
+}

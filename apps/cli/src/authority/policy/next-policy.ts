@@ -1,219 +1,236 @@
-/** Prepares, describes and saves the next version of the policy. */
+/**
+ * Prepares, describes and saves the next version of the policy. `secagg fleet init` calls these functions directly, and
+ * the other commands through change-policy.ts.
+ *
+ * {@link preparePolicy} applies the options in this order, because each step depends on the previous ones:
+ * 1. The committee, the fleet-wide terms and the privacy limits (policy-terms.ts).
+ * 2. The signed layout, pairs and periods (signed-terms/apply-terms.ts).
+ * 3. The minimum number of participants, which periods tie to the size of the roster (../signing/period-minimum.ts).
+ * 4. The cap of a minimum per pair, which depends on the noise that the other terms imply (owners/pair-minimum.ts).
+ */
 import { randomBytes } from 'node:crypto';
 import { tolerance } from '@secagg/crypto';
 import { lookAlike } from '@secagg/host';
 import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
-import { type ClusterHash, type ClusterPolicy, createClusterHash, policyMessage } from '@secagg/schema';
-import { refreshStatement } from '../signing/documents';
-import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
+import { type ClusterHash, type ClusterPolicy, createClusterHash, type Signed } from '@secagg/schema';
+import { CommandError, UsageError } from '../../output';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
-import { clusterName } from '../directory/fleet-lookup';
-import { completeRoster } from '../maintainer/renewals';
-import { addWarnings, CommandError, UsageError } from '../../output';
-import { describePairs } from './owners/describe';
-import {
-  derivePairMinimum,
-  type ExpectedRounds,
-  explainClosedPairs,
-  readExpectedRounds,
-  reviewPairMinimum,
-  warnAboutLiars,
-} from './owners/pair-minimum';
-import { checkFleetTerms, reviewPairTerms } from './owners/review';
-import { checkPlanFits, findLocalPlan, readConfiguredBounds } from './signed-terms/configured-terms';
-import { describeLayout, describePeriods, warnAboutNewTerms, warnAboutReleases } from './signed-terms/describe';
-import { applySignedTerms, type SignedTermOptions, hasOptions } from './signed-terms/options';
-import { applyMinimums, listCountedRouters } from '../signing/period-minimum';
+import { refreshStatement } from '../signing/documents';
+import { applyMinimums, type ChosenMinimums } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
+import { describePairs } from './owners/describe';
+import { derivePairMinimum, type ExpectedRounds, explainClosedPairs, reviewPairMinimum } from './owners/pair-minimum';
+import { type PolicyOptions } from './policy-options';
+import { buildPolicyTerms } from './policy-terms';
+import { listPolicyWarnings } from './policy-warnings';
 import { checkSampledDelta, chooseVersions, describeRoutingGain, describeSampledRounds } from './sampling';
-import { buildPolicyTerms, type PolicyOptions, policyWarnings } from './policy-options';
+import { applySignedTerms } from './signed-terms/apply-terms';
+import { describeLayout, describePeriods } from './signed-terms/describe';
+import { type SignedTermOptions } from './signed-terms/options';
 import { describeReaders, type Readers } from './signed-terms/readers';
 
-type Options = PolicyOptions & SignedTermOptions & { readonly new?: true; readonly readers?: Readers };
+export type NextPolicyOptions = PolicyOptions &
+  SignedTermOptions & {
+    /** Adds the cluster even if its name may refer to an existing one. */
+    readonly new?: true;
+    readonly readers?: Readers;
+  };
 
-/** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
-export function applyPolicyOptions(
-  options: Options & { readonly dir: FleetDirectory; readonly plannedKeys?: readonly string[] },
-): object {
-  const { dir: directory, candidates, committee, threshold, members, minParticipants } = options;
-  const signed = directory.document('policy');
-  const before = signed && policyMessage.decode(signed.body);
-  const record = directory.record();
-  const hash = options.cluster === undefined ? undefined : record.clusters[options.cluster]?.hash;
-  const earlier = before?.clusters.find(({ cluster }) => cluster === hash);
-  const signsPairs = (options.owners ?? earlier?.layout?.pairs) !== undefined;
-  const needsPeriods = options.everyS !== undefined || (options.tasks !== undefined && !signsPairs);
-  if (needsPeriods && !options.periods && !earlier?.periods)
-    throw new UsageError('--every-s and --tasks require a --cluster with --periods');
-  const plan = findLocalPlan(directory, hash);
-  const scheduleS = plan?.trigger?.everyMs && plan.trigger.everyMs / 1000;
-  const {
-    everyS = earlier?.periods ? undefined : scheduleS,
-    tasks = earlier?.periods || signsPairs ? undefined : plan?.tasks,
-  } = options;
-  const bounds = !earlier?.layout && hasOptions(options) && options.input !== 'requests' && readConfiguredBounds(plan);
-  const routers = listCountedRouters(directory);
-  const readRounds = (cluster: ClusterPolicy) => readExpectedRounds(directory, cluster, routers);
-  const fleet = { ...record, routers, privacy: plan?.privacy, readRounds };
-  const next = preparePolicy(directory.authority(), fleet, before, {
-    ...bounds,
-    ...options,
-    everyS,
-    tasks,
-  });
-  const changed = next.terms.clusters.find(({ cluster }) => cluster === hash);
-  if (changed) checkPlanFits(changed, plan);
-  if (before) checkFleetTerms(directory, next.terms, before);
-  const review = earlier && reviewPairTerms(directory, next.terms, earlier, options.plannedKeys);
-  const hasRoster = directory.document('roster') !== undefined;
-  const affectsMembership = (candidates ?? committee ?? threshold ?? members ?? minParticipants) !== undefined;
-  const warnings = hasRoster && affectsMembership ? warnAboutMembership(directory, next.terms, candidates) : [];
-  if (changed) warnings.push(...warnAboutNewTerms(earlier, changed));
-  if (before && !before.readers && options.readers === 'members') warnings.push(warnAboutReleases('before 0.7.0'));
-  // The threshold applies to every cluster, but `describePolicy` reviews only the selected one.
-  if (threshold !== undefined)
-    for (const other of next.terms.clusters.filter(({ cluster }) => cluster !== next.cluster?.hash))
-      for (const warning of warnAboutLiars(next.terms.committee, other))
-        warnings.push(`in cluster ${clusterName(other.cluster, directory)}, ${warning}`);
-  if (record.owners && before && next.terms.clusters.length > before.clusters.length)
-    warnings.push(
-      'a new cluster does not inherit --owners; once the coordinator has its plan, run secagg fleet upgrade ' +
-        `--cluster <id> --owners ${record.owners}`,
-    );
-  if (everyS && scheduleS && everyS < scheduleS)
-    warnings.push(
-      `the coordinator still schedules a round every ${scheduleS} s; change that with secagg cluster apply`,
-    );
-  if (options.dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
-  // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
-  const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
-  if (candidates && hasRoster) completeRoster(directory);
-  const saved = savePolicy(directory, next);
-  return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
-}
-
-interface KnownFleet extends Pick<FleetRecord, 'clusters' | 'chosen_minimums'>, ExpectedRounds {
+/** What the authority knows about its fleet, apart from the policy. */
+export interface KnownFleet extends Pick<FleetRecord, 'clusters' | 'chosen_minimums'>, ExpectedRounds {
   /** Returns the expected rounds of a cluster that the options do not select. */
   readonly readRounds?: (cluster: ClusterPolicy) => ExpectedRounds | undefined;
 }
 
+/** A policy lists only the salted hash of a cluster's id. The fleet's record stores the id and the salt. */
+interface ClusterIdentity {
+  readonly id: string;
+  readonly hash: ClusterHash;
+  readonly salt: string;
+}
+
+/** A policy that is signed but not yet saved, with the values that `savePolicy` adds to the fleet's record. */
+export interface NextPolicy {
+  readonly policy: Signed;
+  readonly terms: PolicyTerms;
+  /** The cluster that the options selected, if any. */
+  readonly cluster: ClusterIdentity | undefined;
+  readonly minimums: ChosenMinimums;
+  /** The rounds that are expected in the selected cluster. */
+  readonly expected: ExpectedRounds;
+  readonly owners: SignedTermOptions['owners'];
+}
+
+/**
+ * Builds and signs the next policy without writing anything.
+ * @param before The current policy, or undefined for a new fleet.
+ */
 export function preparePolicy(
   authority: Authority,
   fleet: KnownFleet,
   before: PolicyTerms | undefined,
-  options: Options,
-) {
-  const { clusters: known, routers } = fleet;
-  const { cluster: id, salt } = options;
-  if (id !== undefined && !options.new) rejectAmbiguousCluster(known, before, id, salt);
-  // The cluster that the options apply to.
-  const cluster = id === undefined ? undefined : { id, ...resolveCluster(known, id, salt) };
+  options: NextPolicyOptions,
+): NextPolicy {
+  const selected = selectCluster(fleet.clusters, before, options);
+  const hash = selected?.hash;
   if (options.sampled) checkSampledDelta(options.delta);
-  const chosen = applySignedTerms(buildPolicyTerms(before, cluster?.hash, options, Date.now()), cluster?.hash, options);
-  const selected = chosen.clusters.find((entry) => entry.cluster === cluster?.hash);
-  const minimums = { ...fleet.chosen_minimums };
-  if (selected?.periods)
-    minimums[selected.cluster] =
-      options.minParticipants ?? minimums[selected.cluster] ?? selected.min_participants_per_group;
-  else if (options.minParticipants === 'all')
-    throw new UsageError('--min-participants all requires a --cluster with --periods');
-  const expected = { routers, privacy: fleet.privacy };
-  const clusters = applyMinimums(chosen.clusters, routers, minimums).map((entry) => {
-    if (entry.cluster !== cluster?.hash) {
-      // The committee and the roster change the noise of every cluster.
-      const earlier = before?.clusters.find((other) => other.cluster === entry.cluster);
-      const hasSameNoise =
-        earlier?.min_assumed_colluders === entry.min_assumed_colluders &&
-        earlier.min_participants_per_group === entry.min_participants_per_group;
-      const rounds = hasSameNoise ? undefined : fleet.readRounds?.(entry);
-      return rounds ? derivePairMinimum(entry, rounds) : entry;
-    }
-    const problem = options.minRoutersPerPair && explainClosedPairs(entry, expected);
-    if (problem) throw new UsageError(problem);
-    return derivePairMinimum(entry, expected);
-  });
-  const next = {
-    ...chosen,
-    clusters,
-    ...((options.readers ?? before?.readers) === 'members' && { readers: 'members' as const }),
-  };
-  const terms = options.sampled ? { ...next, protocol_versions: chooseVersions(next, true) } : next;
-  return { policy: signPolicy(authority, terms), terms, cluster, minimums, expected, owners: options.owners };
-}
-export type NextPolicy = ReturnType<typeof preparePolicy>;
 
-/** @throws CommandError if a new cluster name may refer to an existing cluster */
+  const basicTerms = buildPolicyTerms(before, hash, options, Date.now());
+  const draft = applySignedTerms(basicTerms, hash, options);
+
+  const minimums = updateChosenMinimums(fleet.chosen_minimums, findCluster(draft, hash), options);
+  const expected = { routers: fleet.routers, privacy: fleet.privacy };
+  const clusters = applyMinimums(draft.clusters, fleet.routers, minimums).map((cluster) => {
+    if (cluster.cluster === hash) return adaptSelectedCluster(cluster, expected, options);
+    return adaptOtherCluster(cluster, findCluster(before, cluster.cluster), fleet);
+  });
+
+  let terms: PolicyTerms = { ...draft, clusters };
+  const readers = options.readers ?? before?.readers;
+  if (readers === 'members') terms = { ...terms, readers };
+  if (options.sampled) terms = { ...terms, protocol_versions: chooseVersions(terms, true) };
+  const policy = signPolicy(authority, terms);
+  return { policy, terms, cluster: selected, minimums, expected, owners: options.owners };
+}
+
+const findCluster = (terms: PolicyTerms | undefined, hash: ClusterHash | undefined): ClusterPolicy | undefined =>
+  terms?.clusters.find(({ cluster }) => cluster === hash);
+
+/** Resolves `--cluster` to a known cluster, or to a new one with a random salt unless `--salt` is given. */
+function selectCluster(
+  named: FleetRecord['clusters'],
+  before: PolicyTerms | undefined,
+  options: NextPolicyOptions,
+): ClusterIdentity | undefined {
+  const { cluster: id } = options;
+  if (id === undefined) return undefined;
+  const known = Object.hasOwn(named, id) ? named[id] : undefined;
+  if (!known && !options.new) rejectAmbiguousCluster(named, before, id, options.salt);
+  const salt = options.salt ?? known?.salt ?? randomBytes(16).toString('hex');
+  if (known && known.salt !== salt) throw new CommandError(`the cluster ${id} already has a different salt`);
+  return { id, hash: createClusterHash(id, salt), salt };
+}
+
+/** @throws CommandError if an id that the record does not list may refer to an existing cluster */
 function rejectAmbiguousCluster(
-  known: FleetRecord['clusters'],
+  named: FleetRecord['clusters'],
   before: PolicyTerms | undefined,
   id: string,
   salt: string | undefined,
 ): void {
-  if (Object.hasOwn(known, id)) return;
-  const alike = lookAlike(id, Object.keys(known));
-  if (alike !== undefined)
-    throw new CommandError(`a cluster named ${alike} already exists; pass --new to add ${id} as a separate cluster`);
-  const named = new Set<string>(Object.values(known).map(({ hash }) => hash));
-  const nameless = (before?.clusters ?? []).filter(({ cluster }) => !named.has(cluster));
-  const isNamed = salt !== undefined && nameless.some(({ cluster }) => cluster === createClusterHash(id, salt));
-  if (nameless.length > 0 && !isNamed)
+  const similarId = lookAlike(id, Object.keys(named));
+  if (similarId !== undefined)
+    throw new CommandError(
+      `a cluster named ${similarId} already exists; pass --new to add ${id} as a separate cluster`,
+    );
+
+  const namedHashes = new Set<string>(Object.values(named).map(({ hash }) => hash));
+  const nameless = (before?.clusters ?? []).filter(({ cluster }) => !namedHashes.has(cluster));
+  if (nameless.length === 0) return;
+  const isIdentifiedBySalt =
+    salt !== undefined && nameless.some(({ cluster }) => cluster === createClusterHash(id, salt));
+  if (!isIdentifiedBySalt)
     throw new CommandError(
       `the policy has a cluster whose name is not known here. If it is ${id}, pass the --salt from its ` +
         'original fleet.json; otherwise pass --new to add a separate cluster',
     );
 }
 
-/** Summarises the policy's fault tolerance and collusion assumptions. */
-export function describePolicy({ terms, cluster, expected }: NextPolicy): object {
-  const { size, threshold } = terms.committee;
-  const meant = terms.clusters.find((entry) => entry.cluster === cluster?.hash);
-  const minimum = meant && reviewPairMinimum(terms.committee, meant, expected);
-  const warnings = [...policyWarnings(terms, cluster?.hash), ...(minimum?.warnings ?? [])];
+/**
+ * With periods, the signed minimum of participants follows the roster. The operator's own choice is recorded separately,
+ * so that the signed minimum can fall back to it if the roster shrinks.
+ */
+function updateChosenMinimums(
+  before: ChosenMinimums | undefined,
+  selected: ClusterPolicy | undefined,
+  { minParticipants }: NextPolicyOptions,
+): ChosenMinimums {
+  if (!selected?.periods) {
+    if (minParticipants === 'all') throw new UsageError('--min-participants all requires a --cluster with --periods');
+    return { ...before };
+  }
+  const minimum = minParticipants ?? before?.[selected.cluster] ?? selected.min_participants_per_group;
+  return { ...before, [selected.cluster]: minimum };
+}
+
+/** A minimum per pair that cannot work is an error if this command sets it, and otherwise only causes a warning. */
+function adaptSelectedCluster(
+  cluster: ClusterPolicy,
+  expected: ExpectedRounds,
+  options: NextPolicyOptions,
+): ClusterPolicy {
+  if (options.minRoutersPerPair) {
+    const problem = explainClosedPairs(cluster, expected);
+    if (problem) throw new UsageError(problem);
+  }
+  return derivePairMinimum(cluster, expected);
+}
+
+/** The committee and the roster can change the noise of any cluster, whose minimum per pair must then follow. */
+function adaptOtherCluster(
+  cluster: ClusterPolicy,
+  before: ClusterPolicy | undefined,
+  fleet: KnownFleet,
+): ClusterPolicy {
+  const hasSameNoise =
+    before?.min_assumed_colluders === cluster.min_assumed_colluders &&
+    before.min_participants_per_group === cluster.min_participants_per_group;
+  if (hasSameNoise) return cluster;
+  const expected = fleet.readRounds?.(cluster);
+  return expected ? derivePairMinimum(cluster, expected) : cluster;
+}
+
+/**
+ * Summarises the policy for the command's output: the committee's fault tolerance, and the terms of the selected
+ * cluster. Without a selected cluster, the fields that describe it are undefined.
+ */
+export function describePolicy({ terms, cluster: identity, expected }: NextPolicy): object {
+  const { committee } = terms;
+  const cluster = findCluster(terms, identity?.hash);
+  const pairs = cluster?.layout?.pairs;
+  const pairMinimum = cluster && reviewPairMinimum(committee, cluster, expected);
+  const warnings = cluster ? listPolicyWarnings(terms, cluster) : [];
+  if (pairMinimum) warnings.push(...pairMinimum.warnings);
   return {
     version: terms.version,
-    cluster: cluster?.hash,
-    committee: tolerance(size, threshold).statement,
-    colluders: meant && describeColluders(terms.committee, meant),
-    routers: meant && describeMinimum(meant.min_participants_per_group),
-    measures: meant && describeLayout(meant),
-    pairs: meant?.layout?.pairs && describePairs(meant.layout.pairs),
-    ...(minimum?.traffic && { minimum: minimum.traffic }),
-    periods: meant && describePeriods(meant),
+    cluster: identity?.hash,
+    committee: tolerance(committee.size, committee.threshold).statement,
+    colluders: cluster && describeColluders(committee, cluster),
+    routers: cluster && describeMinParticipants(cluster.min_participants_per_group),
+    measures: cluster && describeLayout(cluster),
+    pairs: pairs && describePairs(pairs),
+    ...(pairMinimum?.traffic && { minimum: pairMinimum.traffic }),
+    periods: cluster && describePeriods(cluster),
     readers: describeReaders(terms),
-    sampling: meant && describeSampledRounds(terms, meant),
-    routing:
-      meant?.privacy_units.includes('request') && (!meant.layout || describeSampledRounds(terms, meant))
-        ? describeRoutingGain(terms, meant)
-        : undefined,
+    sampling: cluster && describeSampledRounds(terms, cluster),
+    routing: cluster && describeRouting(terms, cluster),
     warnings: warnings.length > 0 ? warnings : undefined,
   };
 }
 
-const describeMinimum = (minimum: number): string =>
+const describeMinParticipants = (minimum: number): string =>
   `a round aborts with fewer than ${minimum} routers, so a fleet of exactly ${minimum} has no result while one node is down; run at least ${minimum + 1} (--min-participants sets the minimum)`;
 
+/** Advises on routing only if the cluster protects requests, and has either sampled rounds or no signed layout. */
+function describeRouting(terms: PolicyTerms, cluster: ClusterPolicy): string | undefined {
+  if (!cluster.privacy_units.includes('request')) return undefined;
+  if (cluster.layout && describeSampledRounds(terms, cluster) === undefined) return undefined;
+  return describeRoutingGain(terms, cluster);
+}
+
+/** Writes the policy and renews the freshness statement. Returns the command's output. */
 export function savePolicy(directory: FleetDirectory, next: NextPolicy): object {
   const { policy, cluster, minimums, owners } = next;
-  const record = {
-    ...directory.record(),
-    ...(owners && { owners }),
-    ...(Object.keys(minimums).length > 0 && { chosen_minimums: minimums }),
-  };
+  const record = directory.record();
+  // Write the record first, so that an interruption never leaves a policy with a cluster whose salt is lost.
   if (cluster) {
-    const { id, hash, salt } = cluster;
-    directory.writeRecord({ ...record, clusters: { ...record.clusters, [id]: { hash, salt } } });
+    directory.writeRecord({
+      ...record,
+      ...(owners && { owners }),
+      ...(Object.keys(minimums).length > 0 && { chosen_minimums: minimums }),
+      clusters: { ...record.clusters, [cluster.id]: { hash: cluster.hash, salt: cluster.salt } },
+    });
   }
   const file = directory.writeDocument('policy', policy);
   return { file, ...describePolicy(next), statement: refreshStatement(directory) };
-}
-
-function resolveCluster(
-  clusters: FleetRecord['clusters'],
-  id: string,
-  salt?: string,
-): { hash: ClusterHash; salt: string } {
-  const known = Object.hasOwn(clusters, id) ? clusters[id] : undefined;
-  const chosen = salt ?? known?.salt ?? randomBytes(16).toString('hex');
-  if (known && known.salt !== chosen) throw new CommandError(`the cluster ${id} already has a different salt`);
-  return { hash: createClusterHash(id, chosen), salt: chosen };
 }

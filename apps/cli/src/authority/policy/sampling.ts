@@ -1,4 +1,7 @@
-/** Checks and describes the policy terms of sampled rounds. */
+/**
+ * Checks and describes the policy terms of sampled rounds. A sampled round contains only the requests that nodes draw
+ * secretly, so it needs less noise for the same epsilon. A policy allows such rounds by listing their round version.
+ */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
 import { findSamplingObstacle, getNoiseUnits } from '@secagg/protocol/internal';
@@ -7,10 +10,12 @@ import { MIN_ROUTERS_WITHOUT_SAMPLING, SAMPLED_ROUND_VERSION, TRIAL_SAMPLING_PPM
 import { UsageError } from '../../output';
 
 const DELTA_INVERSE = 1_000_000;
+/** The scored answers per day, across the fleet, from which routing clearly gains. */
 const MIN_DAILY_SCORES = 2000;
 
 const getDeltaInverse = (policy: ClusterPolicy): number => Math.max(DELTA_INVERSE, policy.min_delta_inverse);
 
+/** Returns why a cluster cannot have sampled rounds, or undefined if it can. */
 const findObstacle = (policy: ClusterPolicy): string | undefined =>
   findSamplingObstacle(policy, {
     unit: policy.privacy_units.includes('request') ? 'request' : 'router',
@@ -26,7 +31,8 @@ export function chooseVersions({ clusters, protocol_versions = [1] }: PolicyTerm
   const others = protocol_versions.filter((version) => version !== SAMPLED_ROUND_VERSION);
   if (!isSampled) return others;
   const obstacles = clusters.map(findObstacle);
-  if (!obstacles.includes(undefined)) throw new UsageError(`cannot enable sampled rounds: ${obstacles[0]}`);
+  const canAnyClusterSample = obstacles.includes(undefined);
+  if (!canAnyClusterSample) throw new UsageError(`cannot enable sampled rounds: ${obstacles[0]}`);
   return [...others, SAMPLED_ROUND_VERSION];
 }
 
@@ -57,7 +63,9 @@ export function findDrawnLimit({ protocol_versions }: PolicyTerms, policy: Clust
   if (!protocol_versions?.includes(SAMPLED_ROUND_VERSION) || findObstacle(policy) !== undefined) return undefined;
   const deltaInverse = getDeltaInverse(policy);
   const units = getNoiseUnits(policy.max_round_rho_units, TRIAL_SAMPLING_PPM, deltaInverse);
-  return Math.ceil(100 * rhoToEpsilon(unitsToRho(units), 1 / deltaInverse)) / 100;
+  const epsilon = rhoToEpsilon(unitsToRho(units), 1 / deltaInverse);
+  // Round up to two decimals, so that the stated limit is never too low.
+  return Math.ceil(100 * epsilon) / 100;
 }
 
 /** States what a fleet needs before its gateways route better than alone, as measured in docs/design/routing.md. */

@@ -10,11 +10,11 @@ import { pluralise } from '../../output';
 const NODE_PREPARE_MS = 2000;
 const NODE_MS_PER_ELEMENT = 0.03;
 
-const format = (value: number): string => String(Number(value.toPrecision(3)));
+const formatNumber = (value: number): string => String(Number(value.toPrecision(3)));
 
 function formatDuration(seconds: number): string {
-  if (seconds >= 2 * 86_400) return `${format(seconds / 86_400)} days`;
-  return seconds >= 7200 ? `${format(seconds / 3600)} hours` : `${format(seconds / 60)} minutes`;
+  if (seconds >= 2 * 86_400) return `${formatNumber(seconds / 86_400)} days`;
+  return seconds >= 7200 ? `${formatNumber(seconds / 3600)} hours` : `${formatNumber(seconds / 60)} minutes`;
 }
 
 /** Warns if nodes with default settings would decline every round because it is too short. */
@@ -22,19 +22,22 @@ export function warnAboutDuration({ vector, durationMs }: Pick<VectorSettings, '
   const neededMs = NODE_PREPARE_MS + NODE_MS_PER_ELEMENT * vector.length;
   if (durationMs === undefined || durationMs > neededMs) return [];
   return [
-    `nodes with default settings need ${format(neededMs / 1000)} s to prepare this vector, so they decline rounds ` +
+    `nodes with default settings need ${formatNumber(neededMs / 1000)} s to prepare this vector, so they decline rounds ` +
       `of ${durationMs / 1000} s; pass --round-s ${Math.ceil(neededMs / 1000) + 2} or more`,
   ];
 }
 
 /** Warns if the policy excludes the suite that is cheaper for this length, which the coordinator would select. */
 export function warnAboutSuites({ suites, sealing_suites: [sealing] }: PolicyTerms, length: number): string[] {
-  const isLong = isCheaperThanPad('rlwe-4096', length);
-  if (suites.some((suite) => (isLong ? suite !== 'pad' : suite === 'pad'))) return [];
+  const prefersLattice = isCheaperThanPad('rlwe-4096', length);
+  const allowsCheaperSuite = prefersLattice ? suites.some((suite) => suite !== 'pad') : suites.includes('pad');
+  if (allowsCheaperSuite) return [];
   // A lattice suite would undermine post-quantum sealing.
-  if (isLong && sealing === 'hpke-xwing-sha256-aes256gcm') return [];
-  const cheaper = isLong ? 'rlwe-4096 needs much less CPU time on the committee' : 'pad makes smaller contributions';
-  return [`for ${length} elements, the suite ${cheaper}; allow it in the policy with --suites pad,rlwe-4096`];
+  if (prefersLattice && sealing === 'hpke-xwing-sha256-aes256gcm') return [];
+  const benefit = prefersLattice
+    ? 'rlwe-4096 needs much less CPU time on the committee'
+    : 'pad makes smaller contributions';
+  return [`for ${length} elements, the suite ${benefit}; allow it in the policy with --suites pad,rlwe-4096`];
 }
 
 /** Warns if rounds at the policy's maximum cost would use up the budget long before it refills. */
@@ -53,6 +56,7 @@ export function warnAboutSchedule(
   ];
 }
 
+/** Returns how many rounds at the policy's maximum cost the budget pays for. */
 export const countRounds = (policy: ClusterPolicy): number =>
   Math.max(1, Math.floor(policy.budget_rho_units / policy.max_round_rho_units));
 

@@ -1,4 +1,7 @@
-/** The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. */
+/**
+ * The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. A cluster aggregates either
+ * vectors or the reward signals of model–task pairs, and `fleet init` selects vectors if any vector option is given.
+ */
 import { type OptionsOf } from '@secagg/host';
 import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';
 import { MAX_EXAMPLES } from '@secagg/schema/internal';
@@ -61,8 +64,10 @@ const hasVectorOptions = ({ vectorLength, l2Bound, maxExamples, maxParticipants,
  * @param before the cluster's current vector, which supplies the length or bound if its option is omitted
  */
 export function createVectorSettings(options: VectorOptions, before?: VectorShape): VectorSettings {
-  const { vectorLength: length = before?.length, l2Bound = before?.l2Bound, maxParticipants, roundS, everyS } = options;
-  const { maxExamples = before?.maxExamples, rounds } = options;
+  const { maxParticipants, roundS, everyS, rounds } = options;
+  const length = options.vectorLength ?? before?.length;
+  const l2Bound = options.l2Bound ?? before?.l2Bound;
+  const maxExamples = options.maxExamples ?? before?.maxExamples;
   if (length === undefined || l2Bound === undefined)
     throw new UsageError('a vector cluster requires both --vector-length and --l2-bound');
   checkRange('--vector-length', length, 1, MAX_VECTOR_LENGTH);
@@ -75,48 +80,64 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
     vector: { length, l2Bound, ...(maxExamples !== undefined && { maxExamples }) },
     ...(maxParticipants !== undefined && { maxParticipants }),
     ...(roundS !== undefined && { durationMs: roundS * 1000 }),
+    // The value undefined replaces an earlier limit, so 0 rounds means no limit.
     ...(rounds !== undefined && { maxRounds: rounds === 0 ? undefined : rounds }),
     // A training run spends its budget in one session, so do not spread its rounds over the budget window.
     ...(everyS !== undefined && { trigger: { kind: 'interval', everyMs: everyS * 1000, spreadBudget: false } }),
   };
 }
 
+type FirstContentOptions = VectorOptions & {
+  readonly coordinator?: string;
+  readonly models?: string[];
+  readonly tasks?: string[];
+  readonly unit?: string;
+  readonly verifiedInputs?: unknown;
+};
+
 /** Returns what the first cluster of a new fleet aggregates: the signals of some models, or a vector. */
 export function chooseFirstContent(
-  options: VectorOptions & {
-    readonly coordinator?: string;
-    readonly models?: string[];
-    readonly tasks?: string[];
-    readonly unit?: string;
-    readonly verifiedInputs?: unknown;
-  },
+  options: FirstContentOptions,
   watch?: WatchSettings,
 ): SignalSettings | VectorSettings {
-  const { coordinator, models = watch?.models ?? [], tasks, unit = 'router', everyS } = options;
-  if (tasks && models.length === 0) throw new UsageError('--tasks requires --coordinator and --models');
-  if (!hasVectorOptions(options)) {
-    if ((coordinator === undefined) !== (models.length === 0))
-      throw new UsageError(
-        '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
-      );
-    if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
-    const names = {
-      models: [...new Set(models)],
-      ...(tasks && { tasks: [...new Set(tasks)] }),
-      ...(watch && { watch }),
-    };
-    checkCatalogue(names.models, names.tasks);
-    if (everyS === undefined) return watch ? { ...names, trigger: DAILY_TRIGGER } : names;
-    if (coordinator === undefined) throw new UsageError('--every-s requires --coordinator');
-    checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
-    return { ...names, trigger: { kind: 'interval', everyMs: everyS * 1000, sampledEveryMs: everyS * 1000 } };
-  }
-  const settings = createVectorSettings(
-    unit === 'example' ? { maxExamples: DEFAULT_MAX_EXAMPLES, ...options } : options,
-  );
+  const models = options.models ?? watch?.models ?? [];
+  if (options.tasks && models.length === 0) throw new UsageError('--tasks requires --coordinator and --models');
+  return hasVectorOptions(options) ? createFirstVector(options, models) : createFirstSignals(options, models, watch);
+}
+
+function createFirstSignals(
+  { coordinator, tasks, unit, everyS }: FirstContentOptions,
+  models: readonly string[],
+  watch: WatchSettings | undefined,
+): SignalSettings {
+  const hasCoordinator = coordinator !== undefined;
+  const hasModels = models.length > 0;
+  if (hasCoordinator !== hasModels)
+    throw new UsageError(
+      '--coordinator and --models must be used together; for vectors, use --vector-length instead of --models',
+    );
+  if (unit === 'example') throw new UsageError('--unit example requires --vector-length and --l2-bound');
+  const settings = {
+    models: [...new Set(models)],
+    ...(tasks && { tasks: [...new Set(tasks)] }),
+    ...(watch && { watch }),
+  };
+  checkCatalogue(settings.models, settings.tasks);
+  if (everyS === undefined) return watch ? { ...settings, trigger: DAILY_TRIGGER } : settings;
+
+  if (!hasCoordinator) throw new UsageError('--every-s requires --coordinator');
+  checkRange('--every-s', everyS, 1, MAX_INTERVAL_SECONDS);
+  const everyMs = everyS * 1000;
+  return { ...settings, trigger: { kind: 'interval', everyMs, sampledEveryMs: everyMs } };
+}
+
+function createFirstVector(options: FirstContentOptions, models: readonly string[]): VectorSettings {
+  const { coordinator, unit = 'router', verifiedInputs = 'off' } = options;
+  const defaults = unit === 'example' ? { maxExamples: DEFAULT_MAX_EXAMPLES } : {};
+  const settings = createVectorSettings({ ...defaults, ...options });
   if (coordinator === undefined) throw new UsageError('--vector-length requires --coordinator');
   if (models.length > 0) throw new UsageError('--vector-length and --models are mutually exclusive');
-  rejectConflicts({ vectors: true, verified: (options.verifiedInputs ?? 'off') !== 'off' });
+  rejectConflicts({ vectors: true, verified: verifiedInputs !== 'off' });
   if (unit !== 'router' && unit !== 'example')
     throw new UsageError(`a vector cluster requires --unit router or --unit example, got ${unit}`);
   if (unit === 'router' && options.maxExamples !== undefined)

@@ -1,4 +1,8 @@
-/** Sizes the rounds and the storage of a cluster with signed pairs. */
+/**
+ * Sizes the rounds and the storage of a cluster with signed pairs, so that the authority never signs terms under which
+ * no round can run. A round has two limits: its transcript must have space for every router's contribution, and its
+ * words must be wide enough for their sum.
+ */
 import { suiteHasRoom } from '@secagg/crypto';
 import { unitsToRho } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
@@ -11,7 +15,14 @@ import {
   SecaggError,
   wordBitsFor,
 } from '@secagg/schema';
-import { buildSignedFields, DAY_MS, isWatchKey, type SignedLayout, type SignedPairs } from '@secagg/schema/internal';
+import {
+  buildSignedFields,
+  clamp,
+  DAY_MS,
+  isWatchKey,
+  type SignedLayout,
+  type SignedPairs,
+} from '@secagg/schema/internal';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
 import { UsageError, pluralise } from '../../../output';
 
@@ -53,14 +64,16 @@ function estimateContributionBytes({ committee }: SizeTerms, { layout }: PairClu
 function fitsWords({ suites }: SizeTerms, cluster: PairCluster, participants: number): boolean {
   const { models, tasks, max_requests: limit } = cluster.layout.pairs;
   const fields = buildSignedFields(cluster.layout);
-  // Assume the noisiest round at the signed cost, in which every router adds all the required noise.
+  // Assume the noisiest round at the signed cost, in which every router adds all the required noise. Each then adds the
+  // variance norm^2 / (2 rho), and the sum has `participants` times that variance.
   const rho = unitsToRho(Math.max(1, cluster.max_round_rho_units));
+  const noiseStdDevUnits = Math.ceil(requestNorm({ fields }) * Math.sqrt(participants / (2 * rho)));
   const bits = wordBitsFor({
     fields,
     max_requests_per_router: limit,
     max_requests_per_pair: limit,
     max_participants: participants,
-    noiseStdDevUnits: Math.ceil(requestNorm({ fields }) * Math.sqrt(participants / (2 * rho))),
+    noiseStdDevUnits,
   });
   const dimension = models.length * tasks.length * fields.length;
   return bits <= MAX_WORD_BITS && suites.some((suite) => suiteHasRoom(suite, dimension, bits, participants));
@@ -78,14 +91,14 @@ export function checkWords(terms: SizeTerms, cluster: PairCluster, participants:
 /** @throws UsageError if a round cannot contain all the routers */
 export function estimateCapacity(terms: SizeTerms, cluster: PairCluster, load: Load): Capacity {
   const { models, tasks } = cluster.layout.pairs;
-  const { intervalMs = cluster.periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs } = load;
+  const intervalMs = load.intervalMs ?? cluster.periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs;
   const routers = Math.max(load.routers, cluster.min_participants_per_group);
   const keys = models.length * tasks.length + load.plannedKeys.filter(isWatchKey).length;
   const bytes = estimateContributionBytes(terms, cluster, keys);
-  const storable = Math.floor(MAX_CONTRIBUTIONS_BYTES / bytes);
-  if (storable < routers)
+  const maxContributions = Math.floor(MAX_CONTRIBUTIONS_BYTES / bytes);
+  if (maxContributions < routers)
     throw new UsageError(
-      `a transcript can store ${storable} contributions with ${pluralise(keys, 'pair')}, but the cluster has ${routers} routers; ` +
+      `a transcript can store ${maxContributions} contributions with ${pluralise(keys, 'pair')}, but the cluster has ${routers} routers; ` +
         'list fewer models or tasks',
     );
   checkWords(terms, cluster, routers);
@@ -104,7 +117,7 @@ export function findCapacityProblem(terms: SizeTerms, cluster: PairCluster, load
 }
 
 export const chooseRetentionDays = ({ dailyBytes }: Capacity): number =>
-  Math.max(MIN_RETENTION_DAYS, Math.min(TRANSCRIPT_RETENTION_DAYS, Math.floor(DISK_TARGET_BYTES / dailyBytes)));
+  clamp(Math.floor(DISK_TARGET_BYTES / dailyBytes), MIN_RETENTION_DAYS, TRANSCRIPT_RETENTION_DAYS);
 
 const formatBytes = (bytes: number): string =>
   bytes < 1e9 ? `${Number((bytes / 1e6).toPrecision(2))} MB` : `${Number((bytes / 1e9).toPrecision(2))} GB`;

@@ -1,4 +1,11 @@
-/** Derives and describes a cluster's minimum of routers per pair (docs/reference/fleet.md, "A minimum per pair"). */
+/**
+ * Derives and describes a cluster's minimum of routers per pair (docs/reference/fleet.md, "A minimum per pair").
+ *
+ * With a minimum of k routers, each router reports its number of requests for a model–task pair up to a cap T, which the
+ * policy signs as `minimum.requests`. The committee decrypts ("opens") the pair only if the noisy sum of these numbers
+ * exceeds (k - 1) * T plus a margin for the noise. Fewer than k routers cannot reach that threshold. Exactly k routers
+ * reach it only if T is large compared with the noise, so T must be derived again whenever the noise changes.
+ */
 import { shellQuote } from '@secagg/host';
 import { isClusterMember, type PolicyTerms } from '@secagg/protocol';
 import { planPairMinimum, recommendRoutersPerPair } from '@secagg/protocol/internal';
@@ -28,13 +35,15 @@ export function readExpectedRounds(
 ): ExpectedRounds | undefined {
   try {
     const expected = { routers, privacy: readLocalPlan(directory, cluster.cluster)?.privacy };
-    return planMinimum(cluster, expected) && expected;
+    // This also throws if the sampler does not support the noise that the copy implies.
+    const planned = planMinimum(cluster, expected);
+    return planned ? expected : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** Returns undefined if the cluster has no minimum. */
+/** Computes the recommended and the lowest workable cap. Returns undefined if the cluster has no minimum. */
 export function planMinimum(
   cluster: ClusterPolicy,
   { routers, privacy }: ExpectedRounds,
@@ -47,19 +56,23 @@ export function planMinimum(
   });
 }
 
-/** Adapts the requests with which a router counts in full to the noise that the cluster's other terms imply. */
+/** Returns the cluster with the cap that suits its expected noise. A cluster without a minimum is unchanged. */
 export function derivePairMinimum(cluster: ClusterPolicy, expected: ExpectedRounds): ClusterPolicy {
   const { layout } = cluster;
   const planned = planMinimum(cluster, expected);
   if (!layout?.pairs || !planned) return cluster;
-  return { ...cluster, layout: { ...layout, pairs: { ...layout.pairs, minimum: planned.minimum } } };
+  const pairs = { ...layout.pairs, minimum: planned.minimum };
+  return { ...cluster, layout: { ...layout, pairs } };
 }
 
 /** Returns true if the roster or the noise has outgrown the signed cap, and the limit per pair allows a higher one. */
 export function needsHigherCap(cluster: ClusterPolicy, expected: ExpectedRounds): boolean {
   const planned = planMinimum(cluster, expected);
-  const signed = cluster.layout?.pairs?.minimum?.requests ?? 0;
-  return planned !== undefined && signed < Math.min(planned.lowestCap, planned.minimum.requests);
+  if (!planned) return false;
+  const signedCap = cluster.layout?.pairs?.minimum?.requests ?? 0;
+  const isTooLow = signedCap < planned.lowestCap;
+  const canRise = signedCap < planned.minimum.requests;
+  return isTooLow && canRise;
 }
 
 /** Warns if the coordinator's plan has more noise than the signed cap was derived for. */
@@ -79,6 +92,7 @@ export function explainClosedPairs(cluster: ClusterPolicy, expected: ExpectedRou
   if (!planned?.problem) return undefined;
   const { problem, lowestCap, minimum } = planned;
   if (minimum.requests >= lowestCap) return `${problem}; add routers, or lower --min-routers-per-pair`;
+  // The cap cannot exceed the limit per pair, so the remedies are a higher limit or less noise.
   const higherLimit = lowestCap <= MAX_REQUESTS_PER_PAIR ? `pass --requests-per-pair ${lowestCap} or more, ` : '';
   return `${problem}; ${higherLimit}raise epsilon, or turn the minimum off with --min-routers-per-pair 1`;
 }

@@ -15,12 +15,16 @@ function listPlannedNames({ keys, models, tasks }: ConfiguredPlan): CatalogueNam
   return { models: pairs.map(({ model }) => model), tasks: pairs.map(({ task }) => task) };
 }
 
+const subtractNames = (names: readonly string[], others: readonly string[]): string =>
+  [...new Set(names)].filter((name) => !others.includes(name)).join(', ');
+
 function compareNames(kind: string, served: readonly string[], planned: readonly string[]): string[] {
-  const subtract = (names: readonly string[], others: readonly string[]): string =>
-    [...new Set(names)].filter((name) => !others.includes(name)).join(', ');
-  const added = subtract(served, planned);
-  const missing = subtract(planned, served);
-  return [...(added ? [`adds the ${kind} ${added}`] : []), ...(missing ? [`lacks the ${kind} ${missing}`] : [])];
+  const added = subtractNames(served, planned);
+  const missing = subtractNames(planned, served);
+  const differences: string[] = [];
+  if (added) differences.push(`adds the ${kind} ${added}`);
+  if (missing) differences.push(`lacks the ${kind} ${missing}`);
+  return differences;
 }
 
 /**

@@ -14,8 +14,11 @@ const ASSUMED_PARTICIPANTS = 1000;
 
 /** @throws UsageError if new suites or a new committee, which apply to every cluster, do not fit its signed pairs */
 export function checkFleetTerms(directory: FleetDirectory, terms: PolicyTerms, before: PolicyTerms): void {
-  const listSizes = ({ suites, committee }: PolicyTerms): unknown[] => [suites, committee.size, committee.threshold];
-  if (isDeepStrictEqual(listSizes(before), listSizes(terms))) return;
+  const hasSameSizes =
+    isDeepStrictEqual(before.suites, terms.suites) &&
+    before.committee.size === terms.committee.size &&
+    before.committee.threshold === terms.committee.threshold;
+  if (hasSameSizes) return;
   for (const cluster of terms.clusters) if (hasPairs(cluster)) checkCapacity(directory, terms, cluster);
 }
 
@@ -26,6 +29,7 @@ function checkCapacity(
   servedKeys?: readonly string[],
 ): Capacity {
   const plan = findLocalPlan(directory, cluster.cluster);
+  // A round sizes its words for the plan's limit. A plan without a limit follows the number of routers.
   const configuredLimit = plan ? plan.maxParticipants : ASSUMED_PARTICIPANTS;
   if (configuredLimit !== undefined) checkWords(terms, cluster, configuredLimit);
   return estimateCapacity(terms, cluster, {
@@ -52,7 +56,9 @@ export function reviewPairTerms(
   const earlierReaders = directory.policy().readers ?? 'anyone';
   const readers = terms.readers ?? 'anyone';
   if (readers !== earlierReaders) changes.push(`readers: ${readers} (was: ${earlierReaders})`);
-  if (isDeepStrictEqual([before.layout, before.members], [after.layout, after.members])) return { changes };
+  const hasSameSize =
+    isDeepStrictEqual(before.layout, after.layout) && isDeepStrictEqual(before.members, after.members);
+  if (hasSameSize) return { changes };
   const capacity = checkCapacity(directory, terms, after, servedKeys);
   return { changes, disk: describeDisk(capacity) };
 }

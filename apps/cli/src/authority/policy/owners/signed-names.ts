@@ -9,10 +9,10 @@ import { clusterName, coordinatorUrl } from '../../directory/fleet-lookup';
 import { addWarnings, CommandError, type CommandResult } from '../../../output';
 import { signAndPublish } from '../../publishing/publish';
 import { withCoordinator } from '../../../services';
-import { findSignedCluster } from '../signed-terms/configured-terms';
-import { applySignedTerms } from '../signed-terms/options';
+import { findSignedCluster, haveSameNames } from '../signed-terms/configured-terms';
+import { applySignedTerms } from '../signed-terms/apply-terms';
 import { countClusterRouters } from '../../signing/period-minimum';
-import { describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
+import { type Capacity, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;
 
@@ -25,19 +25,13 @@ export async function fetchCatalogue(client: CoordinatorClient, hash: string): P
   );
 }
 
+/** Returns the new models or the new tasks. Throws a CommandError if the edit does not apply to these names. */
 type Edit = (before: CatalogueNames) => readonly string[];
 
-/** Returns true if the edit turns the cluster's names into `names`. */
-function leadsTo(edit: Edit, cluster: ClusterPolicy | undefined, names: readonly string[]): boolean {
-  try {
-    return hasPairs(cluster) && isDeepStrictEqual(new Set(edit(cluster.layout.pairs)), new Set(names));
-  } catch (error) {
-    if (error instanceof CommandError) return false;
-    throw error;
-  }
-}
-
-/** @param edit returns the new names of `field` */
+/**
+ * Edits the cluster's signed models or tasks, and then signs and publishes the policy.
+ * @param edit returns the new names of `field`
+ */
 export async function publishNames(
   { dir: directory, coordinator }: { readonly dir: FleetDirectory; readonly coordinator?: string },
   hash: string,
@@ -48,33 +42,58 @@ export async function publishNames(
   const { keys } = await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
     fetchCatalogue(client, hash),
   );
+  // The callback runs again after a conflict with another operator. These are the names that its last run signed.
   let signedNames: readonly string[] | undefined;
   return signAndPublish(directory, coordinator, (published) => {
     const before = findSignedCluster(directory, hash);
     if (!hasPairs(before)) throw new CommandError('the published policy does not sign pairs; repeat the command');
-    const current = before.layout.pairs[field];
-    const served = published?.policy.clusters.find(({ cluster }) => cluster === hash);
-    // After a conflict with another operator, or a failure to publish, the directory may already have this change.
-    const isSigned = isDeepStrictEqual(current, signedNames) || leadsTo(edit, served, current);
-    const names = isSigned ? current : edit(before.layout.pairs);
-    if (field === 'tasks' && !names.includes(GENERAL_TASK))
-      throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
-    if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');
-    const terms = applySignedTerms(directory.policy(), before.cluster, { [field]: names });
-    const after = terms.clusters.find(({ cluster }) => cluster === hash) as PairCluster;
-    const capacity = estimateCapacity(terms, after, {
-      routers: countClusterRouters(directory, after),
-      plannedKeys: keys,
-    });
+    const currentNames = before.layout.pairs[field];
+    const publishedCluster = published?.policy.clusters.find(({ cluster }) => cluster === hash);
+    // The directory may already have this change, from the last run or from a command that failed to publish it.
+    // Applying the edit again would fail if it removes a name.
+    const isApplied =
+      isDeepStrictEqual(currentNames, signedNames) || isResultOfEdit(currentNames, edit, publishedCluster);
+    const names = isApplied ? currentNames : edit(before.layout.pairs);
+
+    const { after, capacity } = signNames(directory, before, field, names, keys);
     signedNames = after.layout.pairs[field];
-    if (!isDeepStrictEqual(current, signedNames)) {
-      changePolicy(directory, directory.authority(), { clusters: terms.clusters });
-      refreshStatement(directory);
-    }
     const retainsPeriod = isDeepStrictEqual(before.periods?.tasks, after.periods?.tasks);
     return addWarnings(
       { cluster: clusterName(hash, directory), [field]: signedNames, disk: describeDisk(capacity) },
       retainsPeriod ? [] : ['nodes now detect other tasks, so they discard the current period'],
     );
   });
+}
+
+/** Returns true if applying the edit to the cluster's signed names gives `names`. */
+function isResultOfEdit(names: readonly string[], edit: Edit, cluster: ClusterPolicy | undefined): boolean {
+  if (!hasPairs(cluster)) return false;
+  try {
+    return haveSameNames(edit(cluster.layout.pairs), names);
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
+}
+
+/** Checks that rounds can run with the names, and signs the next policy unless the current one already has them. */
+function signNames(
+  directory: FleetDirectory,
+  before: PairCluster,
+  field: keyof CatalogueNames,
+  names: readonly string[],
+  plannedKeys: readonly string[],
+): { after: PairCluster; capacity: Capacity } {
+  if (field === 'tasks' && !names.includes(GENERAL_TASK))
+    throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
+  if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');
+
+  const terms = applySignedTerms(directory.policy(), before.cluster, { [field]: names });
+  const after = terms.clusters.find(({ cluster }) => cluster === before.cluster) as PairCluster;
+  const capacity = estimateCapacity(terms, after, { routers: countClusterRouters(directory, after), plannedKeys });
+  if (!isDeepStrictEqual(before.layout.pairs[field], after.layout.pairs[field])) {
+    changePolicy(directory, directory.authority(), { clusters: terms.clusters });
+    refreshStatement(directory);
+  }
+  return { after, capacity };
 }

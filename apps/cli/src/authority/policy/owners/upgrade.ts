@@ -11,7 +11,7 @@ import { isWritten } from '../../../files';
 import { type FleetDirectory } from '../../directory/fleet-directory';
 import { clusterName } from '../../directory/fleet-lookup';
 import { CommandError } from '../../../output';
-import { findLocalPlan, findSignedCluster, listDetectable } from '../signed-terms/configured-terms';
+import { findLocalPlan, findSignedCluster, formatDetectableTasks } from '../signed-terms/configured-terms';
 import { rejectConflicts } from '../signed-terms/conflicts';
 import { warnAboutServedTerms } from './plan-differences';
 import { type CatalogueNames, fetchCatalogue } from './signed-names';
@@ -23,13 +23,15 @@ const OLD_NODES = {
   '0.8.0': 'not_upgraded_for_layout_v2',
 } as const;
 
+export type RequiredRelease = keyof typeof OLD_NODES;
+
 /**
  * Names the nodes that may reject the new policy, if there are any.
  * @throws CommandError if the coordinator would reject it
  */
 export async function describeOldNodes(
   client: CoordinatorClient,
-  release: keyof typeof OLD_NODES,
+  release: RequiredRelease,
 ): Promise<string | undefined> {
   const old = (await client.overview())[OLD_NODES[release]];
   if (!old) throw new CommandError(`the coordinator is too old; upgrade it to ${release} or later first`);
@@ -37,7 +39,8 @@ export async function describeOldNodes(
   return `these nodes are older than ${release}, or have not connected since the coordinator started: ${old.join(', ')}`;
 }
 
-interface RunningPlan extends CatalogueNames {
+export interface RunningPlan extends CatalogueNames {
+  /** All keys of the coordinator's catalogue, including those of watched models. */
   readonly plannedKeys: readonly string[];
   /** The cost of a round. It is absent if it varies, or if the coordinator cannot announce a round with noise now. */
   readonly maxRoundUnits?: number;
@@ -56,11 +59,12 @@ export async function fetchRunningPlan(
   const sampled = allowsSampledRounds({ policy }) && plan?.sampled !== false;
   rejectConflicts({ layout: true, pairs: true, vectors: vector !== undefined, sampled });
   const pairs = keys.filter((key) => !isWatchKey(key)).map(splitSignalKey);
+  const hasFixedCost = rho !== null && !plan?.privacy?.allocation;
   return {
     models: [...new Set(pairs.map(({ model }) => model))],
     tasks: [...new Set(pairs.map(({ task }) => task))],
     plannedKeys: keys,
-    ...(rho !== null && !plan?.privacy?.allocation && { maxRoundUnits: rhoToBudgetUnits(rho) }),
+    ...(hasFixedCost && { maxRoundUnits: rhoToBudgetUnits(rho) }),
   };
 }
 
@@ -71,7 +75,8 @@ function checkDetectedTasks(
   served: readonly string[],
 ): void {
   if (!periods?.tasks) return;
-  const [before, after] = [periods.tasks, served].map((tasks) => listDetectable([...tasks, GENERAL_TASK]));
+  const before = formatDetectableTasks([...periods.tasks, GENERAL_TASK]);
+  const after = formatDetectableTasks([...served, GENERAL_TASK]);
   if (before === after) return;
   throw new CommandError(
     `the policy lets nodes detect the tasks ${before}, but the coordinator serves ${after}; correct its plan, or run ` +
@@ -95,10 +100,12 @@ export function chooseUpgradeOptions(
   const signed = findSignedCluster(directory, hash);
   if (!signed) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
   if (signed.layout?.pairs) {
+    // `--owners` resets the limit per pair. Retain it if the command only repeats the fleet's earlier choice, unless it is
+    // the default for one owner: the recorded choice may come from another cluster, or from an interrupted upgrade.
     const limit = signed.layout.pairs.max_requests;
-    // The record may come from the upgrade of another cluster, or from an interrupted one.
-    const isChosen = directory.record().owners === owners && limit !== REQUESTS_PER_PAIR.one;
-    return { implied: { plannedKeys: plan.plannedKeys, ...(isChosen && { requestsPerPair: limit }) }, differences: [] };
+    const retainsLimit = directory.record().owners === owners && limit !== REQUESTS_PER_PAIR.one;
+    const implied = { plannedKeys: plan.plannedKeys, ...(retainsLimit && { requestsPerPair: limit }) };
+    return { implied, differences: [] };
   }
   checkDetectedTasks(directory, signed, plan.tasks);
   const maxRoundUnits = Math.min(plan.maxRoundUnits ?? Infinity, signed.max_round_rho_units);

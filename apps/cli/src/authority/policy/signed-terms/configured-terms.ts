@@ -1,4 +1,10 @@
-/** Compares a coordinator's configuration with the terms that the policy signs. */
+/**
+ * Compares a cluster's plan with the terms that its policy signs.
+ *
+ * The plan is the cluster's entry in the coordinator's configuration. A signed term overrides or restricts the plan, so
+ * a change of that part of the plan alone would have no effect, or would stop the rounds. The checks here reject such
+ * a change, and name the command that signs the term.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { shellQuote } from '@secagg/host';
 import { type ClusterPolicy, DEFAULT_TASKS, type FieldOptions } from '@secagg/schema';
@@ -9,6 +15,7 @@ import { type LocalPlan, readLocalPlan } from '../../directory/local-plan';
 import { CommandError } from '../../../output';
 import { type WatchSettings } from '../fleet-watch';
 
+/** The fields of a plan that the authority's commands read. */
 export interface ConfiguredPlan extends LocalPlan {
   readonly keys?: readonly string[];
   readonly models?: readonly string[];
@@ -26,6 +33,7 @@ export interface ConfiguredPlan extends LocalPlan {
 export const findLocalPlan = (directory: FleetDirectory, hash: string | undefined): ConfiguredPlan | undefined =>
   readLocalPlan(directory, hash);
 
+/** Returns the cluster's terms, or undefined if the directory has no policy or the policy does not list the cluster. */
 export const findSignedCluster = (directory: FleetDirectory, hash: string): ClusterPolicy | undefined =>
   directory.document('policy') && directory.policy().clusters.find(({ cluster }) => cluster === hash);
 
@@ -41,20 +49,12 @@ export function checkPlanFits(
   if (conflict) throw new CommandError(`${conflict}; change the plan first`);
 }
 
-export const listDetectable = (tasks: readonly string[] = DEFAULT_TASKS): string =>
+/**
+ * Lists the tasks that a node's detector can assign, separated by commas. It omits custom tasks and has a fixed order,
+ * so two lists of tasks have the same effect on detection if their results are equal.
+ */
+export const formatDetectableTasks = (tasks: readonly string[] = DEFAULT_TASKS): string =>
   DEFAULT_TASKS.filter((task) => tasks.includes(task)).join();
-
-/** The coordinator ignores a plan's names if the policy signs them, so a plan may only catch up with the policy. */
-function checkNamesUnchanged(pairs: SignedPairs, before: ConfiguredPlan, after: ConfiguredPlan): void {
-  const signed = { ...pairs, keys: listSignedKeys(pairs) };
-  for (const field of ['keys', 'models', 'tasks'] as const) {
-    const matches = (names?: readonly string[]): boolean => isDeepStrictEqual(new Set(names), new Set(after[field]));
-    if (after[field] && !matches(before[field]) && !matches(signed[field]))
-      throw new CommandError(
-        `the policy signs the ${field}; change them with secagg cluster add-model, remove-model, add-task or remove-task`,
-      );
-  }
-}
 
 /** @throws CommandError if a change of the plans needs a new policy, which the coordinator's machine cannot sign */
 export function checkPlanChanges(
@@ -65,42 +65,83 @@ export function checkPlanChanges(
   for (const plan of after) {
     const signed = findSignedCluster(directory, plan.cluster);
     if (!signed?.layout) continue;
-    const earlier = before.find(({ cluster }) => cluster === plan.cluster);
-    const reject = (what: string, option: string): never => {
-      const name = shellQuote(clusterName(plan.cluster, directory));
-      throw new CommandError(
-        `the policy signs ${what}; run secagg fleet policy --cluster ${name} ${option}, and then secagg fleet publish`,
-      );
-    };
     checkPlanFits(signed, plan);
-    if (plan.fields && !isDeepStrictEqual(plan.fields, earlier?.fields))
-      reject(`the bounds and the measures (${signed.layout.measures.join(', ')})`, '--measures NAMES');
-    const { pairs } = signed.layout;
-    if (pairs && earlier) checkNamesUnchanged(pairs, earlier, plan);
-    if (pairs && plan.maxRequestsPerRouter && plan.maxRequestsPerRouter !== earlier?.maxRequestsPerRouter)
-      reject('a limit per pair, which replaces maxRequestsPerRouter', '--requests-per-pair N');
-    const detected = listDetectable(plan.tasks);
-    if (
-      signed.periods &&
-      !pairs &&
-      detected !== listDetectable(earlier?.tasks) &&
-      detected !== listDetectable(signed.periods.tasks ?? [])
-    )
-      reject(
-        'the tasks that nodes detect, so it must change before this command',
-        `--tasks ${shellQuote((plan.tasks ?? DEFAULT_TASKS).join())}`,
-      );
-    const { everyMs } = plan.trigger ?? {};
-    if (signed.periods && everyMs && everyMs !== earlier?.trigger?.everyMs && everyMs !== signed.periods.min_ms)
-      reject('the interval, so it must change before this command', `--every-s ${everyMs / 1000}`);
+    const previous = before.find(({ cluster }) => cluster === plan.cluster);
+    const change = findLayoutChange(signed.layout, previous, plan) ?? findPeriodChange(signed, previous, plan);
+    if (!change) continue;
+    const name = shellQuote(clusterName(plan.cluster, directory));
+    throw new CommandError(
+      `the policy signs ${change.term}; run secagg fleet policy --cluster ${name} ${change.option}, and then secagg fleet publish`,
+    );
   }
 }
 
-/** Returns the plan's bounds as options, so that a cluster retains them when its policy first signs linear fields. */
+/** A signed term that a plan tries to change, and the option of `secagg fleet policy` that changes it. */
+interface SignedChange {
+  readonly term: string;
+  readonly option: string;
+}
+
+/** @throws CommandError if the plan changes signed names, for which other commands exist */
+function findLayoutChange(
+  { measures, pairs }: NonNullable<ClusterPolicy['layout']>,
+  before: ConfiguredPlan | undefined,
+  after: ConfiguredPlan,
+): SignedChange | undefined {
+  if (after.fields && !isDeepStrictEqual(after.fields, before?.fields))
+    return { term: `the bounds and the measures (${measures.join(', ')})`, option: '--measures NAMES' };
+  if (!pairs) return undefined;
+  if (before) checkNamesUnchanged(pairs, before, after);
+  if (after.maxRequestsPerRouter && after.maxRequestsPerRouter !== before?.maxRequestsPerRouter)
+    return { term: 'a limit per pair, which replaces maxRequestsPerRouter', option: '--requests-per-pair N' };
+  return undefined;
+}
+
+/** The coordinator ignores a plan's names if the policy signs them, so a plan may only catch up with the policy. */
+function checkNamesUnchanged(pairs: SignedPairs, before: ConfiguredPlan, after: ConfiguredPlan): void {
+  const signed = { ...pairs, keys: listSignedKeys(pairs) };
+  for (const field of ['keys', 'models', 'tasks'] as const) {
+    const names = after[field];
+    if (!names || haveSameNames(names, before[field]) || haveSameNames(names, signed[field])) continue;
+    throw new CommandError(
+      `the policy signs the ${field}; change them with secagg cluster add-model, remove-model, add-task or remove-task`,
+    );
+  }
+}
+
+/** Compares two lists of names, ignoring order and repetition. */
+export const haveSameNames = (names: readonly string[], others: readonly string[] | undefined): boolean =>
+  isDeepStrictEqual(new Set(names), new Set(others));
+
+/** A plan may retain its tasks and its interval, or adopt the signed ones. Any other value needs a new policy. */
+function findPeriodChange(
+  { periods, layout }: ClusterPolicy,
+  before: ConfiguredPlan | undefined,
+  after: ConfiguredPlan,
+): SignedChange | undefined {
+  if (!periods) return undefined;
+  // With signed pairs, `checkNamesUnchanged` covers the tasks.
+  if (!layout?.pairs) {
+    const allowedTasks = [formatDetectableTasks(before?.tasks), formatDetectableTasks(periods.tasks ?? [])];
+    if (!allowedTasks.includes(formatDetectableTasks(after.tasks)))
+      return {
+        term: 'the tasks that nodes detect, so it must change before this command',
+        option: `--tasks ${shellQuote((after.tasks ?? DEFAULT_TASKS).join())}`,
+      };
+  }
+  const everyMs = after.trigger?.everyMs;
+  if (!everyMs || everyMs === before?.trigger?.everyMs || everyMs === periods.min_ms) return undefined;
+  return { term: 'the interval, so it must change before this command', option: `--every-s ${everyMs / 1000}` };
+}
+
+/** Returns the plan's bounds as options, so that a cluster retains them when its policy first signs a layout. */
 export function readConfiguredBounds(plan: ConfiguredPlan | undefined): {
   maxLatencyS?: number;
   maxUsdPerMillionTokens?: number;
 } {
-  const { latencyBoundSeconds, costBoundUsdPerToken: cost }: FieldOptions = plan?.fields ?? {};
-  return { maxLatencyS: latencyBoundSeconds, maxUsdPerMillionTokens: cost && cost * 1e6 };
+  const { latencyBoundSeconds, costBoundUsdPerToken }: FieldOptions = plan?.fields ?? {};
+  return {
+    maxLatencyS: latencyBoundSeconds,
+    maxUsdPerMillionTokens: costBoundUsdPerToken === undefined ? undefined : costBoundUsdPerToken * 1e6,
+  };
 }

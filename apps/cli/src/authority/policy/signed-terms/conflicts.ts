@@ -1,4 +1,9 @@
-/** Applies the table of conflicting modes, and names each mode by the option that selects it. */
+/**
+ * Reports features of a cluster that cannot be combined, such as signed pairs and a lattice suite. `@secagg/schema` calls
+ * these features modes, and has the table of their conflicts. This module names each mode by the option that selects it.
+ *
+ * A conflict that earlier releases accepted is "tolerated", and causes only a warning.
+ */
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import {
@@ -24,6 +29,7 @@ const OPTION_NAMES: Readonly<Record<Mode, string>> = {
   xwing: '--sealing xwing',
 };
 
+/** How to resolve a conflict, by the mode that it excludes. */
 const REMEDIES: Readonly<Partial<Record<Mode, string>>> = {
   sampled: 'omit --sampled, or run secagg fleet sampling off',
   verified: 'with --owners, pass --verified-inputs on or off',
@@ -41,7 +47,9 @@ export function rejectConflicts(modes: Modes): void {
   throw new UsageError(`${describeConflict(conflict, OPTION_NAMES)}${remedy ? `; ${remedy}` : ''}`);
 }
 
-export const warnAboutConflicts = (terms: PolicyTerms, cluster: ClusterPolicy): string[] =>
-  listConflicts(getModes({ ...terms, ...cluster, sampled: terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION) }))
-    .filter(({ isTolerated }) => isTolerated)
-    .map((conflict) => describeConflict(conflict, OPTION_NAMES));
+/** Describes the cluster's tolerated conflicts. */
+export function warnAboutConflicts(terms: PolicyTerms, cluster: ClusterPolicy): string[] {
+  const sampled = terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
+  const conflicts = listConflicts(getModes({ ...terms, ...cluster, sampled }));
+  return conflicts.filter(({ isTolerated }) => isTolerated).map((conflict) => describeConflict(conflict, OPTION_NAMES));
+}

@@ -1,4 +1,7 @@
-/** States what a cluster publishes, and how far its sums hide each router's totals. */
+/**
+ * The texts that explain a cluster's signed terms to operators and owners: what the cluster publishes, how far its sums
+ * hide each router's totals, and what a change of the terms requires.
+ */
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';
@@ -45,42 +48,70 @@ export const EPSILON_IS_A_LIMIT =
   "--epsilon only raises the policy's limit; to spend more in each round, set privacy.epsilon in the coordinator's " +
   'plan with secagg cluster apply';
 
-/** No command can check the maintainer's version, and rounds continue for days after it has stopped renewing. */
+/**
+ * Warns that parties of the given releases reject the policy. It singles out the maintainer, because no command can
+ * check the maintainer's release, and rounds continue for days after it has stopped renewing.
+ */
 export const warnAboutReleases = (releases: string): string =>
   `nodes, committee members, maintainers, auditors and parents ${releases} reject this policy; upgrade the ` +
   'maintainer too, because rounds stop when its last freshness statement expires';
 
-/** States what the other parties must do after a cluster's terms change. */
+/**
+ * States what the other parties must do or know after a cluster's terms change.
+ * @param before The cluster's previous terms, or undefined if the cluster is new.
+ */
 export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: ClusterPolicy): string[] {
-  const warnings: string[] = [];
-  if (after.layout?.pairs && !before?.layout?.pairs)
-    warnings.push(
-      warnAboutReleases('whose release has no --owners'),
-      `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
-    );
-  else if (after.layout && !before?.layout) warnings.push(warnAboutReleases('before 0.6.0'));
-  if (after.layout?.version && !before?.layout?.version) warnings.push(warnAboutReleases('before 0.8.0'));
-  if (before && hasSpeed(after) && !hasSpeed(before))
-    warnings.push(
-      'speed is derived from the lengths of answers, which nodes did not share before; each node notifies its owner',
-    );
-  const [earlierMinimum, minimum] = [before, after].map((terms) => terms?.layout?.pairs?.minimum?.routers ?? 1);
-  if (minimum < earlierMinimum)
-    warnings.push(
-      `members have relied on a minimum of ${earlierMinimum} routers per pair; each node notifies its owner`,
-    );
-  const hasMinimum = ({ layout }: ClusterPolicy): boolean => layout?.pairs?.minimum !== undefined;
-  if (before?.layout && (hasMinimum(before) !== hasMinimum(after) || hasSpeed(before) !== hasSpeed(after)))
-    warnings.push('the fields of a round change, so results from before and after this policy cannot be pooled');
-  if (after.layout?.pairs && before?.verified_inputs)
-    warnings.push(
-      `the limit of ${before.verified_inputs.max_scored_per_router} scores per router no longer applies, so a malicious ` +
-        `router can invent ${after.layout.pairs.max_requests} scores for each pair; --requests-per-pair sets that number`,
-    );
-  if (after.periods && !before?.periods && after.layout?.input === 'signals')
+  const warnings = warnAboutUpgrades(before?.layout, after.layout);
+  if (before) warnings.push(...warnAboutChangedSharing(before, after));
+  const addsPeriods = after.periods !== undefined && before?.periods === undefined;
+  if (addsPeriods && after.layout?.input === 'signals')
     warnings.push(
       'with periods, a node rejects signals that lack a required latency bound; see secagg join --signal-measures',
     );
   if (before && after.max_round_rho_units > before.max_round_rho_units) warnings.push(EPSILON_IS_A_LIMIT);
+  return warnings;
+}
+
+/** Names the releases that do not know the parts that a layout gains. */
+function warnAboutUpgrades(before: ClusterPolicy['layout'], after: ClusterPolicy['layout']): string[] {
+  if (!after) return [];
+  const warnings: string[] = [];
+  if (after.pairs && !before?.pairs) {
+    warnings.push(
+      warnAboutReleases('whose release has no --owners'),
+      `existing nodes retain their own maxRequestsPerRound; the owner of a busy node should set it to ${ROWS_PER_NODE}`,
+    );
+  } else if (!before) {
+    warnings.push(warnAboutReleases('before 0.6.0'));
+  }
+  if (after.version && !before?.version) warnings.push(warnAboutReleases('before 0.8.0'));
+  return warnings;
+}
+
+/** Warns if an existing cluster will share more than before, or if its results will have another meaning. */
+function warnAboutChangedSharing(before: ClusterPolicy, after: ClusterPolicy): string[] {
+  const warnings: string[] = [];
+  if (hasSpeed(after) && !hasSpeed(before))
+    warnings.push(
+      'speed is derived from the lengths of answers, which nodes did not share before; each node notifies its owner',
+    );
+
+  const oldMinimum = before.layout?.pairs?.minimum;
+  const newMinimum = after.layout?.pairs?.minimum;
+  if (oldMinimum && (newMinimum?.routers ?? 1) < oldMinimum.routers)
+    warnings.push(
+      `members have relied on a minimum of ${oldMinimum.routers} routers per pair; each node notifies its owner`,
+    );
+
+  // A minimum per pair and the measure speed each add fields to a round.
+  const changesFields = Boolean(oldMinimum) !== Boolean(newMinimum) || hasSpeed(before) !== hasSpeed(after);
+  if (before.layout && changesFields)
+    warnings.push('the fields of a round change, so results from before and after this policy cannot be pooled');
+
+  if (after.layout?.pairs && before.verified_inputs)
+    warnings.push(
+      `the limit of ${before.verified_inputs.max_scored_per_router} scores per router no longer applies, so a malicious ` +
+        `router can invent ${after.layout.pairs.max_requests} scores for each pair; --requests-per-pair sets that number`,
+    );
   return warnings;
 }

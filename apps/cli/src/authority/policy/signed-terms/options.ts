@@ -1,25 +1,13 @@
-/** The options for the terms that a cluster's policy signs: its input, measures, bounds and periods. */
+/**
+ * Declares the options for the terms that a cluster's policy signs: its input, measures, bounds and periods.
+ * apply-terms.ts explains these terms, and applies the options.
+ */
 import { type OptionsOf } from '@secagg/host';
-import { type PolicyTerms } from '@secagg/protocol';
 import { type Owners } from '@secagg/protocol/internal';
-import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, SecaggError, DEFAULT_TASKS } from '@secagg/schema';
-import {
-  createSignedLayout,
-  SIGNED_ROUND_VERSION,
-  type SignedLayout,
-  SAMPLED_ROUND_VERSION,
-  getModes,
-  GENERAL_TASK,
-  LAYOUT_V2_ROUND_VERSION,
-  PAIRS_ROUND_VERSION,
-  REQUESTS_PER_PAIR,
-  type SignedPairs,
-} from '@secagg/schema/internal';
-import { UsageError, type Command } from '../../../output';
-import { minRoutersPerPairOption, requestsPerPairOption } from '../owners/options';
+import { type ClusterPolicy } from '@secagg/schema';
+import { type Command } from '../../../output';
 import { list, oneOf, positive } from '../../../parse';
-import { listDetectable } from './configured-terms';
-import { rejectConflicts } from './conflicts';
+import { minRoutersPerPairOption, requestsPerPairOption } from '../owners/options';
 
 export const addSignedTermOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
   command
@@ -45,132 +33,29 @@ export const addSignedTermOptions = <Arguments extends unknown[], Options>(comma
       '--periods',
       'make every sum cover the same period at three quarters of the routers (default with --nodes, except for --dev)',
     );
+
+/** Includes the options that commands declare elsewhere, but that also affect the signed terms. */
 export type SignedTermOptions = OptionsOf<typeof addSignedTermOptions> & {
   /** The length of a period. */
   readonly everyS?: number;
+  /** The tasks of the signed pairs or, without pairs, the tasks that nodes detect during a period. */
   readonly tasks?: readonly string[];
+  /** Whether this command enables sampled rounds. */
   readonly sampled?: true;
   /** Signs `models` and `tasks` as pairs, and selects their default limit. */
   readonly owners?: Owners;
   readonly models?: readonly string[];
+  /** With signed pairs, `off` disables their proofs, and any other value enables them. */
   readonly verifiedInputs?: 'on' | 'off' | ClusterPolicy['verified_inputs'];
 };
 
-/** A node deletes its data after a week by default, and a round may be late. */
-const MAX_PERIOD_S = 6 * 86_400;
+export const hasBounds = ({ maxLatencyS, maxUsdPerMillionTokens }: SignedTermOptions): boolean =>
+  maxLatencyS !== undefined || maxUsdPerMillionTokens !== undefined;
 
-const hasBounds = (options: SignedTermOptions): boolean =>
-  (options.maxLatencyS ?? options.maxUsdPerMillionTokens) !== undefined;
-export const hasOptions = (options: SignedTermOptions): boolean =>
-  hasBounds(options) ||
-  (options.input ?? options.measures ?? options.periods ?? options.owners ?? options.requestsPerPair) !== undefined ||
-  (options.minRoutersPerPair ?? 1) > 1;
-
-/** Applies the options to one cluster of a policy, and enables the round version that its terms need. */
-export function applySignedTerms(
-  terms: PolicyTerms,
-  hash: ClusterHash | undefined,
-  options: SignedTermOptions,
-): PolicyTerms {
-  if (hash === undefined && (hasOptions(options) || options.minRoutersPerPair))
-    throw new UsageError('cluster options require --cluster <id>');
-  const isSampled = terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
-  const clusters = terms.clusters.map((cluster) => {
-    const given = cluster.cluster === hash ? options : {};
-    if (!cluster.layout?.pairs && !given.owners) rejectPairOptions(given);
-    if (!cluster.layout && !hasOptions(given)) return cluster;
-    const layout = updateLayout(cluster.layout, isSampled ? { ...given, sampled: true } : given, terms.suites);
-    return { ...cluster, layout, ...updatePeriods({ ...cluster, layout }, given) };
-  });
-  for (const cluster of clusters) checkCombination(cluster, terms);
-  if (!clusters.some(({ layout }) => layout)) return terms;
-  const versions = [
-    SIGNED_ROUND_VERSION,
-    ...(clusters.some(({ layout }) => layout?.pairs) ? [PAIRS_ROUND_VERSION] : []),
-    ...(clusters.some(({ layout }) => layout?.version) ? [LAYOUT_V2_ROUND_VERSION] : []),
-  ];
-  return {
-    ...terms,
-    clusters,
-    protocol_versions: [...new Set([...(terms.protocol_versions ?? [1]), ...versions])],
-  };
-}
-
-function rejectPairOptions({ requestsPerPair, minRoutersPerPair = 1, verifiedInputs }: SignedTermOptions): void {
-  const remedy = 'requires --owners, which secagg fleet init and secagg fleet upgrade accept';
-  if (requestsPerPair !== undefined) throw new UsageError(`--requests-per-pair ${remedy}`);
-  if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
-  if (verifiedInputs === 'on')
-    throw new UsageError(`--verified-inputs on ${remedy}; other fleets need the limits <requests>,<scored>`);
-}
-
-type PairOptions = NonNullable<Parameters<typeof createSignedLayout>[0]>['pairs'];
-
-function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions): PairOptions {
-  const { owners, models = before?.models ?? [], tasks = before?.tasks, verifiedInputs } = options;
-  const { requestsPerPair: maxRequests = owners ? REQUESTS_PER_PAIR[owners] : before?.max_requests } = options;
-  if (maxRequests === undefined) return undefined;
-  const proofs = verifiedInputs === undefined ? before?.proofs : verifiedInputs !== 'off';
-  const { minRoutersPerPair: routers = before?.minimum?.routers ?? 1 } = options;
-  if (routers === 1) return { models, tasks, maxRequests, proofs };
-  if (proofs === false)
-    throw new UsageError(
-      'a minimum of routers per pair requires proofs; pass --verified-inputs on, or --min-routers-per-pair 1',
-    );
-  // `derivePairMinimum` adapts the number of requests once the other terms are known.
-  const requests = Math.min(before?.minimum?.requests ?? maxRequests, maxRequests);
-  return { models, tasks, maxRequests, proofs, minimum: { routers, requests } };
-}
-
-function updateLayout(
-  before: SignedLayout | undefined,
-  options: SignedTermOptions,
-  suites: readonly string[],
-): SignedLayout {
-  // Like the released layout, the input `signals` also accepts requests, so it suits every router.
-  const { input = before?.input ?? 'signals', maxUsdPerMillionTokens: maxUsd } = options;
-  const { measures = before?.measures.filter((measure) => measure !== 'speed' || input === 'requests') } = options;
-  if (input === 'requests' && hasBounds(options) && !options.sampled)
-    throw new UsageError('--input requests needs no bounds; omit them, or pass --input signals');
-  const bounds = { latencyBoundSeconds: options.maxLatencyS, costBoundUsdPerToken: maxUsd && maxUsd / 1e6 };
-  const pairs = updatePairs(before?.pairs, options);
-  if (measures?.includes('speed') && (input !== 'requests' || !pairs))
-    throw new UsageError('the measure speed requires --owners and --input requests');
-  // The version follows from the other terms, so that a cluster that no longer needs it accepts earlier releases again.
-  const { version: _version, ...retained } = before ?? {};
-  try {
-    return { ...retained, ...createSignedLayout({ input, measures, suites, pairs, ...bounds }) };
-  } catch (error) {
-    throw error instanceof SecaggError ? new UsageError(error.message) : error;
-  }
-}
-
-function updatePeriods({ periods, layout }: ClusterPolicy, options: SignedTermOptions): Pick<ClusterPolicy, 'periods'> {
-  if (!periods && !options.periods) return {};
-  const { everyS = (periods?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs) / 1000 } = options;
-  if (everyS > MAX_PERIOD_S)
-    throw new UsageError(
-      `with periods, --every-s must be at most ${MAX_PERIOD_S}, because nodes retain a week of data, got ${everyS}`,
-    );
-  // A change of the detected tasks discards the current period, so other changes of signed pairs retain that list.
-  const signed = layout?.pairs?.tasks;
-  const detectsSame =
-    signed && periods && listDetectable(signed) === listDetectable([...(periods.tasks ?? []), GENERAL_TASK]);
-  const tasks = detectsSame ? (periods.tasks ?? []) : (signed ?? options.tasks ?? periods?.tasks ?? DEFAULT_TASKS);
-  return {
-    periods: {
-      min_ms: Math.round(everyS * 1000),
-      tasks: [...new Set(tasks)],
-    },
-  };
-}
-
-function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTerms): void {
-  const modes = getModes({ ...cluster, suites });
-  // Groups serve only robust combinations. Other signed layouts tolerate the option, as earlier releases did.
-  rejectConflicts({ ...modes, robust: modes.pairs && modes.groups });
-  if (cluster.periods && clusters.length > 1 && cluster.members.length === 0)
-    throw new UsageError(
-      'in a fleet with several clusters, a cluster with periods must list its routers; run secagg fleet policy --cluster <id> --members <ids> first',
-    );
+/** Returns true if the options set a term that only a cluster with a signed layout can have. */
+export function needsSignedLayout(options: SignedTermOptions): boolean {
+  const { input, measures, periods, owners, requestsPerPair, minRoutersPerPair = 1 } = options;
+  const setsTerm = [input, measures, periods, owners, requestsPerPair].some((value) => value !== undefined);
+  // One router per pair means no minimum, which needs no layout.
+  return setsTerm || hasBounds(options) || minRoutersPerPair > 1;
 }

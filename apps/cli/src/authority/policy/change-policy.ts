@@ -1,0 +1,181 @@
+/**
+ * Signs the next version of the policy in a fleet directory, for `secagg fleet policy` and `secagg fleet upgrade`.
+ *
+ * The command works in four steps, and writes nothing until the last one:
+ * 1. Complete the options from the coordinator's plan, so that newly signed terms match the rounds that already run.
+ * 2. Build and sign the policy in memory (next-policy.ts).
+ * 3. Check that rounds can run under it, and collect the warnings.
+ * 4. Save it, unless this is a dry run. The caller publishes it.
+ */
+import { type PolicyTerms } from '@secagg/protocol';
+import { type ClusterPolicy, type FleetPolicy, policyMessage } from '@secagg/schema';
+import { addWarnings, UsageError } from '../../output';
+import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
+import { clusterName } from '../directory/fleet-lookup';
+import { completeRoster } from '../maintainer/renewals';
+import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
+import { listCountedRouters } from '../signing/period-minimum';
+import {
+  describePolicy,
+  type KnownFleet,
+  type NextPolicy,
+  type NextPolicyOptions,
+  preparePolicy,
+  savePolicy,
+} from './next-policy';
+import { readExpectedRounds, warnAboutLiars } from './owners/pair-minimum';
+import { checkFleetTerms, reviewPairTerms } from './owners/review';
+import {
+  checkPlanFits,
+  type ConfiguredPlan,
+  findLocalPlan,
+  readConfiguredBounds,
+} from './signed-terms/configured-terms';
+import { warnAboutNewTerms, warnAboutReleases } from './signed-terms/describe';
+import { needsSignedLayout } from './signed-terms/options';
+
+export type PolicyChangeOptions = NextPolicyOptions & {
+  readonly dir: FleetDirectory;
+  /** The keys of the running coordinator's plan, if the command has requested them. */
+  readonly plannedKeys?: readonly string[];
+};
+
+/** What the fleet directory contains before the change. */
+interface CurrentFleet {
+  readonly record: FleetRecord;
+  /** Undefined until the first policy is signed. */
+  readonly policy: FleetPolicy | undefined;
+  /** The hash of the cluster that `--cluster` names. Undefined without that option, and for a new cluster. */
+  readonly hash: string | undefined;
+  /** That cluster's terms. */
+  readonly cluster: ClusterPolicy | undefined;
+}
+
+/** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
+export function applyPolicyOptions(options: PolicyChangeOptions): object {
+  const { dir: directory, candidates } = options;
+  const current = readCurrentFleet(directory, options.cluster);
+  checkPeriodOptions(options, current.cluster);
+  const plan = findLocalPlan(directory, current.hash);
+  const completed = withPlanDefaults(options, current.cluster, plan);
+
+  const fleet = describeKnownFleet(directory, current.record, plan);
+  const next = preparePolicy(directory.authority(), fleet, current.policy, completed);
+
+  const changed = next.terms.clusters.find(({ cluster }) => cluster === current.hash);
+  if (changed) checkPlanFits(changed, plan);
+  if (current.policy) checkFleetTerms(directory, next.terms, current.policy);
+  const review = current.cluster && reviewPairTerms(directory, next.terms, current.cluster, options.plannedKeys);
+  const hasRoster = directory.document('roster') !== undefined;
+  const warnings = [
+    ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
+    ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
+    ...warnAboutReaders(current.policy, options),
+    ...(options.threshold === undefined ? [] : warnAboutOtherClusters(directory, next)),
+    ...warnAboutNewCluster(current, next.terms),
+    ...warnAboutSlowSchedule(completed.everyS, plan),
+  ];
+  if (options.dryRun) return addWarnings({ ...describePolicy(next), ...review }, warnings);
+
+  // Certify first, so that an interruption never leaves a policy whose candidates cannot serve.
+  const promoted = candidates ? addCommitteeRoles(directory, candidates) : [];
+  if (candidates && hasRoster) completeRoster(directory);
+  const saved = savePolicy(directory, next);
+  return addWarnings({ ...saved, ...review, ...(promoted.length > 0 && { committee_role_added: promoted }) }, warnings);
+}
+
+function readCurrentFleet(directory: FleetDirectory, clusterId: string | undefined): CurrentFleet {
+  const signed = directory.document('policy');
+  const policy = signed && policyMessage.decode(signed.body);
+  const record = directory.record();
+  const hash = clusterId === undefined ? undefined : record.clusters[clusterId]?.hash;
+  return { record, policy, hash, cluster: policy?.clusters.find(({ cluster }) => cluster === hash) };
+}
+
+const willSignPairs = (options: NextPolicyOptions, cluster: ClusterPolicy | undefined): boolean =>
+  options.owners !== undefined || cluster?.layout?.pairs !== undefined;
+
+/** A policy stores an interval only in its periods, and tasks only in its periods or its signed pairs. */
+function checkPeriodOptions(options: NextPolicyOptions, cluster: ClusterPolicy | undefined): void {
+  if (options.periods || cluster?.periods) return;
+  const hasUnusedTasks = options.tasks !== undefined && !willSignPairs(options, cluster);
+  if (options.everyS !== undefined || hasUnusedTasks)
+    throw new UsageError('--every-s and --tasks require a --cluster with --periods');
+}
+
+/** Uses the plan's interval, tasks and bounds for terms that the cluster does not sign yet and that no option sets. */
+function withPlanDefaults(
+  options: NextPolicyOptions,
+  cluster: ClusterPolicy | undefined,
+  plan: ConfiguredPlan | undefined,
+): NextPolicyOptions {
+  let { everyS, tasks } = options;
+  if (!cluster?.periods) {
+    everyS ??= getIntervalSeconds(plan);
+    if (!willSignPairs(options, cluster)) tasks ??= plan?.tasks;
+  }
+  const signsFirstLayout = !cluster?.layout && needsSignedLayout(options);
+  const bounds = signsFirstLayout && options.input !== 'requests' ? readConfiguredBounds(plan) : {};
+  return { ...bounds, ...options, everyS, tasks };
+}
+
+function getIntervalSeconds(plan: ConfiguredPlan | undefined): number | undefined {
+  const everyMs = plan?.trigger?.everyMs;
+  return everyMs === undefined ? undefined : everyMs / 1000;
+}
+
+function describeKnownFleet(
+  directory: FleetDirectory,
+  record: FleetRecord,
+  plan: ConfiguredPlan | undefined,
+): KnownFleet {
+  const routers = listCountedRouters(directory);
+  return {
+    ...record,
+    routers,
+    privacy: plan?.privacy,
+    readRounds: (cluster) => readExpectedRounds(directory, cluster, routers),
+  };
+}
+
+/** Returns true if the options change which parties, or how many, the roster must contain. */
+const affectsMembership = ({
+  candidates,
+  committee,
+  threshold,
+  members,
+  minParticipants,
+}: NextPolicyOptions): boolean =>
+  [candidates, committee, threshold, members, minParticipants].some((value) => value !== undefined);
+
+function warnAboutReaders(before: FleetPolicy | undefined, { readers }: NextPolicyOptions): string[] {
+  const restrictsReading = before !== undefined && !before.readers && readers === 'members';
+  return restrictsReading ? [warnAboutReleases('before 0.7.0')] : [];
+}
+
+/** The committee's threshold applies to every cluster, but `describePolicy` reviews only the selected one. */
+function warnAboutOtherClusters(directory: FleetDirectory, { terms, cluster: selected }: NextPolicy): string[] {
+  const warnings: string[] = [];
+  for (const other of terms.clusters) {
+    if (other.cluster === selected?.hash) continue;
+    for (const warning of warnAboutLiars(terms.committee, other))
+      warnings.push(`in cluster ${clusterName(other.cluster, directory)}, ${warning}`);
+  }
+  return warnings;
+}
+
+function warnAboutNewCluster({ record, policy }: CurrentFleet, terms: PolicyTerms): string[] {
+  const addsCluster = policy !== undefined && terms.clusters.length > policy.clusters.length;
+  if (!addsCluster || !record.owners) return [];
+  return [
+    'a new cluster does not inherit --owners; once the coordinator has its plan, run secagg fleet upgrade ' +
+      `--cluster <id> --owners ${record.owners}`,
+  ];
+}
+
+/** A period is only a minimum, so shortening it does not make the coordinator start rounds more often. */
+function warnAboutSlowSchedule(periodS: number | undefined, plan: ConfiguredPlan | undefined): string[] {
+  const intervalS = getIntervalSeconds(plan);
+  if (!periodS || !intervalS || periodS >= intervalS) return [];
+  return [`the coordinator still schedules a round every ${intervalS} s; change that with secagg cluster apply`];
+}

@@ -1,0 +1,193 @@
+/**
+ * Applies the options of options.ts to the signed terms of a cluster's policy.
+ *
+ * Without signed terms, the coordinator's plan alone determines what a round contains. Signed terms move that choice to
+ * the authority, in three optional parts:
+ * - The `layout` fixes the input, the measures and their bounds.
+ * - The layout's `pairs` also fix the models and tasks, limit the requests per model–task pair, and can require proofs
+ *   and a minimum of routers per pair. `--owners` adds them.
+ * - `periods` make every sum cover the same span of time. They need a layout, so `--periods` adds one.
+ *
+ * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. No option removes
+ * any of the three parts.
+ */
+import { type PolicyTerms } from '@secagg/protocol';
+import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
+import {
+  createSignedLayout,
+  DAY_MS,
+  GENERAL_TASK,
+  getModes,
+  LAYOUT_V2_ROUND_VERSION,
+  PAIRS_ROUND_VERSION,
+  REQUESTS_PER_PAIR,
+  SAMPLED_ROUND_VERSION,
+  SIGNED_ROUND_VERSION,
+  type SignedLayout,
+  type SignedPairs,
+} from '@secagg/schema/internal';
+import { UsageError } from '../../../output';
+import { formatDetectableTasks } from './configured-terms';
+import { rejectConflicts } from './conflicts';
+import { hasBounds, needsSignedLayout, type SignedTermOptions } from './options';
+
+/** A node deletes its data after a week by default, and a round may be late. */
+const MAX_PERIOD_S = (6 * DAY_MS) / 1000;
+
+/**
+ * Applies the options to the cluster with this hash, and enables the round versions that the resulting terms need. The
+ * other clusters are updated without options, because their layouts depend on the policy's suites.
+ * @throws UsageError if the options are invalid, or conflict with other terms of the policy
+ */
+export function applySignedTerms(
+  terms: PolicyTerms,
+  hash: ClusterHash | undefined,
+  options: SignedTermOptions,
+): PolicyTerms {
+  if (hash === undefined && (needsSignedLayout(options) || options.minRoutersPerPair))
+    throw new UsageError('cluster options require --cluster <id>');
+  const clusters = terms.clusters.map((cluster) =>
+    updateCluster(cluster, cluster.cluster === hash ? options : {}, terms),
+  );
+  for (const cluster of clusters) checkCombination(cluster, terms);
+  if (!clusters.some(({ layout }) => layout)) return terms;
+  return { ...terms, clusters, protocol_versions: addRoundVersions(terms.protocol_versions ?? [1], clusters) };
+}
+
+function updateCluster(cluster: ClusterPolicy, options: SignedTermOptions, terms: PolicyTerms): ClusterPolicy {
+  const willSignPairs = cluster.layout?.pairs !== undefined || options.owners !== undefined;
+  if (!willSignPairs) rejectPairOptions(options);
+  if (!cluster.layout && !needsSignedLayout(options)) return cluster;
+
+  const layout = updateLayout(cluster.layout, options, terms);
+  if (!cluster.periods && !options.periods) return { ...cluster, layout };
+  return { ...cluster, layout, periods: updatePeriods(cluster.periods, layout, options) };
+}
+
+/** Rejects the options that apply only to signed pairs. */
+function rejectPairOptions({ requestsPerPair, minRoutersPerPair = 1, verifiedInputs }: SignedTermOptions): void {
+  const remedy = 'requires --owners, which secagg fleet init and secagg fleet upgrade accept';
+  if (requestsPerPair !== undefined) throw new UsageError(`--requests-per-pair ${remedy}`);
+  if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
+  if (verifiedInputs === 'on')
+    throw new UsageError(`--verified-inputs on ${remedy}; other fleets need the limits <requests>,<scored>`);
+}
+
+function updateLayout(before: SignedLayout | undefined, options: SignedTermOptions, terms: PolicyTerms): SignedLayout {
+  // The input `signals` also accepts requests, as a cluster without a signed layout does, so it suits every router.
+  const input = options.input ?? before?.input ?? 'signals';
+  const measures = options.measures ?? retainMeasures(before, input);
+
+  // The input `requests` uses the bounds only in sampled rounds.
+  const isSampled = options.sampled || terms.protocol_versions?.includes(SAMPLED_ROUND_VERSION);
+  if (input === 'requests' && hasBounds(options) && !isSampled)
+    throw new UsageError('--input requests needs no bounds; omit them, or pass --input signals');
+
+  const pairs = updatePairs(before?.pairs, options);
+  if (measures?.includes('speed') && (input !== 'requests' || !pairs))
+    throw new UsageError('the measure speed requires --owners and --input requests');
+
+  const { maxLatencyS, maxUsdPerMillionTokens } = options;
+  const changes = createLayout({
+    input,
+    measures,
+    suites: terms.suites,
+    pairs,
+    latencyBoundSeconds: maxLatencyS,
+    costBoundUsdPerToken: maxUsdPerMillionTokens === undefined ? undefined : maxUsdPerMillionTokens / 1e6,
+  });
+  // `changes` omits the bounds that no option sets, so the signed ones remain. The version is never retained, so that a
+  // cluster that no longer needs it accepts nodes of earlier releases again.
+  const { version: _version, ...retained } = before ?? {};
+  return { ...retained, ...changes };
+}
+
+/** Returns the measures that are already signed. Speed is derived from requests, so any other input drops it. */
+function retainMeasures(before: SignedLayout | undefined, input: SignedLayout['input']): readonly string[] | undefined {
+  if (input === 'requests') return before?.measures;
+  return before?.measures.filter((measure) => measure !== 'speed');
+}
+
+type LayoutOptions = NonNullable<Parameters<typeof createSignedLayout>[0]>;
+
+function createLayout(options: LayoutOptions): SignedLayout {
+  try {
+    return createSignedLayout(options);
+  } catch (error) {
+    throw error instanceof SecaggError ? new UsageError(error.message) : error;
+  }
+}
+
+/** Returns undefined if the cluster does not sign pairs. */
+function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions): LayoutOptions['pairs'] {
+  // `--owners` resets a signed limit to the recommended one, unless `--requests-per-pair` is also given.
+  const recommendedLimit = options.owners && REQUESTS_PER_PAIR[options.owners];
+  const maxRequests = options.requestsPerPair ?? recommendedLimit ?? before?.max_requests;
+  if (maxRequests === undefined) return undefined;
+
+  const models = options.models ?? before?.models ?? [];
+  const tasks = options.tasks ?? before?.tasks;
+  const proofs = options.verifiedInputs === undefined ? before?.proofs : options.verifiedInputs !== 'off';
+  const minRouters = options.minRoutersPerPair ?? before?.minimum?.routers ?? 1;
+  if (minRouters === 1) return { models, tasks, maxRequests, proofs };
+
+  if (proofs === false)
+    throw new UsageError(
+      'a minimum of routers per pair requires proofs; pass --verified-inputs on, or --min-routers-per-pair 1',
+    );
+  // This cap only has to be valid. `derivePairMinimum` replaces it once the other terms, and so the noise, are known.
+  const provisionalCap = Math.min(before?.minimum?.requests ?? maxRequests, maxRequests);
+  return { models, tasks, maxRequests, proofs, minimum: { routers: minRouters, requests: provisionalCap } };
+}
+
+type Periods = NonNullable<ClusterPolicy['periods']>;
+
+function updatePeriods(before: Periods | undefined, layout: SignedLayout, options: SignedTermOptions): Periods {
+  const currentMs = before?.min_ms ?? DEFAULT_ROUND_PLAN.intervalMs;
+  const lengthS = options.everyS ?? currentMs / 1000;
+  if (lengthS > MAX_PERIOD_S)
+    throw new UsageError(
+      `with periods, --every-s must be at most ${MAX_PERIOD_S}, because nodes retain a week of data, got ${lengthS}`,
+    );
+  const tasks = chooseDetectedTasks(before, layout.pairs, options);
+  return { min_ms: Math.round(lengthS * 1000), tasks: [...new Set(tasks)] };
+}
+
+/**
+ * Returns the tasks that nodes may detect during a period. With signed pairs, these follow the signed tasks. Nodes
+ * discard their current period whenever this list changes, so it is retained if they would detect the same tasks anyway.
+ */
+function chooseDetectedTasks(
+  before: Periods | undefined,
+  pairs: SignedPairs | undefined,
+  options: SignedTermOptions,
+): readonly string[] {
+  if (!pairs) return options.tasks ?? before?.tasks ?? DEFAULT_TASKS;
+  if (!before) return pairs.tasks;
+  const currentTasks = before.tasks ?? [];
+  // Signed pairs always include the general task, so it is added to the other side of the comparison.
+  const detectsSameTasks =
+    formatDetectableTasks(pairs.tasks) === formatDetectableTasks([...currentTasks, GENERAL_TASK]);
+  return detectsSameTasks ? currentTasks : pairs.tasks;
+}
+
+function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTerms): void {
+  const modes = getModes({ ...cluster, suites });
+  // Several groups are useful only for a robust combination, so with signed pairs they are rejected as one. Other signed
+  // layouts tolerate `--max-groups`, as earlier releases did.
+  rejectConflicts({ ...modes, robust: modes.pairs && modes.groups });
+  const admitsEveryRouter = cluster.members.length === 0;
+  if (cluster.periods && admitsEveryRouter && clusters.length > 1)
+    throw new UsageError(
+      'in a fleet with several clusters, a cluster with periods must list its routers; run secagg fleet policy --cluster <id> --members <ids> first',
+    );
+}
+
+/** Adds the round versions that the clusters' signed layouts need, and never removes a version. */
+function addRoundVersions(before: readonly number[], clusters: readonly ClusterPolicy[]): number[] {
+  const versions = new Set(before);
+  versions.add(SIGNED_ROUND_VERSION);
+  if (clusters.some(({ layout }) => layout?.pairs)) versions.add(PAIRS_ROUND_VERSION);
+  if (clusters.some(({ layout }) => layout?.version)) versions.add(LAYOUT_V2_ROUND_VERSION);
+  return [...versions];
+}
