@@ -51,12 +51,12 @@ export interface JournalOptions {
   readonly onRestored?: () => void;
 }
 
-interface Waiting {
+interface WaitingReader {
   resolve(): void;
   reject(error: unknown): void;
 }
 
-interface Pending {
+interface QueuedStep {
   readonly decide: Decide<unknown>;
   readonly nonce?: UsedNonce | undefined;
   /** A step that was computed in advance. It is reused if the journal is still at `version`. */
@@ -68,7 +68,7 @@ interface Pending {
 }
 
 /** The accumulated output of the steps in a transaction. */
-interface Decided {
+interface Batch {
   readonly events: CoordinatorEvent[];
   readonly entries: JournalEntry[];
   readonly nonces: UsedNonce[];
@@ -82,7 +82,7 @@ const BYTES_PER_TRANSACTION = 8 * 1024 * 1024;
 
 export class CoordinatorJournal {
   private memory: Journal<CoordinatorState, CoordinatorEvent>;
-  private newest: number;
+  private latestId: number;
   /**
    * Set if memory may contain uncommitted events, or has missed entries that were since deleted. Stale state must be
    * rebuilt before use.
@@ -91,10 +91,10 @@ export class CoordinatorJournal {
   /** Incremented each time the state is discarded. */
   private generation = 0;
   /** Set while memory is ahead of the database. Resolves when that transaction commits or fails. */
-  private ahead: Promise<void> | undefined;
+  private pendingCommit: Promise<void> | undefined;
   private readonly listeners: EventListener[] = [];
-  private steps: Pending[] = [];
-  private readers: Waiting[] = [];
+  private steps: QueuedStep[] = [];
+  private readers: WaitingReader[] = [];
   private running: Promise<void> | undefined;
   private isClosed = false;
 
@@ -103,7 +103,7 @@ export class CoordinatorJournal {
     { memory, position }: Restored,
   ) {
     this.memory = memory;
-    this.newest = position;
+    this.latestId = position;
   }
 
   /** The state as this process knows it. Do not cache the result, because a rebuild replaces the object. */
@@ -113,7 +113,7 @@ export class CoordinatorJournal {
 
   /** The id of the latest entry applied to the state. */
   get position(): number {
-    return this.newest;
+    return this.latestId;
   }
 
   /**
@@ -149,9 +149,9 @@ export class CoordinatorJournal {
 
   /** Resolves when the state contains only committed events. That remains true until this process writes again. */
   async committed(): Promise<void> {
-    while (this.stale || this.ahead) {
+    while (this.stale || this.pendingCommit) {
       if (this.stale) await this.fresh();
-      await this.ahead;
+      await this.pendingCommit;
     }
   }
 
@@ -172,7 +172,7 @@ export class CoordinatorJournal {
   reading(): () => Promise<void> {
     const { generation } = this;
     return async () => {
-      await this.ahead;
+      await this.pendingCommit;
       if (this.stale || generation !== this.generation) throw unavailable();
     };
   }
@@ -189,10 +189,10 @@ export class CoordinatorJournal {
   }
 
   private get version(): string {
-    return `${this.generation}/${this.newest}`;
+    return `${this.generation}/${this.latestId}`;
   }
 
-  private enqueue(step: Omit<Pending, 'resolve' | 'reject'>): Promise<unknown> {
+  private enqueue(step: Omit<QueuedStep, 'resolve' | 'reject'>): Promise<unknown> {
     if (this.isClosed) return Promise.reject(unavailable());
     return new Promise((resolve, reject) => {
       this.steps.push({ ...step, resolve, reject });
@@ -219,8 +219,8 @@ export class CoordinatorJournal {
         if (this.stale) await this.rebuild();
         if (steps.length > 0) await this.commitSteps(steps, readers);
         else {
-          const more = this.options.log.newer?.bind(this.options.log);
-          if (more) await this.follow(await more(this.position), more);
+          const readNewer = this.options.log.newer?.bind(this.options.log);
+          if (readNewer) await this.follow(await readNewer(this.position), readNewer);
           for (const reader of readers) reader.resolve();
         }
       } catch (error) {
@@ -243,8 +243,8 @@ export class CoordinatorJournal {
   }
 
   /** Applies the entries that other replicas have appended. */
-  private async follow(first: Newer, more: (afterId: number) => Promise<Newer>): Promise<void> {
-    for (let newer = first; ; newer = await more(this.position)) {
+  private async follow(first: Newer, readNewer: (afterId: number) => Promise<Newer>): Promise<void> {
+    for (let newer = first; ; newer = await readNewer(this.position)) {
       this.options.onClock?.(newer.nowMs);
       if (newer.entries.length === 0) return;
       for (const entry of newer.entries) {
@@ -256,38 +256,38 @@ export class CoordinatorJournal {
         }
         const event = decodeEntry(entry);
         if (event) this.applyOther(event);
-        this.newest = entry.id;
+        this.latestId = entry.id;
       }
     }
   }
 
-  private async commitSteps(steps: Pending[], readers: readonly Waiting[]): Promise<void> {
-    let ended = (): void => undefined;
+  private async commitSteps(steps: QueuedStep[], readers: readonly WaitingReader[]): Promise<void> {
+    let endCommit = (): void => undefined;
     const settle: (() => void)[] = [];
-    let own: readonly CoordinatorEvent[];
+    let committedEvents: readonly CoordinatorEvent[];
     try {
-      own = await this.options.log.runTransaction(this.position, async (transaction, newer) => {
+      committedEvents = await this.options.log.runTransaction(this.position, async (transaction, newer) => {
         await this.follow(newer, (after) => transaction.newer(after));
         const nonces = steps.flatMap(({ nonce }) => nonce ?? []);
         const used = nonces.length > 0 ? await transaction.used(nonces) : [];
-        this.ahead = new Promise((resolve) => {
-          ended = resolve;
+        this.pendingCommit = new Promise((resolve) => {
+          endCommit = resolve;
         });
-        const decided = await this.decideAll(transaction, steps, used, settle);
-        await this.write(transaction, decided, newer.nowMs);
-        return decided.events;
+        const batch = await this.decideAll(transaction, steps, used, settle);
+        await this.write(transaction, batch, newer.nowMs);
+        return batch.events;
       });
     } catch (error) {
       // Memory may contain uncommitted events.
-      if (this.ahead) this.invalidateState();
+      if (this.pendingCommit) this.invalidateState();
       throw error;
     } finally {
-      this.ahead = undefined;
-      ended();
+      this.pendingCommit = undefined;
+      endCommit();
     }
-    for (const { type } of own) failpoint(`after-durable:${type}`);
-    for (const event of own) this.emit(event, false);
-    for (const act of settle) act();
+    for (const { type } of committedEvents) failpoint(`after-durable:${type}`);
+    for (const event of committedEvents) this.emit(event, false);
+    for (const sendReply of settle) sendReply();
     for (const reader of readers) reader.resolve();
   }
 
@@ -297,20 +297,20 @@ export class CoordinatorJournal {
    */
   private async decideAll(
     transaction: JournalTransaction,
-    steps: Pending[],
+    steps: QueuedStep[],
     used: readonly UsedNonce[],
     settle: (() => void)[],
-  ): Promise<Decided> {
-    const decided: Decided = { events: [], entries: [], nonces: [], tasks: [], bytes: 0 };
+  ): Promise<Batch> {
+    const batch: Batch = { events: [], entries: [], nonces: [], tasks: [], bytes: 0 };
     for (const [index, pending] of steps.entries()) {
-      if (decided.bytes > BYTES_PER_TRANSACTION) {
+      if (batch.bytes > BYTES_PER_TRANSACTION) {
         this.steps.unshift(...steps.splice(index));
         break;
       }
       const { nonce, early, opens } = pending;
       let step: Step<CoordinatorEvent, unknown>;
       try {
-        if (nonce && (used.includes(nonce) || decided.nonces.some((other) => sameNonce(other, nonce)))) {
+        if (nonce && (used.includes(nonce) || batch.nonces.some((other) => sameNonce(other, nonce)))) {
           throw new SecaggError('duplicate', 'this request was already processed', { party: nonce.operator });
         }
         step = early?.version === this.version ? early.step : pending.decide(this.state);
@@ -321,32 +321,32 @@ export class CoordinatorJournal {
       const closing = transaction.shared ? roundsClosedBy(step.events, this.state) : [];
       for (const key of closing)
         for (const headers of (await transaction.shared?.closeRound(key)) ?? [])
-          this.apply(transaction, decided, [{ type: 'contributions-listed', key, headers }]);
+          this.apply(transaction, batch, [{ type: 'contributions-listed', key, headers }]);
       if (closing.length > 0) {
         // Run the step again, now that the state includes the contributions. An error here rolls back every step.
         step = pending.decide(this.state);
         if (roundsClosedBy(step.events, this.state).length < closing.length)
           throw new SecaggError('internal', 'a round failed to close after its contributions were listed');
       }
-      if (nonce) decided.nonces.push(nonce);
-      this.apply(transaction, decided, step.events);
+      if (nonce) batch.nonces.push(nonce);
+      this.apply(transaction, batch, step.events);
       for (const event of step.events)
         if (event.type === 'round-announced') await this.open(transaction, getRoundKey(event));
       await this.open(transaction, opens);
       settle.push(() => pending.resolve(step.reply));
     }
-    return decided;
+    return batch;
   }
 
-  private apply({ shared }: JournalTransaction, decided: Decided, events: readonly CoordinatorEvent[]): void {
+  private apply({ shared }: JournalTransaction, batch: Batch, events: readonly CoordinatorEvent[]): void {
     for (const event of events) {
       this.memory.append([event]);
-      this.newest += 1;
-      const entry = encodeEntry(event, this.newest);
-      decided.events.push(event);
-      decided.entries.push(entry);
-      decided.tasks.push(...(shared?.tasksAfter(event, this.state) ?? []));
-      decided.bytes += entry.body.length + (entry.contribution?.bytes.length ?? 0);
+      this.latestId += 1;
+      const entry = encodeEntry(event, this.latestId);
+      batch.events.push(event);
+      batch.entries.push(entry);
+      batch.tasks.push(...(shared?.tasksAfter(event, this.state) ?? []));
+      batch.bytes += entry.body.length + (entry.contribution?.bytes.length ?? 0);
     }
   }
 
@@ -358,7 +358,7 @@ export class CoordinatorJournal {
 
   private async write(
     transaction: JournalTransaction,
-    { events, entries, nonces, tasks }: Decided,
+    { events, entries, nonces, tasks }: Batch,
     nowMs: number,
   ): Promise<void> {
     for (const { type } of events) failpoint(`before-durable:${type}`);
@@ -397,7 +397,7 @@ export class CoordinatorJournal {
     const { log, role, onRestored } = this.options;
     const { memory, position } = await log.everything((entries, snapshot) => replayJournal(role, entries, snapshot));
     this.memory = memory;
-    this.newest = position;
+    this.latestId = position;
     this.stale = false;
     onRestored?.();
   }

@@ -90,13 +90,14 @@ export class AutoEpochs extends PeriodicTask {
     let started: { epoch: number; why: string } | undefined;
     try {
       await journal.recordIfDue((state) => {
+        // The journal calls this again if the state changes first, and only its last call takes effect.
         started = undefined;
         const why = this.findReason(state);
         const pending = findPendingSetup(state, now());
         if (pending) {
           const proposal = proposeWithEmptySeat(state, pending);
-          const step = pending.body ? 'signatures' : proposal.length > 0 ? 'last-seat' : 'seats';
-          if (!this.hasTimedOut(state, this.observe(state, pending.terms.epoch, step))) return [];
+          const progress = this.recordProgress(state, pending.terms.epoch, getSetupStep(pending, proposal.length > 0));
+          if (!this.hasTimedOut(state, progress)) return [];
           if (proposal.length > 0) return proposal;
         }
         if (why === undefined) return [];
@@ -105,7 +106,7 @@ export class AutoEpochs extends PeriodicTask {
         return events;
       });
       if (started) {
-        this.observe(journal.state, started.epoch, 'seats');
+        this.recordProgress(journal.state, started.epoch, 'seats');
         this.onStarted(started.epoch, started.why);
       }
     } catch (error) {
@@ -132,22 +133,34 @@ export class AutoEpochs extends PeriodicTask {
     return hasEmptySeat(state) && !isTooSoon && this.liveness.canFillEmptySeat(state, setup?.sinceMs ?? 0, nowMs);
   }
 
-  private observe(state: CoordinatorState, epoch: number, step: SetupProgress['step']): SetupProgress {
+  /** Records that a setup has reached a step, and returns its progress. The step's timeout starts at the first call. */
+  private recordProgress(state: CoordinatorState, epoch: number, step: SetupProgress['step']): SetupProgress {
+    if (this.setup?.epoch === epoch && this.setup.step === step) return this.setup;
     const nowMs = this.runtime.now();
-    if (this.setup?.epoch !== epoch && hasEmptySeat(state) && !epochNeeded(state, this.settings, nowMs))
+    const isNewSetup = this.setup?.epoch !== epoch;
+    // If the active epoch needs no replacement, the new setup counts as an attempt to fill its empty seat.
+    if (isNewSetup && hasEmptySeat(state) && !epochNeeded(state, this.settings, nowMs))
       this.lastRefill = { rosterVersion: state.view.roster.version, atMs: nowMs };
-    if (this.setup?.epoch !== epoch || this.setup.step !== step) this.setup = { epoch, step, sinceMs: nowMs };
+    this.setup = { epoch, step, sinceMs: nowMs };
     return this.setup;
   }
 
   private hasTimedOut(state: CoordinatorState, { step, sinceMs }: SetupProgress): boolean {
     const activeEpoch = state.epoch?.body.epoch ?? 0;
-    const failed = [...state.epochs.keys()].filter((number) => number > activeEpoch).length - 1;
+    // Every setup after the active epoch has failed, except the pending one.
+    const failedSetups = [...state.epochs.keys()].filter((number) => number > activeEpoch).length - 1;
     // Earlier failures are no reason to wait longer for a seat that may stay empty.
-    const factor = step === 'last-seat' ? 1 : Math.min(16, 2 ** Math.max(0, failed));
+    const factor = step === 'last-seat' ? 1 : Math.min(16, 2 ** Math.max(0, failedSetups));
     const waitedMs = this.runtime.now() - sinceMs;
+    // A negative wait means that the clock was set back.
     return waitedMs < 0 || waitedMs >= this.settings.setupTimeoutMs * factor;
   }
+}
+
+/** @param canLeaveSeatEmpty Whether the seats that have arrived are enough for a committee with one empty seat. */
+function getSetupStep(setup: EpochState, canLeaveSeatEmpty: boolean): SetupProgress['step'] {
+  if (setup.body) return 'signatures';
+  return canLeaveSeatEmpty ? 'last-seat' : 'seats';
 }
 
 const hasEmptySeat = ({ epoch, view }: CoordinatorState): boolean =>

@@ -108,28 +108,23 @@ export class MemberLiveness {
     return found?.isCertain === true && found.epoch === this.epoch;
   }
 
-  /** Finds idle members from the rounds that are waiting for reports. Unlike polls, reports are signed and reliable. */
-  private detectIdleMembers({ rounds }: CoordinatorState, epoch: number, nowMs: number): void {
-    /** Maps each member to the round waiting for its report, or to null if it reported on the latest round. */
-    const waiting = new Map<string, string | null>();
-    for (const [key, { phase, headersRoot, reports, verified }] of rounds) {
-      if (verified.epoch.body.epoch !== epoch || !headersRoot) continue;
-      verified.epoch.body.members.forEach(({ id }, index) => {
-        if (reports.has(index as MemberIndex)) waiting.set(id, null);
-        else if (waitOfPhase[phase] !== undefined && phase !== 'aborting') waiting.set(id, key);
-      });
+  /**
+   * Finds idle members from the rounds that are waiting for reports. Unlike polls, reports are signed and reliable.
+   *
+   * A member that polls while a round waits for its report is first only suspected. The suspicion becomes certain if the
+   * same round is still waiting after `IDLE_MS`. Only a report clears a certain suspicion.
+   */
+  private detectIdleMembers(state: CoordinatorState, epoch: number, nowMs: number): void {
+    const awaitedReports = listAwaitedReports(state, epoch);
+    for (const [member, { isCertain }] of this.idle) {
+      const hasReported = awaitedReports.get(member) === null;
+      // If a round finished without a member's report, that report was not needed.
+      const wasNotNeeded = !isCertain && !awaitedReports.has(member);
+      if (hasReported || wasNotNeeded) this.idle.delete(member);
     }
-    // If a round finished without a member's report, that report was not needed.
-    for (const [member, { isCertain }] of this.idle)
-      if (waiting.get(member) === null || (!isCertain && !waiting.has(member))) this.idle.delete(member);
-    for (const [member, round] of waiting) {
-      const before = this.idle.get(member);
+    for (const [member, round] of awaitedReports) {
       if (round === null || !this.isAnswering(member, nowMs)) continue;
-      if (before?.epoch !== epoch || (before.round !== round && !before.isCertain)) {
-        const epochs = before?.epoch === epoch ? before.epochs : (before?.epochs ?? 0) + 1;
-        this.idle.set(member, { epoch, round, sinceMs: nowMs, isCertain: false, epochs });
-      } else if (!before.isCertain && nowMs - before.sinceMs > IDLE_MS)
-        this.idle.set(member, { ...before, isCertain: true });
+      this.idle.set(member, updateIdle(this.idle.get(member), epoch, round, nowMs));
     }
   }
 
@@ -141,4 +136,32 @@ export class MemberLiveness {
   private isAnswering(member: string, nowMs: number): boolean {
     return nowMs - (this.lastMs.get(member) ?? -Infinity) <= WINDOW_MS;
   }
+}
+
+/**
+ * Examines the epoch's closed rounds. Maps each member to the key of the latest round that is waiting for its report, or
+ * to null if the member has reported since then. Members with neither have no entry.
+ */
+function listAwaitedReports({ rounds }: CoordinatorState, epoch: number): Map<string, string | null> {
+  const awaited = new Map<string, string | null>();
+  for (const [key, { phase, headersRoot, reports, verified }] of rounds) {
+    const isClosed = headersRoot !== undefined;
+    if (verified.epoch.body.epoch !== epoch || !isClosed) continue;
+    const needsReports = waitOfPhase[phase] !== undefined && phase !== 'aborting';
+    verified.epoch.body.members.forEach(({ id }, index) => {
+      if (reports.has(index as MemberIndex)) awaited.set(id, null);
+      else if (needsReports) awaited.set(id, key);
+    });
+  }
+  return awaited;
+}
+
+/** Returns the record of a member that is polling while `round` waits for its report. */
+function updateIdle(before: Idle | undefined, epoch: number, round: string, nowMs: number): Idle {
+  if (before?.epoch !== epoch) {
+    return { epoch, round, sinceMs: nowMs, isCertain: false, epochs: (before?.epochs ?? 0) + 1 };
+  }
+  if (before.isCertain) return before;
+  if (before.round !== round) return { ...before, round, sinceMs: nowMs };
+  return { ...before, isCertain: nowMs - before.sinceMs > IDLE_MS };
 }

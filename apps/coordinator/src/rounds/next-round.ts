@@ -17,6 +17,7 @@ import { type RoundWait } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol';
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
+import { findCluster } from '../fleet/routers';
 import { findRetryTime } from './adaptive-minimum';
 import { getAccount } from './budget';
 import { estimateNextCost } from './round-cost';
@@ -80,15 +81,15 @@ export function waitsFor(
   cluster: string,
   trigger: Trigger['kind'],
   { refusal, nowMs }: Pick<Situation, 'refusal' | 'nowMs'>,
-  isPutOff: boolean,
+  isDeferred: boolean,
 ): Set<RoundWait> {
-  const found = new Set<RoundWait>();
+  const reasons = new Set<RoundWait>();
   for (const { phase, verified } of state.rounds.values())
-    if (verified.config.cluster === cluster && waitOfPhase[phase]) found.add(waitOfPhase[phase]);
-  if (found.has('contributions')) return found;
-  if (!epochInForce(state, nowMs)) return found.add('committee');
-  if (refusal !== undefined) return found.add(WAIT_BY_ERROR[refusal] ?? 'other');
-  return found.add(isPutOff ? 'put_off' : WAIT_BY_TRIGGER[trigger]);
+    if (verified.config.cluster === cluster && waitOfPhase[phase]) reasons.add(waitOfPhase[phase]);
+  if (reasons.has('contributions')) return reasons;
+  if (!epochInForce(state, nowMs)) return reasons.add('committee');
+  if (refusal !== undefined) return reasons.add(WAIT_BY_ERROR[refusal] ?? 'other');
+  return reasons.add(isDeferred ? 'put_off' : WAIT_BY_TRIGGER[trigger]);
 }
 
 const WAIT_BY_ERROR: Partial<Record<ProblemCode, RoundWait>> = {
@@ -105,8 +106,16 @@ export type Interval = Extract<Trigger, { kind: 'interval' }>;
 const FIRST_WAIT_MS = 5 * 60_000;
 /** Stop scheduling early rounds once this fraction of the budget is spent. */
 const MAX_EARLY_SPEND = 0.1;
+/** Limits the exponent of the backoff after empty rounds. */
+const MAX_DOUBLINGS = 30;
 
-/** Returns when the next round is due, with the reason if that is more than one interval after the last round. */
+/**
+ * Returns when the next round is due. The first of these rules that applies determines the time:
+ * 1. An aborted round is retried soon, if a retry can succeed.
+ * 2. A cluster that has never had a result runs early rounds.
+ * 3. Low traffic, empty rounds or the budget defer the round. Only this rule returns a reason.
+ * 4. The round is due one interval after the last one.
+ */
 export function nextDue(
   state: CoordinatorState,
   plan: ClusterPlan,
@@ -117,10 +126,10 @@ export function nextDue(
   const interval = withActiveInterval(state.view, plan, trigger);
   const retryAtMs = findRetryTime(state, plan, haveRoutersReturned(plan, situation.waiting));
   if (retryAtMs !== undefined) return { atMs: Math.min(retryAtMs, lastMs + interval.everyMs) };
-  const earlyMs = waitForFirstResult(state, plan, interval.everyMs, nowMs);
+  const earlyMs = getFirstResultDelay(state, plan, interval.everyMs, nowMs);
   if (earlyMs < interval.everyMs) return { atMs: lastMs + earlyMs };
-  const found = findDeferral(state, plan, interval, situation);
-  return found ? { atMs: found.untilMs, deferral: found } : { atMs: lastMs + interval.everyMs };
+  const deferral = findDeferral(state, plan, interval, situation);
+  return deferral ? { atMs: deferral.untilMs, deferral } : { atMs: lastMs + interval.everyMs };
 }
 
 /**
@@ -128,7 +137,7 @@ export function nextDue(
  * not to contribute, so they are no reason to retry.
  */
 function haveRoutersReturned(plan: ClusterPlan, { now, atAnnouncement = 0 }: Situation['waiting']): boolean {
-  const needed = plan.groups * plan.minParticipantsPerGroup;
+  const needed = countNeededRouters(plan);
   return now >= needed && atAnnouncement < needed;
 }
 
@@ -137,18 +146,22 @@ function haveRoutersReturned(plan: ClusterPlan, { now, atAnnouncement = 0 }: Sit
  * traffic after its first round. The delay roughly equals the time since the first round. Returns Infinity if no early
  * round is needed.
  */
-function waitForFirstResult(state: CoordinatorState, plan: ClusterPlan, everyMs: number, nowMs: number): number {
+function getFirstResultDelay(state: CoordinatorState, plan: ClusterPlan, everyMs: number, nowMs: number): number {
   const { cluster } = plan;
-  const { awaitsFirstResult, fruitless: times, why } = pastRounds(state, cluster);
-  const policy = state.view.policy.clusters.find((each) => each.cluster === cluster);
-  if (!awaitsFirstResult || times === 0 || !policy) return Infinity;
+  const { awaitsFirstResult, fruitless: emptyRounds, why: reason } = pastRounds(state, cluster);
+  const policy = findCluster(state.view, cluster);
+  if (!awaitsFirstResult || emptyRounds === 0 || !policy) return Infinity;
+  const wasAllWithheld = reason === 'all_withheld';
   // Early rounds would divide the few drawn requests or comparisons among many noisy sums.
-  if (why === 'all_withheld' && (plan.watch || getSamplingPpm(state.view, plan) !== undefined)) return everyMs;
+  if (wasAllWithheld && (plan.watch || getSamplingPpm(state.view, plan) !== undefined)) return everyMs;
+
   const { budget, balance } = getAccount(state, policy, nowMs);
-  const isCheap = budget.protects === 'event' || balance.spentUnits < MAX_EARLY_SPEND * budget.units;
-  const waitMs = isCheap ? FIRST_WAIT_MS * 2 ** (times - 1) : Infinity;
-  // An early round would close every pair again, and lose its requests.
-  return why === 'all_withheld' && policy.layout?.pairs?.minimum ? Math.max(waitMs, everyMs) : waitMs;
+  const canAffordEarlyRound = budget.protects === 'event' || balance.spentUnits < MAX_EARLY_SPEND * budget.units;
+  if (!canAffordEarlyRound) return Infinity;
+  const delayMs = FIRST_WAIT_MS * 2 ** (emptyRounds - 1);
+  // With a minimum of routers per pair, an early round would close every pair again, and lose its requests.
+  if (wasAllWithheld && policy.layout?.pairs?.minimum) return Math.max(delayMs, everyMs);
+  return delayMs;
 }
 
 /** Returns why the next round is deferred, or undefined if it is due one interval after the last round. */
@@ -176,7 +189,7 @@ function deferForTraffic(
   const period = findQuietPeriod(state, plan, interval);
   if (!period) return undefined;
   const { lengthMs, reason, detail } = period;
-  return { reason, untilMs: lastMs + lengthMs, intervals: Math.ceil(lengthMs / interval.everyMs) - 1, detail };
+  return { reason, untilMs: lastMs + lengthMs, intervals: countSkippedIntervals(lengthMs, interval.everyMs), detail };
 }
 
 /** Backs off exponentially: each consecutive round without a usable result doubles the delay, up to the limit. */
@@ -187,27 +200,34 @@ function deferAfterEmptyRounds(
   { lastMs, waiting, nowMs }: Situation,
 ): Deferral | undefined {
   const { everyMs, maxSkippedIntervals } = interval;
-  const { fruitless: times, why, aborted } = pastRounds(state, plan.cluster);
+  const { fruitless: emptyRounds, why: reason, aborted } = pastRounds(state, plan.cluster);
+  if (reason === undefined || maxSkippedIntervals === 0) return undefined;
   // The detection of regressions needs regular rounds, and also uses withheld sums.
-  if (why === undefined || maxSkippedIntervals === 0 || plan.watch) return undefined;
-  const needed = plan.groups * plan.minParticipantsPerGroup;
-  if (why === 'too_few_routers' && haveRoutersReturned(plan, waiting)) return undefined;
-  const most = Math.min(2 ** Math.min(times, 30), maxSkippedIntervals + 1) * everyMs;
-  const waitMs =
-    findPeriodAfterSilence(state, plan, interval) ?? Math.min(most, waitForFirstResult(state, plan, everyMs, nowMs));
-  // Enough routers may be waiting, but decline every round.
-  const attendance =
-    aborted && waiting.now >= needed ? `${aborted.contributions} contributed` : `${waiting.now} waiting`;
-  const rounds = times === 1 ? 'the last round' : `each of the last ${times} rounds`;
-  return {
-    reason: why,
-    untilMs: lastMs + waitMs,
-    intervals: Math.ceil(waitMs / everyMs) - 1,
-    detail:
-      `${rounds} ${times === 1 ? AFTER_ONE[why] : AFTER_SEVERAL[why]}` +
-      `${why === 'too_few_routers' ? ` (${needed} needed, ${attendance})` : ''}`,
-  };
+  if (plan.watch) return undefined;
+  if (reason === 'too_few_routers' && haveRoutersReturned(plan, waiting)) return undefined;
+
+  const backoffIntervals = Math.min(2 ** Math.min(emptyRounds, MAX_DOUBLINGS), maxSkippedIntervals + 1);
+  const delayMs =
+    findPeriodAfterSilence(state, plan, interval) ??
+    Math.min(backoffIntervals * everyMs, getFirstResultDelay(state, plan, everyMs, nowMs));
+
+  let detail =
+    emptyRounds === 1
+      ? `the last round ${AFTER_ONE[reason]}`
+      : `each of the last ${emptyRounds} rounds ${AFTER_SEVERAL[reason]}`;
+  if (reason === 'too_few_routers') {
+    const needed = countNeededRouters(plan);
+    // Enough routers may be waiting, but decline every round.
+    const attendance =
+      aborted && waiting.now >= needed ? `${aborted.contributions} contributed` : `${waiting.now} waiting`;
+    detail += ` (${needed} needed, ${attendance})`;
+  }
+  return { reason, untilMs: lastMs + delayMs, intervals: countSkippedIntervals(delayMs, everyMs), detail };
 }
+
+const countNeededRouters = (plan: ClusterPlan): number => plan.groups * plan.minParticipantsPerGroup;
+
+const countSkippedIntervals = (delayMs: number, everyMs: number): number => Math.ceil(delayMs / everyMs) - 1;
 
 const AFTER_ONE = {
   too_few_routers: 'had too few routers',
@@ -231,7 +251,7 @@ function deferForBudget(
   lastMs: number,
   nowMs: number,
 ): Deferral | undefined {
-  const policy = state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
+  const policy = findCluster(state.view, plan.cluster);
   if (!spreadBudget || !policy) return undefined;
   const { budget, ledger, balance } = getAccount(state, policy, nowMs);
   if (budget.window === 'lifetime' || budget.protects === 'event') return undefined;
@@ -241,17 +261,22 @@ function deferForBudget(
   const { remainingUnits } = balance;
   // If the budget cannot cover even one round, starting it fails with an error that reports when to retry.
   if (remainingUnits < chargeUnits) return undefined;
-  const rounds = 1 + Math.floor((remainingUnits - chargeUnits) / costUnits);
-  const returnsMs =
+
+  // Every round ends up at its final cost, but the last one still needs its whole charge in order to start.
+  const affordableRounds = 1 + Math.floor((remainingUnits - chargeUnits) / costUnits);
+  // The time at which enough earlier spending has left the window to pay for one more round than that.
+  const refillMs =
     availableAt(ledger, budget, remainingUnits + costUnits, nowMs) ?? lastMs + windowMs(budget.window.days);
-  const spacingMs = Math.ceil((returnsMs - lastMs) / (rounds + 1));
-  if (lastMs === 0 || spacingMs <= everyMs) return undefined;
+  // n rounds between the last round and the refill divide that time into n + 1 gaps.
+  const spacingMs = Math.ceil((refillMs - lastMs) / (affordableRounds + 1));
+  const isFirstRound = lastMs === 0;
+  if (isFirstRound || spacingMs <= everyMs) return undefined;
   return {
     reason: 'budget',
     untilMs: lastMs + spacingMs,
-    intervals: Math.ceil(spacingMs / everyMs) - 1,
+    intervals: countSkippedIntervals(spacingMs, everyMs),
     detail:
-      `the privacy budget covers ${rounds} more rounds until ${new Date(returnsMs).toISOString()}, ` +
+      `the privacy budget covers ${affordableRounds} more rounds until ${new Date(refillMs).toISOString()}, ` +
       'when earlier spending leaves the window',
   };
 }

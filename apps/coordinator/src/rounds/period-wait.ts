@@ -1,4 +1,9 @@
-/** Delays a due round for absent routers, which would lose their period (docs/reference/rounds.md, "Periods"). */
+/**
+ * Delays a due round for absent routers, which would lose their period (docs/reference/rounds.md, "Periods").
+ *
+ * A due round starts as soon as all the routers that its period expects are waiting. Otherwise it starts at the end of a
+ * limited wait ({@link findWaitEnd}). The wait is stored, so that nodes cannot restart it by changing their marks.
+ */
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type ClusterPlan } from '../cluster-config';
 import { ACTIVE_WINDOW_MS } from '../fleet/router-activity';
@@ -19,8 +24,14 @@ interface Wait {
   readonly seenAtMs: number;
 }
 
-const findWaitEnd = ({ maxWaitMs }: NextPeriod, dueMs: number, readyAtMs: number): number =>
-  Math.max(dueMs + maxWaitMs, readyAtMs + Math.min(maxWaitMs, RECONNECT_MS));
+/**
+ * A wait ends `maxWaitMs` after the round was due. After an outage, that time may have passed before enough routers have
+ * returned, so the others then get a short time to reconnect.
+ */
+function findWaitEnd({ maxWaitMs }: NextPeriod, dueMs: number, readyAtMs: number): number {
+  const reconnectMs = Math.min(maxWaitMs, RECONNECT_MS);
+  return Math.max(dueMs + maxWaitMs, readyAtMs + reconnectMs);
+}
 
 export class PeriodWaits {
   private readonly waits = new Map<string, Wait>();
@@ -34,31 +45,40 @@ export class PeriodWaits {
     this.startedAtMs = now();
   }
 
-  /** Returns when a round that is scheduled for `atMs` starts, or Infinity if too few routers accept any period. */
-  findScheduledStart(state: CoordinatorState, plan: ClusterPlan, atMs: number): number {
-    if (!hasPeriods(state.view, plan)) return atMs;
+  /**
+   * Returns when a round that is scheduled for `scheduledMs` starts, or Infinity if too few routers accept any period.
+   * If the round is due, this also starts or continues its wait.
+   */
+  findScheduledStart(state: CoordinatorState, plan: ClusterPlan, scheduledMs: number): number {
+    if (!hasPeriods(state.view, plan)) return scheduledMs;
     const { cluster } = plan;
     const period = findNextPeriod(state, plan, this.listMarks(cluster));
     if (!period) return Infinity;
     const nowMs = this.now();
-    if (nowMs < atMs) return Math.max(atMs, period.dueMs);
+    const dueMs = Math.max(scheduledMs, period.dueMs);
+    if (nowMs < scheduledMs) return dueMs;
+
     const { announced, aborted } = pastRounds(state, cluster);
-    const known = this.findWait(cluster, nowMs);
-    const ongoing = known?.afterRound === announced ? known : undefined;
+    const recentWait = this.findWait(cluster, nowMs);
+    // A recent wait may have been for a round that has been announced since then.
+    const ongoingWait = recentWait?.afterRound === announced ? recentWait : undefined;
     if (nowMs < period.dueMs) {
-      if (ongoing) this.waits.set(cluster, { ...ongoing, seenAtMs: nowMs });
+      // If a later mark has postponed a round that was already waiting, prevent that wait from expiring.
+      if (ongoingWait) this.waits.set(cluster, { ...ongoingWait, seenAtMs: nowMs });
       return period.dueMs;
     }
-    const dueMs = Math.max(atMs, period.dueMs);
-    const wait = {
+
+    // A retry counts from the end of the period, so that it does not wait for the same routers again.
+    const waitStartMs = aborted ? period.dueMs : dueMs;
+    const wait: Wait = {
       afterRound: announced,
-      // A retry counts from the end of the period, so that it does not wait for the same routers again.
-      dueMs: Math.min(aborted ? period.dueMs : dueMs, ongoing?.dueMs ?? Infinity),
-      readyAtMs: Math.min(nowMs, known?.readyAtMs ?? Infinity),
+      dueMs: Math.min(waitStartMs, ongoingWait?.dueMs ?? Infinity),
+      readyAtMs: Math.min(nowMs, recentWait?.readyAtMs ?? Infinity),
       seenAtMs: nowMs,
     };
     this.waits.set(cluster, wait);
-    return this.isComplete(cluster, period) ? dueMs : Math.max(dueMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
+    if (this.areExpectedRoutersWaiting(cluster, period)) return dueMs;
+    return Math.max(dueMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
   }
 
   /**
@@ -70,14 +90,14 @@ export class PeriodWaits {
     const { cluster } = plan;
     const period = findNextPeriod(state, plan, this.listMarks(cluster));
     if (!period) return Infinity;
-    if (this.isComplete(cluster, period)) return period.dueMs;
+    if (this.areExpectedRoutersWaiting(cluster, period)) return period.dueMs;
     const wait = this.findWait(cluster, this.now());
     if (wait?.afterRound === pastRounds(state, cluster).announced)
       return Math.max(period.dueMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
     return period.isMoved ? findWaitEnd(period, period.dueMs, this.startedAtMs) : period.dueMs;
   }
 
-  private isComplete(cluster: string, { routers, expected }: NextPeriod): boolean {
+  private areExpectedRoutersWaiting(cluster: string, { routers, expected }: NextPeriod): boolean {
     return routers.filter((router) => this.waiting.isWaiting(cluster, router)).length >= expected;
   }
 

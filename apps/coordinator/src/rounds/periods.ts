@@ -1,16 +1,17 @@
 /**
  * Chooses the period of a cluster's next round from the marks that its nodes report (docs/reference/rounds.md,
- * "Periods"). The marks are only hints: a wrong choice makes nodes decline the round, and never weakens privacy.
+ * "Periods"). A node's mark is the earliest period start that it accepts. The marks are only hints: a wrong choice makes
+ * nodes decline the round, and never weakens privacy.
  *
  * A period normally starts at the last published round. If too few nodes accept that, the coordinator selects the
  * earliest start that enough nodes accept, and moves it up to ten minutes later to include more.
  */
 import { type CoordinatorState, type FleetView, pastRounds } from '@secagg/protocol';
 import { getPeriodMinimum } from '@secagg/protocol/internal';
-import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { SecaggError } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
-import { eligibleRouters } from '../fleet/routers';
+import { eligibleRouters, findCluster } from '../fleet/routers';
 import { isFinal } from './live-rounds';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
@@ -27,20 +28,18 @@ export interface NextPeriod {
   readonly routers: readonly string[];
   /** True if the start is later than the last round, so that every node loses the requests in between. */
   readonly isMoved: boolean;
-  /** The number of routers that a scheduled round waits for, and for how long. */
+  /** The number of routers that a scheduled round waits for. */
   readonly expected: number;
+  /** How long a scheduled round waits for those routers. */
   readonly maxWaitMs: number;
 }
 
-const findPolicy = ({ policy }: FleetView, plan: ClusterPlan): ClusterPolicy | undefined =>
-  policy.clusters.find(({ cluster }) => cluster === plan.cluster);
-
 export const hasPeriods = (view: FleetView, plan: ClusterPlan): boolean =>
-  findPolicy(view, plan)?.periods !== undefined;
+  findCluster(view, plan.cluster)?.periods !== undefined;
 
 /** Raises a plan's minimum to what periods require, so that the plan follows the roster without a reload. */
 export function withPeriodMinimum(view: FleetView, plan: ClusterPlan): ClusterPlan {
-  const policy = findPolicy(view, plan);
+  const policy = findCluster(view, plan.cluster);
   const minimum = policy?.periods ? getPeriodMinimum(view, policy) : 0;
   return minimum > plan.minParticipantsPerGroup ? { ...plan, minParticipantsPerGroup: minimum } : plan;
 }
@@ -58,31 +57,45 @@ export function listExpectedRouters(state: CoordinatorState, plan: ClusterPlan):
 
 /** Returns the next period, or undefined if the cluster has no periods or too few routers are connected. */
 export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks: Marks): NextPeriod | undefined {
-  const minMs = findPolicy(state.view, plan)?.periods?.min_ms;
-  if (minMs === undefined) return undefined;
+  const minLengthMs = findCluster(state.view, plan.cluster)?.periods?.min_ms;
+  if (minLengthMs === undefined) return undefined;
   const eligible = listExpectedRouters(state, plan);
-  const { period: last, announcedAtMs } = pastRounds(state, plan.cluster);
+  const { period: lastPeriod, announcedAtMs } = pastRounds(state, plan.cluster);
   // A node may learn that periods are enabled only from the next announcement, and sends no mark until then.
-  const findMark = (router: string): number | undefined =>
-    marks.has(router) ? (marks.get(router) ?? announcedAtMs) : undefined;
-  const sorted = eligible.flatMap((router) => findMark(router) ?? []).sort((a, b) => a - b);
-  const neededMs = sorted.at(withPeriodMinimum(state.view, plan).minParticipantsPerGroup - 1);
-  if (neededMs === undefined) return undefined;
-  const inProgress = [...state.rounds.values()].flatMap(({ phase, verified: { config } }) =>
-    config.cluster === plan.cluster && !isFinal(phase) ? config.round_time_ms : [],
-  );
-  const consumedMs = Math.max(last?.endMs ?? 0, ...inProgress);
-  const maxWaitMs = Math.min(MAX_WAIT_MS, minMs);
-  // Nodes that were created together have slightly different marks. The earliest start would exclude a quarter of them.
-  const startMs =
-    neededMs <= consumedMs ? consumedMs : Math.max(...sorted.filter((markMs) => markMs < neededMs + maxWaitMs));
-  const routers = eligible.filter((router) => (findMark(router) ?? Infinity) <= startMs);
-  const declining = sorted.length - routers.length;
-  const isMoved = last !== undefined && startMs > consumedMs;
-  // Any absent router may allow an earlier start, so a newcomer must not take its place in the count.
-  const wanted = last && !isMoved ? Math.max(last.participants, routers.length) : Infinity;
-  const expected = Math.min(wanted, eligible.length - declining);
-  return { startMs, dueMs: startMs + minMs, routers, isMoved, expected, maxWaitMs };
+  const connected = eligible
+    .filter((router) => marks.has(router))
+    .map((router) => ({ router, markMs: marks.get(router) ?? announcedAtMs }));
+
+  // With a minimum of n routers, the n-th earliest mark is the earliest start that enough routers accept.
+  const { minParticipantsPerGroup } = withPeriodMinimum(state.view, plan);
+  const sortedMarksMs = connected.map(({ markMs }) => markMs).sort((a, b) => a - b);
+  const earliestStartMs = sortedMarksMs.at(minParticipantsPerGroup - 1);
+  if (earliestStartMs === undefined) return undefined;
+
+  const coveredUntilMs = Math.max(lastPeriod?.endMs ?? 0, ...listRoundTimesInProgress(state, plan.cluster));
+  const maxWaitMs = Math.min(MAX_WAIT_MS, minLengthMs);
+  let startMs = coveredUntilMs;
+  if (earliestStartMs > coveredUntilMs) {
+    // Nodes that were created together have slightly different marks, and the earliest start would exclude a quarter of
+    // them. Use the latest mark that follows it closely.
+    startMs = Math.max(...sortedMarksMs.filter((markMs) => markMs < earliestStartMs + maxWaitMs));
+  }
+  const isMoved = lastPeriod !== undefined && startMs > coveredUntilMs;
+  const routers = connected.filter(({ markMs }) => markMs <= startMs).map(({ router }) => router);
+
+  // Wait for every router that is not known to decline. If the period continues the last one, as many routers as that
+  // round had are enough. Otherwise any absent router may allow an earlier start, so a newcomer must not replace it.
+  const declining = connected.length - routers.length;
+  let expected = eligible.length - declining;
+  if (lastPeriod && !isMoved) expected = Math.min(expected, Math.max(lastPeriod.participants, routers.length));
+  return { startMs, dueMs: startMs + minLengthMs, routers, isMoved, expected, maxWaitMs };
+}
+
+/** The period of a round ends at the round's time, so a new period must not start before any of these times. */
+function listRoundTimesInProgress({ rounds }: CoordinatorState, cluster: string): number[] {
+  return [...rounds.values()]
+    .filter(({ phase, verified }) => verified.config.cluster === cluster && !isFinal(phase))
+    .map(({ verified }) => verified.config.round_time_ms);
 }
 
 /**

@@ -19,7 +19,7 @@ import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';
 import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
-import { eligibleRouters, requireCluster } from '../fleet/routers';
+import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
 import { estimateCost, getTargetUnits } from './round-cost';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
@@ -37,82 +37,184 @@ interface PlanProblem {
 
 export const planProblemText = ({ field, text }: PlanProblem): string => `${field}: ${text}`;
 
-/** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
-export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
-  const fleet = view.policy;
-  const plan = withPeriodMinimum(view, withRosterLimit(view, configured));
-  const policy = fleet.clusters.find(({ cluster }) => cluster === plan.cluster);
-  const asks = `the policy (version ${fleet.version})`;
-  if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${asks}` }];
-  const { privacy, groups, durationMs, minParticipantsPerGroup: least } = plan;
-  const { min_participants_per_group: wanted, max_groups: most } = policy;
-  const { privacy_units: units, min_delta_inverse: delta } = policy;
-  const epochMs = fleet.committee.max_epoch_ms;
-  const isNoisy = privacy.rho !== 'unsafe-none';
-  const found: PlanProblem[] = [];
-  const ask = (isMet: boolean, check: CheckName, field: string, value: unknown, bound: string) => {
-    if (!isMet) found.push({ field, text: `${String(value)}: ${bound}`, check });
-  };
-  const atLeast = `${asks} requires at least`;
-  ask(least >= wanted, 'policy.min_participants', 'minParticipantsPerGroup', least, `${atLeast} ${wanted}`);
-  ask(groups <= most, 'policy.groups', 'groups', groups, `${asks} allows at most ${most}`);
-  const isKnownUnit = units.includes(privacy.unit);
-  ask(isKnownUnit, 'policy.privacy_unit', 'privacy.unit', privacy.unit, `${asks} allows ${units.join(', ')}`);
-  const { deltaInverse } = privacy;
-  ask(deltaInverse >= delta, 'policy.delta', 'privacy.deltaInverse', deltaInverse, `${atLeast} ${delta}`);
-  const lifetime = `${asks} limits epochs to ${epochMs} ms, and a round must fit in one epoch`;
-  const activeMs = getActiveDuration(view, configured);
-  const duration = activeMs === durationMs ? durationMs : `${durationMs} (${activeMs} with the signed pairs)`;
-  ask(activeMs <= epochMs, 'epoch.lifetime', 'durationMs', duration, lifetime);
-  if (policy.periods) {
-    ask(groups === 1, 'period.participants', 'groups', groups, `${asks} has periods, which require one group`);
-    ask(
-      plan.maxParticipants >= least,
-      'period.participants',
-      'maxParticipants',
-      plan.maxParticipants,
-      `${atLeast} ${least}; remove this setting so that it follows the roster`,
-    );
-  }
-  if (policy.layout) {
-    const { combination = 'sum', watch } = plan;
-    ask(
-      combination === 'sum',
-      'policy.layout',
-      'combination',
-      combination,
-      `${asks} signs a layout, which requires sum`,
-    );
-    const canCompare = !watch || policy.layout.measures.includes('quality');
-    ask(canCompare, 'policy.layout', 'watch', watch?.models, `requires the measure quality, which ${asks} omits`);
-  } else if (plan.watch) {
-    const hasQuality = plan.fields.some(({ name }) => name === 'quality');
-    ask(hasQuality, 'policy.layout', 'watch', plan.watch.models, 'requires fields.quality');
-  }
-  const mayBeExact = isNoisy || policy.unsafe_no_noise;
-  ask(mayBeExact, 'policy.noise', 'privacy.rho', 'unsafe-none', `${asks} does not allow rounds without noise`);
-  const colluders = isNoisy ? leastColluders(fleet.committee, policy) : policy.min_assumed_colluders;
-  const assumed = privacy.assumedColluders ?? colluders;
-  const needed =
-    `${asks} requires at least ${colluders}, ` +
-    'counting corrupt committee members that may also be routers in the cluster';
-  ask(assumed >= colluders, 'policy.colluders', 'privacy.assumedColluders', assumed, needed);
-  const dishonest = `no honest router remains if ${assumed} are assumed to collude (set by privacy.assumedColluders or ${asks})`;
-  ask(assumed < least, 'policy.colluders', 'minParticipantsPerGroup', least, dishonest);
-  // Check the noise only if the values that it depends on are valid.
-  return found.length > 0 ? found : noiseProblems(plan, view, policy, asks);
+/** A plan with the limits of its next round, and the policy that it is checked against. */
+interface PlanContext {
+  readonly view: FleetView;
+  readonly plan: ClusterPlan;
+  readonly policy: ClusterPolicy;
+  /** How messages refer to the policy. */
+  readonly policyName: string;
 }
 
-function noiseProblems(plan: ClusterPlan, view: FleetView, policy: ClusterPolicy, asks: string): PlanProblem[] {
+/** A condition that the policy imposes on one field of a plan. */
+interface Requirement {
+  readonly isMet: boolean;
+  readonly check: CheckName;
+  readonly field: string;
+  /** The field's value, as the message shows it. */
+  readonly value: unknown;
+  readonly explanation: string;
+}
+
+/** Returns the ways in which a plan violates the policy, or an empty list. Does not check the remaining budget. */
+export function planProblems(view: FleetView, configured: ClusterPlan): PlanProblem[] {
+  const plan = withPeriodMinimum(view, withRosterLimit(view, configured));
+  const policy = findCluster(view, plan.cluster);
+  const policyName = `the policy (version ${view.policy.version})`;
+  if (!policy) return [{ field: 'cluster', text: `${plan.cluster} is not listed in ${policyName}` }];
+
+  const context: PlanContext = { view, plan, policy, policyName };
+  const requirements = [
+    ...listLimitRequirements(context),
+    getDurationRequirement(context, getActiveDuration(view, configured)),
+    ...listPeriodRequirements(context),
+    ...listLayoutRequirements(context),
+    ...listNoiseRequirements(context),
+  ];
+  const problems = requirements
+    .filter(({ isMet }) => !isMet)
+    .map(({ field, value, explanation, check }) => ({ field, text: `${String(value)}: ${explanation}`, check }));
+  // Check the cost only if the values that it depends on are valid.
+  return problems.length > 0 ? problems : listCostProblems(context);
+}
+
+function listLimitRequirements({ plan, policy, policyName }: PlanContext): Requirement[] {
+  const { minParticipantsPerGroup, groups, privacy } = plan;
+  return [
+    {
+      isMet: minParticipantsPerGroup >= policy.min_participants_per_group,
+      check: 'policy.min_participants',
+      field: 'minParticipantsPerGroup',
+      value: minParticipantsPerGroup,
+      explanation: `${policyName} requires at least ${policy.min_participants_per_group}`,
+    },
+    {
+      isMet: groups <= policy.max_groups,
+      check: 'policy.groups',
+      field: 'groups',
+      value: groups,
+      explanation: `${policyName} allows at most ${policy.max_groups}`,
+    },
+    {
+      isMet: policy.privacy_units.includes(privacy.unit),
+      check: 'policy.privacy_unit',
+      field: 'privacy.unit',
+      value: privacy.unit,
+      explanation: `${policyName} allows ${policy.privacy_units.join(', ')}`,
+    },
+    {
+      isMet: privacy.deltaInverse >= policy.min_delta_inverse,
+      check: 'policy.delta',
+      field: 'privacy.deltaInverse',
+      value: privacy.deltaInverse,
+      explanation: `${policyName} requires at least ${policy.min_delta_inverse}`,
+    },
+  ];
+}
+
+/** @param activeMs The duration that a round would announce, which can exceed the configured one. */
+function getDurationRequirement({ view, plan, policyName }: PlanContext, activeMs: number): Requirement {
+  const { durationMs } = plan;
+  const epochMs = view.policy.committee.max_epoch_ms;
+  return {
+    isMet: activeMs <= epochMs,
+    check: 'epoch.lifetime',
+    field: 'durationMs',
+    value: activeMs === durationMs ? durationMs : `${durationMs} (${activeMs} with the signed pairs)`,
+    explanation: `${policyName} limits epochs to ${epochMs} ms, and a round must fit in one epoch`,
+  };
+}
+
+function listPeriodRequirements({ plan, policy, policyName }: PlanContext): Requirement[] {
+  if (!policy.periods) return [];
+  const { groups, maxParticipants, minParticipantsPerGroup } = plan;
+  return [
+    {
+      isMet: groups === 1,
+      check: 'period.participants',
+      field: 'groups',
+      value: groups,
+      explanation: `${policyName} has periods, which require one group`,
+    },
+    {
+      isMet: maxParticipants >= minParticipantsPerGroup,
+      check: 'period.participants',
+      field: 'maxParticipants',
+      value: maxParticipants,
+      explanation: `${policyName} requires at least ${minParticipantsPerGroup}; remove this setting so that it follows the roster`,
+    },
+  ];
+}
+
+/** Watching models needs the measure quality, which comes from the signed layout or else from the plan's fields. */
+function listLayoutRequirements({ plan, policy: { layout }, policyName }: PlanContext): Requirement[] {
+  const { combination = 'sum', watch, fields } = plan;
+  const check = 'policy.layout';
+  if (!layout) {
+    const isMet = !watch || fields.some(({ name }) => name === 'quality');
+    return [{ isMet, check, field: 'watch', value: watch?.models, explanation: 'requires fields.quality' }];
+  }
+  return [
+    {
+      isMet: combination === 'sum',
+      check,
+      field: 'combination',
+      value: combination,
+      explanation: `${policyName} signs a layout, which requires sum`,
+    },
+    {
+      isMet: !watch || layout.measures.includes('quality'),
+      check,
+      field: 'watch',
+      value: watch?.models,
+      explanation: `requires the measure quality, which ${policyName} omits`,
+    },
+  ];
+}
+
+function listNoiseRequirements({ view, plan, policy, policyName }: PlanContext): Requirement[] {
+  const { privacy, minParticipantsPerGroup } = plan;
+  const hasNoise = privacy.rho !== 'unsafe-none';
+  // Corrupt committee members count as colluders because they know their own noise, which matters only with noise.
+  const minColluders = hasNoise ? leastColluders(view.policy.committee, policy) : policy.min_assumed_colluders;
+  const colluders = privacy.assumedColluders ?? minColluders;
+  return [
+    {
+      isMet: hasNoise || policy.unsafe_no_noise,
+      check: 'policy.noise',
+      field: 'privacy.rho',
+      value: 'unsafe-none',
+      explanation: `${policyName} does not allow rounds without noise`,
+    },
+    {
+      isMet: colluders >= minColluders,
+      check: 'policy.colluders',
+      field: 'privacy.assumedColluders',
+      value: colluders,
+      explanation:
+        `${policyName} requires at least ${minColluders}, ` +
+        'counting corrupt committee members that may also be routers in the cluster',
+    },
+    {
+      isMet: colluders < minParticipantsPerGroup,
+      check: 'policy.colluders',
+      field: 'minParticipantsPerGroup',
+      value: minParticipantsPerGroup,
+      explanation: `no honest router remains if ${colluders} are assumed to collude (set by privacy.assumedColluders or ${policyName})`,
+    },
+  ];
+}
+
+/** Reports a round that would cost more than the policy allows, or that cannot be planned at all. */
+function listCostProblems({ view, plan, policy, policyName }: PlanContext): PlanProblem[] {
   const { privacy } = plan;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
   try {
     const { chargeUnits = 0 } = predictRoundSize(view, plan);
     if (chargeUnits <= policy.max_round_rho_units) return [];
-    const [cost, most] = [chargeUnits, policy.max_round_rho_units].map((units) =>
-      costText(units, privacy.deltaInverse),
-    );
-    const text = `a round would cost ${cost}, but ${asks} allows at most ${most}`;
+    const cost = formatCost(chargeUnits, privacy.deltaInverse);
+    const limit = formatCost(policy.max_round_rho_units, privacy.deltaInverse);
+    const text = `a round would cost ${cost}, but ${policyName} allows at most ${limit}`;
     return [{ field, text, check: 'policy.noise_floor' }];
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
@@ -121,11 +223,11 @@ function noiseProblems(plan: ClusterPlan, view: FleetView, policy: ClusterPolicy
   }
 }
 
-function costText(units: number, deltaInverse: number): string {
-  const short = (value: number) => String(Number(value.toPrecision(4)));
+function formatCost(units: number, deltaInverse: number): string {
+  const formatNumber = (value: number) => String(Number(value.toPrecision(4)));
   const rho = unitsToRho(units);
   const delta = 1 / deltaInverse;
-  return `epsilon ${short(rhoToEpsilon(rho, delta))} at delta ${short(delta)} (rho ${short(rho)})`;
+  return `epsilon ${formatNumber(rhoToEpsilon(rho, delta))} at delta ${formatNumber(delta)} (rho ${formatNumber(rho)})`;
 }
 
 /**
@@ -156,7 +258,7 @@ export function listWarnings(state: CoordinatorState, triggered: TriggeredCluste
 /** Returns warnings about a cluster's schedule. The list is empty if the cluster is not in the policy. */
 export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCluster, isJoining = false): string[] {
   const plan = withPeriodMinimum(state.view, triggered.plan);
-  if (!state.view.policy.clusters.some(({ cluster }) => cluster === plan.cluster)) return [];
+  if (!findCluster(state.view, plan.cluster)) return [];
   const routers = eligibleRouters(state.view, plan.cluster).length;
   const needed = plan.groups * plan.minParticipantsPerGroup;
   return [
@@ -211,14 +313,14 @@ function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluste
 
 /** Warns if the schedule has more rounds per window than the `horizon` allocation funds. */
 function checkHorizon(rounds: number, { window }: ReturnType<typeof clusterBudget>, everyMs: number): ScheduleMisfit[] {
-  const wanted = window === 'lifetime' ? Infinity : Math.ceil(windowMs(window.days) / everyMs);
-  if (rounds >= wanted) return [];
+  const scheduledRounds = window === 'lifetime' ? Infinity : Math.ceil(windowMs(window.days) / everyMs);
+  if (rounds >= scheduledRounds) return [];
   const days = Number(((rounds * everyMs) / DAY_MS).toPrecision(2));
   return [
     {
       detail:
         `the \`horizon\` allocation covers ${rounds} rounds, but the schedule has ` +
-        `${wanted === Infinity ? 'an unlimited number' : `${wanted} per window`}; ` +
+        `${scheduledRounds === Infinity ? 'an unlimited number' : `${scheduledRounds} per window`}; ` +
         `rounds will be rejected ${days} days after the first`,
     },
   ];

@@ -48,7 +48,7 @@ const MAX_CACHED_ROUNDS = 4;
 
 export class ProofSource {
   /** An LRU cache by round key, with the most recently used entry last. */
-  private readonly held = new Map<string, Promise<ProvableRound>>();
+  private readonly cached = new Map<string, Promise<ProvableRound>>();
   private reading: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>) {}
@@ -57,7 +57,7 @@ export class ProofSource {
    * Returns an encoded decision proof. Throws `no_round`, `no_decision`, or `not_found` if the round is past retention.
    */
   async decision(cluster: ClusterHash, round: RoundNumber): Promise<Bytes> {
-    return (await this.of(cluster, round)).decision;
+    return (await this.getProvableRound(cluster, round)).decision;
   }
 
   /**
@@ -65,26 +65,26 @@ export class ProofSource {
    * decision}, and `no_decision` if the round was aborted.
    */
   async inclusion(cluster: ClusterHash, round: RoundNumber, router: PartyId): Promise<InclusionProof> {
-    const { list } = await this.of(cluster, round);
+    const { list } = await this.getProvableRound(cluster, round);
     if (!list)
       throw new SecaggError('no_decision', 'the round was aborted, so it includes no contributions', { round });
     return inclusionProof(list, router);
   }
 
-  private async of(cluster: ClusterHash, round: RoundNumber): Promise<ProvableRound> {
+  private async getProvableRound(cluster: ClusterHash, round: RoundNumber): Promise<ProvableRound> {
     const key = roundKey(cluster, round);
-    const held = this.held.get(key) ?? this.build(key, cluster, round);
-    this.held.set(key, held);
+    const cached = this.cached.get(key) ?? this.build(key, cluster, round);
+    this.cached.set(key, cached);
     try {
-      const provable = await held;
+      const provable = await cached;
       // Evict older entries only after a successful read.
-      this.held.delete(key);
-      this.held.set(key, held);
-      for (const oldest of [...this.held.keys()].slice(0, Math.max(0, this.held.size - MAX_CACHED_ROUNDS)))
-        this.held.delete(oldest);
+      this.cached.delete(key);
+      this.cached.set(key, cached);
+      for (const oldest of [...this.cached.keys()].slice(0, Math.max(0, this.cached.size - MAX_CACHED_ROUNDS)))
+        this.cached.delete(oldest);
       return provable;
     } catch (error) {
-      if (this.held.get(key) === held) this.held.delete(key);
+      if (this.cached.get(key) === cached) this.cached.delete(key);
       throw error;
     }
   }
@@ -98,17 +98,17 @@ export class ProofSource {
 
   private async build(key: string, cluster: ClusterHash, round: RoundNumber): Promise<ProvableRound> {
     const { journal, store } = this.runtime;
-    const settled = journal.reading();
+    const waitUntilDurable = journal.reading();
     const live = journal.state.rounds.get(key);
     if (live?.decision) {
       // Do not serve or cache a decision until it is durable.
-      await settled();
-      return provable(live);
+      await waitUntilDurable();
+      return proveLiveRound(live);
     }
     const { phase } = live ?? (await recordedStatus(store, cluster, round));
     const list = live
       ? undefined
-      : await this.oneAtATime(() => store.transcripts.readOutline(key).then(provableTranscript));
+      : await this.oneAtATime(() => store.transcripts.readOutline(key).then(proveStoredRound));
     if (list) return list;
     if (!live && (phase === 'published' || phase === 'aborted'))
       throw new SecaggError('not_found', "the round's record is past its retention period", { round });
@@ -116,7 +116,7 @@ export class ProofSource {
   }
 }
 
-function provable({ documents, verified: round, decision, headers, proposal }: RoundState): ProvableRound {
+function proveLiveRound({ documents, verified: round, decision, headers, proposal }: RoundState): ProvableRound {
   if (!decision) throw new SecaggError('no_decision', 'the round has not been decided', { round: round.config.round });
   const proof = decisionProofMessage.encode(proofOfRound(documents, round, decision));
   if (decision.body.kind === 'abort' || !proposal) return { decision: proof };
@@ -125,7 +125,7 @@ function provable({ documents, verified: round, decision, headers, proposal }: R
 }
 
 /** Builds the proofs for a round that has left memory. They do not depend on its ciphertexts. */
-function provableTranscript(body: Bytes | undefined): ProvableRound | undefined {
+function proveStoredRound(body: Bytes | undefined): ProvableRound | undefined {
   if (!body) return undefined;
   const transcript = transcriptMessage.decode(body);
   const { kind } = voteBodyMessage.decode(transcript.decision.body);
@@ -159,12 +159,12 @@ export class ViewSource {
     const isInvalid = !round.headersRoot || member >= round.verified.epoch.size;
     const shown = isInvalid ? new Map<PartyId, ShownContribution>() : await this.loadShown(key);
     if (isFinal(round.phase)) this.forget(key);
-    const of = (party: PartyId): ShownContribution => {
+    const getShownContribution = (party: PartyId): ShownContribution => {
       const found = shown.get(party);
       if (!found) throw new SecaggError('internal', 'an accepted contribution is missing from the store', { party });
       return found;
     };
-    return encodeMemberViews(round, member, of, closing);
+    return encodeMemberViews(round, member, getShownContribution, closing);
   }
 
   /**
@@ -191,8 +191,8 @@ export class ViewSource {
   }
 
   private loadShown(key: string): Promise<Map<PartyId, ShownContribution>> {
-    const held = this.shown.get(key);
-    if (held) return held;
+    const cached = this.shown.get(key);
+    if (cached) return cached;
     // Evict finished rounds here too, because a replica misses the end of a round while rebuilding its state.
     for (const other of this.shown.keys()) if (this.isOver(other)) this.forget(other);
     const reading = this.read(key);

@@ -11,6 +11,7 @@ import { type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { formatLength } from '../conditions/format';
 import { pairsClosed, periodCutShort } from '../conditions/schedule-conditions';
+import { findCluster } from '../fleet/routers';
 
 type Interval = Extract<Trigger, { kind: 'interval' }>;
 
@@ -19,7 +20,8 @@ const MAX_PERIOD_MS = 6 * DAY_MS;
 /** Allows for noise and for changes of the traffic, if a longer period is available. */
 const MARGIN = 1.2;
 
-interface Options {
+/** The last round's traffic, and the period lengths that the schedule can choose in response. */
+interface PeriodChoices {
   readonly traffic: Traffic;
   readonly hasPeriods: boolean;
   /** The lengths among which the schedule may choose. */
@@ -32,29 +34,32 @@ interface Options {
 }
 
 /** Returns undefined unless the last round was published with a minimum. */
-function findOptions(state: CoordinatorState, plan: ClusterPlan, trigger: Interval): Options | undefined {
+function findPeriodChoices(state: CoordinatorState, plan: ClusterPlan, trigger: Interval): PeriodChoices | undefined {
   const { traffic, why, fruitless } = pastRounds(state, plan.cluster);
-  const policy = state.view.policy.clusters.find(({ cluster }) => cluster === plan.cluster);
-  if (!traffic || !policy?.layout?.pairs?.minimum || (why !== undefined && why !== 'all_withheld')) return undefined;
+  const policy = findCluster(state.view, plan.cluster);
+  const wasPublished = why === undefined || why === 'all_withheld';
+  if (!traffic || !policy?.layout?.pairs?.minimum || !wasPublished) return undefined;
   const shortestMs = Math.max(trigger.everyMs, policy.periods?.min_ms ?? 0);
   // The detection of regressions needs regular rounds.
   const intervals = plan.watch ? 1 : 1 + trigger.maxSkippedIntervals;
   const longestMs = Math.max(shortestMs, Math.min(intervals * shortestMs, MAX_PERIOD_MS));
+  // The schedule waited for the longest period, but the round covered only part of that time.
   const { lengthMs, gapMs } = traffic;
+  const missedStart = isAsLong(gapMs + lengthMs, longestMs) && !isAsLong(lengthMs, longestMs);
   return {
     traffic,
     hasPeriods: policy.periods !== undefined,
     shortestMs,
     longestMs,
     isAllClosed: !traffic.pairs.some(({ isOpen }) => isOpen),
-    isCutShort: !plan.watch && fruitless > 1 && !isAsLong(lengthMs, longestMs) && isAsLong(gapMs + lengthMs, longestMs),
+    isCutShort: !plan.watch && fruitless > 1 && missedStart,
   };
 }
 
 const countRequests = (pairs: readonly PairTraffic[]): number => pairs.reduce((sum, pair) => sum + pair.requests, 0);
 
 /** Counts the last round's requests in the pairs that a period of this length would open. */
-const countOpen = (traffic: Traffic, lengthMs: number, margin?: number): number =>
+const countOpenedRequests = (traffic: Traffic, lengthMs: number, margin?: number): number =>
   countRequests(traffic.pairs.filter((pair) => wouldOpen(traffic, pair, lengthMs, margin)));
 
 /** Doubles `fromMs` until it reaches `toMs`, and returns both with the lengths between them. */
@@ -62,9 +67,10 @@ const listDoublings = (fromMs: number, toMs: number): number[] =>
   fromMs < toMs ? [fromMs, ...listDoublings(2 * fromMs, toMs)] : [toMs];
 
 /** Returns the shortest period that opens at least half of what the longest period would open. */
-function choosePeriod({ traffic, shortestMs, longestMs }: Options): number {
-  const possible = countOpen(traffic, longestMs);
-  const isEnough = (lengthMs: number): boolean => possible > 0 && 2 * countOpen(traffic, lengthMs, MARGIN) >= possible;
+function choosePeriod({ traffic, shortestMs, longestMs }: PeriodChoices): number {
+  const maxOpened = countOpenedRequests(traffic, longestMs);
+  const isEnough = (lengthMs: number): boolean =>
+    maxOpened > 0 && 2 * countOpenedRequests(traffic, lengthMs, MARGIN) >= maxOpened;
   return listDoublings(shortestMs, longestMs).find(isEnough) ?? longestMs;
 }
 
@@ -74,10 +80,10 @@ export function findQuietPeriod(
   plan: ClusterPlan,
   trigger: Interval,
 ): { lengthMs: number; reason: PutOffReason; detail: string } | undefined {
-  const options = findOptions(state, plan, trigger);
-  if (!options || countRequests(options.traffic.pairs) === 0) return undefined;
-  const { traffic, shortestMs, longestMs, isAllClosed, isCutShort } = options;
-  const lengthMs = choosePeriod(options);
+  const choices = findPeriodChoices(state, plan, trigger);
+  if (!choices || countRequests(choices.traffic.pairs) === 0) return undefined;
+  const { traffic, shortestMs, longestMs, isAllClosed, isCutShort } = choices;
+  const lengthMs = choosePeriod(choices);
   if (lengthMs === shortestMs) return undefined;
   if (isCutShort) return { lengthMs, reason: 'all_withheld', detail: describeGap(traffic) };
   if (isAllClosed && isAsLong(traffic.lengthMs, longestMs))
@@ -95,9 +101,9 @@ export function findPeriodAfterSilence(
   plan: ClusterPlan,
   trigger: Interval,
 ): number | undefined {
-  const options = findOptions(state, plan, trigger);
-  if (!options || pastRounds(state, plan.cluster).awaitsFirstResult) return undefined;
-  const { traffic, shortestMs, longestMs } = options;
+  const choices = findPeriodChoices(state, plan, trigger);
+  if (!choices || pastRounds(state, plan.cluster).awaitsFirstResult) return undefined;
+  const { traffic, shortestMs, longestMs } = choices;
   return listDoublings(2 * shortestMs, longestMs).find((ms) => !isAsLong(traffic.lengthMs, ms)) ?? longestMs;
 }
 
@@ -107,14 +113,15 @@ const describeGap = ({ lengthMs, gapMs }: Traffic): string =>
 
 /** Reports that most requests are in pairs that even the schedule's longest period leaves closed. */
 export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: TriggeredCluster): Condition[] {
-  const options = trigger.kind === 'interval' ? findOptions(state, plan, trigger) : undefined;
-  if (!options) return [];
-  const { traffic, longestMs, hasPeriods, isAllClosed, isCutShort } = options;
+  const choices = trigger.kind === 'interval' ? findPeriodChoices(state, plan, trigger) : undefined;
+  if (!choices) return [];
+  const { traffic, longestMs, hasPeriods, isAllClosed, isCutShort } = choices;
   if (isCutShort && countRequests(traffic.pairs) > 0) return [periodCutShort({ gap: describeGap(traffic), longestMs })];
-  if (2 * countOpen(traffic, longestMs) >= countRequests(traffic.pairs)) return [];
+  const canOpenHalf = 2 * countOpenedRequests(traffic, longestMs) >= countRequests(traffic.pairs);
+  if (canOpenHalf) return [];
   // The schedule tries its longest period next, and one quiet night proves nothing.
   if (isAllClosed && !isAsLong(traffic.lengthMs, longestMs)) return [];
-  const neededMs = plan.watch ? undefined : findOpeningPeriod(options);
+  const neededMs = plan.watch ? undefined : findOpeningPeriod(choices);
   const isUseless = isAllClosed && !plan.watch;
   return [
     pairsClosed({ cluster: plan.cluster, longestMs, threshold: traffic.threshold, neededMs, hasPeriods, isUseless }),
@@ -122,11 +129,12 @@ export function checkClosedPairs(state: CoordinatorState, { plan, trigger }: Tri
 }
 
 /** Returns a period beyond the schedule's longest that would open the pairs of most requests, if there is one. */
-function findOpeningPeriod({ traffic, longestMs }: Options): number | undefined {
+function findOpeningPeriod({ traffic, longestMs }: PeriodChoices): number | undefined {
   // A pair that failed to grow with the period has too few routers, whatever its count suggests.
   const pairs = traffic.pairs.filter(({ failure }) => !failure || !isAsLong(failure.lengthMs, longestMs));
   return listDoublings(longestMs, MAX_PERIOD_MS).find(
     (lengthMs) =>
-      lengthMs > longestMs && 2 * countOpen({ ...traffic, pairs }, lengthMs, MARGIN) >= countRequests(traffic.pairs),
+      lengthMs > longestMs &&
+      2 * countOpenedRequests({ ...traffic, pairs }, lengthMs, MARGIN) >= countRequests(traffic.pairs),
   );
 }

@@ -1,19 +1,11 @@
-/** Builds the operator's view of a cluster: its list of rounds, a round's progress, and the result being served. */
-import {
-  countPublished,
-  type ListedRound,
-  type PublishedSignal,
-  type RoundProgress,
-  type RoundStep,
-  signalSummary,
-  withheldKeys,
-} from '@secagg/client';
+/** Builds the operator's view of a cluster: its list of rounds, and the result being served. */
+import { countPublished, type ListedRound, type PublishedSignal, signalSummary, withheldKeys } from '@secagg/client';
 import { type CoordinatorMetrics } from '@secagg/metrics';
-import { type CoordinatorState, roundKey, type RoundState } from '@secagg/protocol';
-import { decisionMessage, type MemberIndex, type PartyId, voteBodyMessage } from '@secagg/schema';
+import { type CoordinatorState, roundKey } from '@secagg/protocol';
+import { decisionMessage, voteBodyMessage } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
-import { isFinal, getRoundStatus, waitOfPhase } from './live-rounds';
+import { isFinal, getRoundStatus } from './live-rounds';
 import { roundAdvice } from './round-advice';
 
 type Result = ListedRound['result'];
@@ -106,7 +98,7 @@ function getAbortReason({ phase, decision }: FinishedRound): string | null {
 /** Tracks the result served for each cluster, including results published by another replica or before startup. */
 export class ServedSignals {
   /** The served record for each cluster, with the latest round that has been checked. */
-  private readonly shown = new Map<string, { readonly newest: number; readonly record?: FinishedRound }>();
+  private readonly served = new Map<string, { readonly checkedRound: number; readonly record?: FinishedRound }>();
 
   constructor(
     private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>,
@@ -116,144 +108,33 @@ export class ServedSignals {
   /** Returns the round whose result is being served, which may not be the latest round. */
   async get(cluster: string): Promise<FinishedRound | undefined> {
     await this.refresh();
-    return this.shown.get(cluster)?.record;
+    return this.served.get(cluster)?.record;
   }
 
   /** Loads new results. If the read fails or a round is still being written, the next call picks it up. */
   async refresh(): Promise<void> {
     const { journal, store } = this.runtime;
-    for (const [cluster, newest] of journal.state.latestRound) {
-      const before = this.shown.get(cluster);
-      if (before?.newest === newest) continue;
-      const ended = await store.finishedRound(roundKey(cluster, newest));
+    for (const [cluster, latestRound] of journal.state.latestRound) {
+      const before = this.served.get(cluster);
+      if (before?.checkedRound === latestRound) continue;
+      const latestRecord = await store.finishedRound(roundKey(cluster, latestRound));
       // While a round is in progress, continue to serve the previous result.
-      if (!ended && before) continue;
+      if (!latestRecord && before) continue;
+
+      // The latest signal belongs to an earlier round if the latest round has not published one.
       const text = await store.latestSignal(cluster);
       const published = text === undefined ? undefined : (JSON.parse(text) as PublishedSignal);
-      const round = published?.signal.aggregation_round ?? newest;
-      const record = round === newest ? ended : await store.finishedRound(roundKey(cluster, round));
+      const signalRound = published?.signal.aggregation_round ?? latestRound;
+      const record =
+        signalRound === latestRound ? latestRecord : await store.finishedRound(roundKey(cluster, signalRound));
+
+      // An unfinished round must be checked again on the next call.
+      const checkedRound = latestRecord ? latestRound : 0;
       const isNew = published && record?.phase === 'published' && record.finishedAtMs !== before?.record?.finishedAtMs;
-      this.shown.set(cluster, { newest: ended ? newest : 0, record: isNew ? record : before?.record });
+      this.served.set(cluster, { checkedRound, record: isNew ? record : before?.record });
       if (!isNew) continue;
       this.metrics.lastRound(cluster, record.finishedAtMs);
       this.metrics.signalServed(cluster, signalSummary(published, record.finishedAtMs));
     }
   }
 }
-
-/** The maximum number of parties listed per step. In a large fleet, a sample is enough to see who is missing. */
-const MAX_LISTED_PARTIES = 100;
-
-type Party = RoundStep['parties'][number];
-type Step = RoundStep['step'];
-
-const order: readonly Step[] = ['contributions', 'reports', 'votes', 'answers', 'audits'];
-
-/**
- * Reports a round's progress, and the parties that it is waiting for.
- * @param contributions The number of contributions, including those stored outside the state.
- * @param routers The routers that are eligible for the round.
- */
-export function describeProgress(
-  round: RoundState,
-  contributions: number,
-  routers: readonly PartyId[],
-  nowMs: number,
-): RoundProgress {
-  const { accepted, reports, votes, answers, outcomes, closedAtMs, decidedAtMs, verified } = round;
-  const { config, epoch } = verified;
-  /** @param listParties Returns the parties involved in the step, given its state. */
-  const step = (
-    name: Step,
-    [count, needed]: readonly [number, number],
-    [startedMs, endedMs]: readonly (number | undefined)[],
-    listParties: (state: RoundStep['state']) => Party[],
-  ): RoundStep => {
-    const state = getStepState(name, round);
-    const parties = listParties(state).sort((a, b) => rank[a.state] - rank[b.state] || (a.party < b.party ? -1 : 1));
-    return {
-      step: name,
-      state,
-      count,
-      needed,
-      started_at: iso(state === 'pending' || state === 'skipped' ? undefined : startedMs),
-      ended_at: iso(endedMs),
-      parties: parties.slice(0, MAX_LISTED_PARTIES),
-      more: Math.max(0, parties.length - MAX_LISTED_PARTIES),
-    };
-  };
-  const lastAnswerMs = Math.max(0, ...[...answers.values()].map(({ atMs }) => atMs));
-  const isOpened = getStepState('answers', round) === 'done';
-  return {
-    cluster: config.cluster,
-    round: config.round,
-    phase: round.phase,
-    epoch: epoch.body.epoch,
-    now: new Date(nowMs).toISOString(),
-    announced_at: new Date(config.round_time_ms).toISOString(),
-    deadline: new Date(config.deadline_ms).toISOString(),
-    reason: round.phase === 'published' ? null : (round.abortReason ?? null),
-    steps: [
-      step(
-        'contributions',
-        [contributions, config.min_participants_per_group * config.groups],
-        [config.round_time_ms, closedAtMs],
-        (state) =>
-          [...new Set([...accepted.keys(), ...routers])].map((party) => ({
-            party,
-            state: accepted.has(party) ? 'done' : state === 'running' ? 'waiting' : 'missing',
-          })),
-      ),
-      step('reports', [reports.size, Math.max(epoch.usableThreshold, epoch.quorum)], [closedAtMs], (state) =>
-        members(round, state, reports),
-      ),
-      step('votes', [votes.size, epoch.quorum], [undefined, decidedAtMs], (state) =>
-        omitUnneeded(state, members(round, state, votes)),
-      ),
-      step('answers', [answers.size, epoch.threshold], [decidedAtMs, isOpened ? lastAnswerMs : undefined], (state) =>
-        omitUnneeded(state, members(round, state, answers)),
-      ),
-      step('audits', [outcomes.size, epoch.threshold], [], (state) =>
-        omitUnneeded(state, members(round, state, outcomes)),
-      ),
-    ],
-  };
-}
-
-/** Sorts the parties that need attention first. */
-const rank: Record<Party['state'], number> = { wrong: 0, missing: 1, waiting: 2, done: 3 };
-
-function getStepState(step: Step, round: RoundState): RoundStep['state'] {
-  const { phase, abortReason, decision, proposal } = round;
-  if (step === 'audits') {
-    if (phase !== 'published') return isFinal(phase) ? 'skipped' : 'pending';
-    // Members recompute the published result and sign an attestation.
-    return round.outcomes.size >= round.verified.epoch.threshold ? 'done' : 'running';
-  }
-  const current = waitOfPhase[phase];
-  if (current !== undefined) {
-    const distance = order.indexOf(step) - order.indexOf(current);
-    if (distance === 0) return 'running';
-    if (distance > 0) return phase === 'aborting' ? 'skipped' : 'pending';
-  }
-  if (phase === 'published') return 'done';
-  if (step === 'contributions') return abortReason === 'insufficient_participants' && !proposal ? 'failed' : 'done';
-  if (step === 'reports') return proposal ? 'done' : abortReason === 'no_valid_proposal' ? 'failed' : 'skipped';
-  if (step === 'votes') return decision ? 'done' : current === undefined ? 'failed' : 'done';
-  return decision?.body.kind === 'ready' ? 'failed' : 'skipped';
-}
-
-/** Hides missing members once a step is done, because votes need only a quorum and answers only some holders. */
-const omitUnneeded = (state: RoundStep['state'], parties: Party[]): Party[] =>
-  state === 'done' ? parties.filter((party) => party.state !== 'missing') : parties;
-
-function members(round: RoundState, state: RoundStep['state'], done: ReadonlyMap<MemberIndex, unknown>): Party[] {
-  if (state === 'pending' || state === 'skipped') return [];
-  return round.verified.epoch.body.members.map(({ id }, index) => {
-    const member = index as MemberIndex;
-    if (round.liars.has(member)) return { party: id, state: 'wrong' };
-    return { party: id, state: done.has(member) ? 'done' : state === 'running' ? 'waiting' : 'missing' };
-  });
-}
-
-const iso = (ms: number | undefined): string | null => (ms === undefined ? null : new Date(ms).toISOString());

@@ -1,13 +1,19 @@
-/** Lists one measure of every model–task pair across a cluster's latest results. */
+/**
+ * Lists one measure of every model–task pair across a cluster's latest results, for the dashboard's charts. Each pair has
+ * a series with one element per round, oldest first. The element is null if the round has no value for that pair.
+ */
 import { type PublishedSignal, type Trends } from '@secagg/client';
 import { serveSignal } from '@secagg/client/internal';
 import { isPlaceholder, type StoredRound } from '@secagg/schema/internal';
 import { type RoundStore } from '../store/round-store';
 
-function readLimitedMean(served: PublishedSignal | undefined, key: string): [number, number] | undefined {
-  const details = served?.details[key];
-  if (!served || details?.latency_limit_s === undefined || details.latency_withheld) return undefined;
-  return [served.signal.reward_signals[key].avg_latency, details.standard_errors.avg_latency];
+/** One pair's measure in one round. */
+interface Point {
+  readonly estimate: [value: number, standardError: number];
+  /** The number of requests behind the value, or null if the standard error already includes the sampling error. */
+  readonly requests: number | null;
+  /** Whether the value is a mean of latencies that were each cut off at a limit. */
+  readonly isLimited: boolean;
 }
 
 /** @param findRound returns a round's sums, from which the served mean latency follows */
@@ -19,46 +25,43 @@ export async function buildTrends(
   findRound?: (round: number) => Promise<StoredRound | undefined>,
 ): Promise<Trends> {
   const rounds: Trends['rounds'] = [];
-  let keys: Trends['keys'] = {};
-  let requests: Required<Trends>['requests'] = {};
+  const seriesByKey = new Map<string, (Point | undefined)[]>();
+  const limitedKeys = new Set<string>();
+  const isLatency = measure === 'avg_latency';
+  /** Which requests the latency of the current series covers. */
   let latencyOf: string | undefined;
-  const limited = new Set<string>();
+
   const records = await store.finishedRounds(cluster, Number.MAX_SAFE_INTEGER, limit);
   // Read sequentially, because signals may be large.
-  for (const { key, round, finishedAtMs } of records.reverse()) {
-    const text = await store.signal(key);
+  for (const { key: roundKey, round, finishedAtMs } of records.reverse()) {
+    const text = await store.signal(roundKey);
     if (text === undefined) continue;
     const stored = JSON.parse(text) as PublishedSignal;
-    const { signal, details, robust, latency_of } = stored;
-    const source = measure === 'avg_latency' && latency_of ? await findRound?.(round) : undefined;
-    const served = source && serveSignal(stored, undefined, source);
-    if (measure === 'avg_latency' && latency_of !== latencyOf) {
+    const sums = isLatency && stored.latency_of ? await findRound?.(round) : undefined;
+    const served = sums && serveSignal(stored, undefined, sums);
+    if (isLatency && stored.latency_of !== latencyOf) {
       // Restart the series, because a new definition would look like a change in the models.
-      latencyOf = latency_of;
-      keys = {};
-      requests = {};
-      limited.clear();
+      latencyOf = stored.latency_of;
+      seriesByKey.clear();
+      limitedKeys.clear();
     }
-    for (const [name, entry] of Object.entries(signal.reward_signals)) {
-      const value = entry[measure];
-      if (value === undefined || isPlaceholder(details[name], measure)) continue;
-      const series = (keys[name] ??= []);
-      const counts = (requests[name] ??= []);
-      while (series.length < rounds.length) series.push(null);
-      while (counts.length < rounds.length) counts.push(null);
-      const limitedMean = readLimitedMean(served, name);
-      if (limitedMean) limited.add(name);
-      series.push(limitedMean ?? [value, details[name]?.standard_errors[measure] ?? 0]);
-      const measured = latencyOf
-        ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
-        : entry.total_samples;
-      // Omit the count for a robust combination, because its standard errors already include the sampling error.
-      counts.push(robust ? null : measured);
+    for (const key of Object.keys(stored.signal.reward_signals)) {
+      const point = readPoint(stored, served, key, measure);
+      if (!point) continue;
+      const series = seriesByKey.get(key) ?? [];
+      series[rounds.length] = point;
+      seriesByKey.set(key, series);
+      if (point.isLimited) limitedKeys.add(key);
     }
     rounds.push({ round, at: new Date(finishedAtMs).toISOString() });
   }
-  for (const series of [...Object.values(keys), ...Object.values(requests)])
-    while (series.length < rounds.length) series.push(null);
+
+  const keys: Trends['keys'] = {};
+  const requests: Required<Trends>['requests'] = {};
+  for (const [key, series] of seriesByKey) {
+    keys[key] = rounds.map((_, index) => series[index]?.estimate ?? null);
+    requests[key] = rounds.map((_, index) => series[index]?.requests ?? null);
+  }
   return {
     cluster,
     measure,
@@ -66,6 +69,39 @@ export async function buildTrends(
     rounds,
     keys,
     requests,
-    ...(limited.size > 0 && { limited: [...limited] }),
+    ...(limitedKeys.size > 0 && { limited: [...limitedKeys] }),
   };
+}
+
+/**
+ * Returns undefined if the round did not measure the pair.
+ * @param served The signal as clients receive it. Present only for latency, whose served mean can differ.
+ */
+function readPoint(
+  stored: PublishedSignal,
+  served: PublishedSignal | undefined,
+  key: string,
+  measure: Trends['measure'],
+): Point | undefined {
+  const entry = stored.signal.reward_signals[key];
+  const value = entry[measure];
+  if (value === undefined || isPlaceholder(stored.details[key], measure)) return undefined;
+
+  // A signal that defines its latency measures only the successful requests.
+  const countsOnlySuccesses = measure === 'avg_latency' && stored.latency_of;
+  const requests = countsOnlySuccesses
+    ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
+    : entry.total_samples;
+  const limitedMean = readLimitedMean(served, key);
+  return {
+    estimate: limitedMean ?? [value, stored.details[key]?.standard_errors[measure] ?? 0],
+    requests: stored.robust ? null : requests,
+    isLimited: limitedMean !== undefined,
+  };
+}
+
+function readLimitedMean(served: PublishedSignal | undefined, key: string): Point['estimate'] | undefined {
+  const details = served?.details[key];
+  if (!served || details?.latency_limit_s === undefined || details.latency_withheld) return undefined;
+  return [served.signal.reward_signals[key].avg_latency, details.standard_errors.avg_latency];
 }

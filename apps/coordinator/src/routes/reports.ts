@@ -41,7 +41,7 @@ import { liveRound, getRoundStatus } from '../rounds/live-rounds';
 import { listWarnings } from '../rounds/plan-problems';
 import { buildTrends } from '../rounds/trends';
 import { type RouteParts } from './route';
-import { describeProgress } from '../rounds/results';
+import { describeProgress } from '../rounds/round-progress';
 
 export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operation[] {
   const { journal, contributionStore, store, now } = runtime;

@@ -27,7 +27,7 @@ export const mutations: readonly Mutation[] = [
     find: 'settle.push(() => pending.resolve(step.reply));',
     replace: 'pending.resolve(step.reply);',
     also: {
-      find: 'await this.ahead;\n      if (this.stale || generation !== this.generation)',
+      find: 'await this.pendingCommit;\n      if (this.stale || generation !== this.generation)',
       replace: 'if (this.stale)',
     },
   },
