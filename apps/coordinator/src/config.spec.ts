@@ -34,7 +34,7 @@ const listProblems = (environment: Record<string, string>): string[] => {
 describe('configuration', () => {
   it('merges file and environment, resolving paths relative to the file', () => {
     const config = readConfig({
-      SECAGG_CONFIG: file({ ...needed, port: 1, clusters: [cluster] }),
+      SECAGG_CONFIG: file({ ...needed, port: 8600, clusters: [cluster] }),
       SECAGG_PORT: '8401',
       SECAGG_AUTO_EPOCHS: 'false',
       SECAGG_DATA_DIR: '/var/lib/x',

@@ -19,8 +19,8 @@ export function getRoundKey(event: CoordinatorEvent): string | undefined {
 
 /**
  * Returns the round or epoch key under which an event's entry is later deleted, or undefined if it has neither. A
- * deleting event has no key, so that it outlives the entries that it deletes. This matters because new ids continue from
- * the latest entry.
+ * deleting event has no key, so that it outlives the entries that it deletes. This matters because new ids continue
+ * from the latest entry.
  */
 export function getEntryKey(event: CoordinatorEvent): string | undefined {
   if (event.type === 'round-released') return undefined;

@@ -3,9 +3,9 @@
  * share one database transaction. It first applies what other replicas have appended, so that `decide` always sees the
  * latest state. Replies are sent only after the transaction commits.
  *
- * Between a transaction's first event and its commit, memory is ahead of the database. If the commit fails or its outcome
- * is unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state, because the
- * pending replies fail with `unavailable`.
+ * Between a transaction's first event and its commit, memory is ahead of the database. If the commit fails or its
+ * outcome is unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state,
+ * because the pending replies fail with `unavailable`.
  *
  * Writing, following other replicas and rebuilding live in one file because they share the journal position and the
  * flag that marks memory as stale.

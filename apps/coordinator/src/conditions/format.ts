@@ -1,4 +1,4 @@
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 
 export const formatTime = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString();
@@ -16,7 +16,10 @@ export const formatMissing = (names: readonly string[]): string =>
 /** Returns a suffix that names the parties, unless the list is empty. */
 export const formatList = (names: readonly string[]): string => (names.length > 0 ? `: ${formatNames(names)}` : '');
 
+/** Formats a duration in the largest of hours, minutes and seconds that fits, with at most one decimal. */
 export function formatLength(ms: number): string {
-  const [unit, unitMs] = ms >= HOUR_MS ? ['h', HOUR_MS] : ms >= 60_000 ? ['min', 60_000] : ['s', 1000];
-  return `${Number((ms / unitMs).toFixed(1))} ${unit}`;
+  const formatIn = (unit: string, unitMs: number): string => `${Number((ms / unitMs).toFixed(1))} ${unit}`;
+  if (ms >= HOUR_MS) return formatIn('h', HOUR_MS);
+  if (ms >= MINUTE_MS) return formatIn('min', MINUTE_MS);
+  return formatIn('s', 1000);
 }

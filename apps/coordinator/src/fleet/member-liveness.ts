@@ -111,8 +111,8 @@ export class MemberLiveness {
   /**
    * Finds idle members from the rounds that are waiting for reports. Unlike polls, reports are signed and reliable.
    *
-   * A member that polls while a round waits for its report is first only suspected. The suspicion becomes certain if the
-   * same round is still waiting after `IDLE_MS`. Only a report clears a certain suspicion.
+   * A member that polls while a round waits for its report is first only suspected. The suspicion becomes certain if
+   * the same round is still waiting after `IDLE_MS`. Only a report clears a certain suspicion.
    */
   private detectIdleMembers(state: CoordinatorState, epoch: number, nowMs: number): void {
     const awaitedReports = listAwaitedReports(state, epoch);
@@ -139,8 +139,8 @@ export class MemberLiveness {
 }
 
 /**
- * Examines the epoch's closed rounds. Maps each member to the key of the latest round that is waiting for its report, or
- * to null if the member has reported since then. Members with neither have no entry.
+ * Examines the epoch's closed rounds. Maps each member to the key of the latest round that is waiting for its report,
+ * or to null if the member has reported since then. Members with neither have no entry.
  */
 function listAwaitedReports({ rounds }: CoordinatorState, epoch: number): Map<string, string | null> {
   const awaited = new Map<string, string | null>();

@@ -2,8 +2,8 @@
  * Records in memory what each router on the roster has done since this process started: its last poll, its mark and its
  * rejected contributions. The operator's reports use all of this, and the schedule uses the marks.
  *
- * A poll names its router, but older nodes do not sign their polls, so an attacker can forge such a poll. Unsigned polls
- * and rejections are therefore only hints. Once a router signs a poll, unsigned polls in its name are ignored for
+ * A poll names its router, but older nodes do not sign their polls, so an attacker can forge such a poll. Unsigned
+ * polls and rejections are therefore only hints. Once a router signs a poll, unsigned polls in its name are ignored for
  * `ACTIVE_WINDOW_MS`. The route applies this rule to its own polls (routes/rounds.ts), and `merge` applies it to the
  * polls that other replicas have served.
  */
@@ -37,8 +37,8 @@ interface Activity {
 }
 
 /**
- * The JSON array in which replicas exchange a router's activity. Replicas of different releases can share a database, so
- * add new elements only at the end. JSON converts undefined elements to null.
+ * The JSON array in which replicas exchange a router's activity. Replicas of different releases can share a database,
+ * so add new elements only at the end. JSON converts undefined elements to null.
  */
 type SerializedActivity = [
   router: string,

@@ -6,6 +6,7 @@
  */
 import { type Bytes, decodeCanonical, encodeCanonical, type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { type Pool, type PoolClient } from 'pg';
+import { clamp } from '@secagg/schema/internal';
 import { type SharedTransaction } from '../store/journal-log';
 
 export interface NewContribution {
@@ -35,7 +36,7 @@ const LANES = 8;
 const PAGE = 1000;
 
 export function splitLaneCapacity(contributions: number): number[] {
-  const lanes = Math.max(1, Math.min(LANES, Math.floor(contributions / CONTRIBUTIONS_PER_LANE)));
+  const lanes = clamp(Math.floor(contributions / CONTRIBUTIONS_PER_LANE), 1, LANES);
   return Array.from({ length: lanes }, (_, i) => Math.floor((contributions + i) / lanes));
 }
 

@@ -109,9 +109,9 @@ async function identifyJournal(client: PoolClient): Promise<string> {
 
 function createPostgresTransaction(client: PoolClient): JournalTransaction {
   const db = kyselyOnClient(client);
-  const transaction = createCommonOperations(db);
+  const common = createCommonOperations(db);
   return {
-    ...transaction,
+    ...common,
     newer: (after) => newerIn(client, after),
 
     async append(entries) {
@@ -124,7 +124,7 @@ function createPostgresTransaction(client: PoolClient): JournalTransaction {
     async findRestoredBackup() {
       const home = await db.selectFrom('home').select('place').executeTakeFirst();
       const isMoved = home !== undefined && home.place !== (await identifyJournal(client));
-      const backup = (await transaction.findRestoredBackup()) ?? (isMoved ? {} : undefined);
+      const backup = (await common.findRestoredBackup()) ?? (isMoved ? {} : undefined);
       // Recovery replays the whole journal in this transaction, which can be slow.
       if (backup) await client.query(NO_IDLE_LIMIT);
       return backup;
@@ -137,7 +137,7 @@ function createPostgresTransaction(client: PoolClient): JournalTransaction {
         .values({ id: 1, place })
         .onConflict((conflict) => conflict.column('id').doUpdateSet({ place }))
         .execute();
-      await transaction.settle();
+      await common.settle();
     },
 
     shared: {

@@ -170,7 +170,7 @@ function averageAllRounds(
   return (sumCosts(costs, firstDay, today) * DAY_MS) / Math.max(elapsedMs, paidMs);
 }
 
-/** Simulates the ledger day by day. On each day, old costs leave the window and rounds spend what is available. */
+/** Simulates the ledger day by day. On each day, old costs leave the window, and rounds spend up to the remainder. */
 function projectBudget(
   pastCosts: CostsByDay,
   budget: Budget,

@@ -2,8 +2,8 @@
  * Reports a cluster's privacy budget to the operator, as an HTTP response and as metrics. The coordinator's ledger is
  * advisory, because each node enforces the budget with its own ledger.
  *
- * The ledger counts in budget units, and the reports convert them to rho and epsilon. round-cost.ts predicts the cost of
- * the next round, and budget-outlook.ts predicts how long the budget will last.
+ * The ledger counts in budget units, and the reports convert them to rho and epsilon. round-cost.ts predicts the cost
+ * of the next round, and budget-outlook.ts predicts how long the budget will last.
  */
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/client';
 import {

@@ -1,8 +1,8 @@
 /**
  * Delays a due round for absent routers, which would lose their period (docs/reference/rounds.md, "Periods").
  *
- * A due round starts as soon as all the routers that its period expects are waiting. Otherwise it starts at the end of a
- * limited wait ({@link findWaitEnd}). The wait is stored, so that nodes cannot restart it by changing their marks.
+ * A due round starts as soon as all the routers that its period expects are waiting. Otherwise it starts at the end of
+ * a limited wait ({@link findWaitEnd}). The wait is stored, so that nodes cannot restart it by changing their marks.
  */
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type ClusterPlan } from '../cluster-config';
@@ -25,8 +25,8 @@ interface Wait {
 }
 
 /**
- * A wait ends `maxWaitMs` after the round was due. After an outage, that time may have passed before enough routers have
- * returned, so the others then get a short time to reconnect.
+ * A wait ends `maxWaitMs` after the round was due. After an outage, that time may have passed before enough routers
+ * have returned, so the others then get a short time to reconnect.
  */
 function findWaitEnd({ maxWaitMs }: NextPeriod, dueMs: number, readyAtMs: number): number {
   const reconnectMs = Math.min(maxWaitMs, RECONNECT_MS);

@@ -1,7 +1,7 @@
 /**
  * Chooses the period of a cluster's next round from the marks that its nodes report (docs/reference/rounds.md,
- * "Periods"). A node's mark is the earliest period start that it accepts. The marks are only hints: a wrong choice makes
- * nodes decline the round, and never weakens privacy.
+ * "Periods"). A node's mark is the earliest period start that it accepts. The marks are only hints: a wrong choice
+ * makes nodes decline the round, and never weakens privacy.
  *
  * A period normally starts at the last published round. If too few nodes accept that, the coordinator selects the
  * earliest start that enough nodes accept, and moves it up to ten minutes later to include more.
@@ -45,8 +45,9 @@ export function withPeriodMinimum(view: FleetView, plan: ClusterPlan): ClusterPl
 }
 
 /**
- * Returns the routers that determine a round's period and start. A router that has sent an invalid proof could otherwise
- * cause rounds that too few honest nodes can join. It counts only if the roster cannot reach the minimum without it.
+ * Returns the routers that determine a round's period and start. A router that has sent an invalid proof could
+ * otherwise cause rounds that too few honest nodes can join. It counts only if the roster cannot reach the minimum
+ * without it.
  */
 export function listExpectedRouters(state: CoordinatorState, plan: ClusterPlan): string[] {
   const eligible = eligibleRouters(state.view, plan.cluster);

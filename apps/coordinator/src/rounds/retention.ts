@@ -4,6 +4,7 @@
  */
 import { every, type Part } from '@secagg/host';
 import { type CoordinatorState, releaseEpochs } from '@secagg/protocol';
+import { clamp, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
@@ -74,7 +75,7 @@ export function createRetentionTask(
   times: Retention,
   onError: (error: unknown) => void,
 ): Part & { applyRetention(): Promise<unknown> } {
-  const everyMs = Math.min(60_000, Math.max(1000, times.finishedRoundRetentionMs));
+  const everyMs = clamp(times.finishedRoundRetentionMs, 1000, MINUTE_MS);
   const clock = new RetentionClock(runtime.now);
   let isStopped = false;
   const applyRetention = () => deleteExpiredData(runtime, times, clock, () => isStopped).catch(onError);

@@ -1,9 +1,9 @@
 /**
  * Advances each round from phase to phase, until it is published, aborted or undecided.
  *
- * The routes only record what routers and members send. The protocol's `tickRound` then decides whether the round can
- * move on, for example because its deadline has passed. The driver calls it after each of the round's events, and on a
- * timer for deadlines, grace periods and timeouts. Once all pieces have arrived, the driver also publishes the round.
+ * The routes record what routers and members send. The protocol's `tickRound` decides whether the round can then move
+ * on, for example because its deadline has passed. The driver calls it after each of the round's events, and on a timer
+ * for deadlines, grace periods and timeouts. Once all pieces have arrived, the driver also publishes the round.
  *
  * round-finisher.ts stores the outcome afterwards.
  */

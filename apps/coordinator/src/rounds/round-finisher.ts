@@ -49,8 +49,8 @@ export class RoundFinisher {
   ) {}
 
   /**
-   * Starts writing records as rounds finish, and writes any record that a crash left missing. Replicas do not call this,
-   * because their task queue calls {@link finishRound} instead.
+   * Starts writing records as rounds finish, and writes any record that a crash left missing. Replicas do not call
+   * this, because their task queue calls {@link finishRound} instead.
    */
   start(): void {
     const { journal } = this.runtime;
@@ -149,7 +149,7 @@ function createRecord(key: string, round: RoundState, finishedAtMs: number): Fin
   return { ...record, decision: decisionMessage.encode(decision.decision) };
 }
 
-/** What a finished round yields in addition to its record. */
+/** The data that a finished round yields in addition to its record. */
 interface Outcome {
   /** Present if the round was published or aborted. */
   readonly output?: RoundOutput;

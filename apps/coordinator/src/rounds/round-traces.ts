@@ -1,4 +1,4 @@
-/** Emits an OpenTelemetry span for each phase of a round when the phase ends, and one for the whole round at its end. */
+/** Emits an OpenTelemetry span at the end of each phase of a round, and another at the end of the whole round. */
 import { type Traces } from '@secagg/host';
 import { type RoundState } from '@secagg/protocol';
 import { getRoundKey } from '../journal-entries';

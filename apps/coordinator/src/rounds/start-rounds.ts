@@ -3,6 +3,7 @@ import { PeriodicTask } from '@secagg/host';
 import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
+import { clamp } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
@@ -87,7 +88,7 @@ export class RoundTriggers extends PeriodicTask {
     if (!period) return scheduledMs;
     const lengthMs = period.dueMs - period.startMs;
     const regularMs = Math.max(scheduledMs, announcedAtMs + lengthMs);
-    return Math.max(regularMs, Math.min(period.dueMs, regularMs + lengthMs));
+    return clamp(period.dueMs, regularMs, regularMs + lengthMs);
   }
 
   /** Starts any rounds that are due. */

@@ -89,9 +89,9 @@ export function sqliteLog({ db, database }: Opened, now: () => number): JournalL
 }
 
 const createSqliteTransaction = (db: Kysely<Tables>, database: Database, now: () => number): JournalTransaction => {
-  const transaction = createCommonOperations(db);
+  const common = createCommonOperations(db);
   return {
-    ...transaction,
+    ...common,
     newer: async (after) => ({ entries: await entriesAfter(db, after), nowMs: now() }),
     /**
      * Inserts one row at a time, because each batch size would need its own prepared statement, and every statement
@@ -105,7 +105,7 @@ const createSqliteTransaction = (db: Kysely<Tables>, database: Database, now: ()
       }
     },
     async removeEntries(keys) {
-      await transaction.removeEntries(keys);
+      await common.removeEntries(keys);
       await db.deleteFrom('contributions').where('round_key', 'in', keys).execute();
     },
   };

@@ -5,6 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { count } from '@secagg/sandbox/report';
 import { type PartyId } from '@secagg/schema';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { finalChecks } from '@secagg/testbed/crashes/final-checks';
@@ -29,7 +30,7 @@ const SETTLE_LIMIT_MS = 180_000;
 /** Realistic timeouts. Unlike in the real-time crash test, waiting is free here. */
 const COORDINATOR = {
   epochSetupTimeoutMs: 15_000,
-  epochLifetimeMs: 3_600_000,
+  epochLifetimeMs: HOUR_MS,
   // Retention is short so that the deletion code runs.
   finishedRoundRetentionMs: 60_000,
   transcriptRetentionMs: 600_000,
@@ -181,7 +182,7 @@ function createFixture(stage: Stage): Fixture {
   const settings = {
     ...COORDINATOR,
     // Waiting for fleet changes to take effect can outlast the normal transcript retention.
-    ...(workload.changes > 0 ? { transcriptRetentionMs: 3_600_000 } : {}),
+    ...(workload.changes > 0 ? { transcriptRetentionMs: HOUR_MS } : {}),
     ...(workload.isLong ? SOAK_SETTINGS.coordinator : {}),
   };
   const nodeSettings = { ...NODE, ...(workload.isLong ? SOAK_SETTINGS.node : {}) };

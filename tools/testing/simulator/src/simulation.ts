@@ -1,5 +1,6 @@
 /** Runs a single seed, from starting the fleet to the final checks. */
 import { rmSync } from 'node:fs';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { formatStack } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
@@ -20,7 +21,7 @@ export interface Order extends Partial<Workload> {
 export type Outcome = Awaited<ReturnType<typeof simulate>>;
 
 /** A simulation that exceeds this much virtual time is considered hung. */
-const LIMIT_MS = 48 * 3_600_000;
+const LIMIT_MS = 48 * HOUR_MS;
 const EVENTS_SHOWN = 60;
 /** Exceeds the duration of a long poll plus the time that a client has to read a response. */
 const UNREAD_LIMIT_MS = 45_000;

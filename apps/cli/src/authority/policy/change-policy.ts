@@ -40,7 +40,7 @@ export type PolicyChangeOptions = NextPolicyOptions & {
   readonly plannedKeys?: readonly string[];
 };
 
-/** What the fleet directory contains before the change. */
+/** The contents of the fleet directory before the change. */
 interface CurrentFleet {
   readonly record: FleetRecord;
   /** Undefined until the first policy is signed. */

@@ -1,6 +1,7 @@
 /**
  * Creates the round plan that `secagg fleet init` writes into the coordinator's configuration. The policy only sets
- * limits, whereas the plan selects the actual cost, fields and schedule of the rounds, which must be within those limits.
+ * limits, whereas the plan selects the actual cost, fields and schedule of the rounds, which must be within those
+ * limits.
  */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
@@ -132,12 +133,12 @@ function planCost(policy: ClusterPolicy, epsilon: number, decay?: number): Plann
 }
 
 /**
- * Plans rounds that protect whole routers. It chooses the clip norm, and a resolution (units per request) that is coarse
- * enough for the noise to stay within the sampler's range.
+ * Plans rounds that protect whole routers. It chooses the clip norm, and a resolution (units per request) that is
+ * coarse enough for the noise to stay within the sampler's range.
  *
- * With h honest routers, each adds noise with the standard deviation clipNorm / sqrt(2 rho h). The norm of one request is
- * less than twice the resolution, so clipNorm < 2 * resolution * REQUESTS_PER_ROUTER. Limiting the standard deviation
- * to MAX_NOISE_UNITS and solving for the resolution gives `maxResolution`.
+ * With h honest routers, each adds noise with the standard deviation clipNorm / sqrt(2 rho h). The norm of one request
+ * is less than twice the resolution, so clipNorm < 2 * resolution * REQUESTS_PER_ROUTER. Limiting the standard
+ * deviation to MAX_NOISE_UNITS and solving for the resolution gives `maxResolution`.
  */
 function planUnitRouter(policy: ClusterPolicy, rho: number, costSetting: object): object {
   const honestRouters = policy.min_participants_per_group - policy.min_assumed_colluders;

@@ -27,7 +27,7 @@ type UpgradeOptions = PolicyChangeOptions & {
   readonly force?: true;
 };
 
-/** What the command learns before it signs. */
+/** The facts that the command collects before it signs. */
 interface Upgrade {
   readonly clusterId: string;
   readonly hash: string;

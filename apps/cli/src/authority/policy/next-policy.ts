@@ -36,7 +36,7 @@ export type NextPolicyOptions = PolicyOptions &
     readonly readers?: Readers;
   };
 
-/** What the authority knows about its fleet, apart from the policy. */
+/** The authority's knowledge of its fleet, apart from the policy. */
 export interface KnownFleet extends Pick<FleetRecord, 'clusters' | 'chosen_minimums'>, ExpectedRounds {
   /** Returns the expected rounds of a cluster that the options do not select. */
   readonly readRounds?: (cluster: ClusterPolicy) => ExpectedRounds | undefined;
@@ -137,8 +137,8 @@ function rejectAmbiguousCluster(
 }
 
 /**
- * With periods, the signed minimum of participants follows the roster. The operator's own choice is recorded separately,
- * so that the signed minimum can fall back to it if the roster shrinks.
+ * With periods, the signed minimum of participants follows the roster. The operator's own choice is recorded
+ * separately, so that the signed minimum can fall back to it if the roster shrinks.
  */
 function updateChosenMinimums(
   before: ChosenMinimums | undefined,

@@ -99,8 +99,8 @@ function chooseSealingSuites(
 }
 
 /**
- * Returns undefined if the policy requires no freshness statements. A new fleet requires them by default, but an existing
- * fleet without them gets them only with `--freshness-hours`.
+ * Returns undefined if the policy requires no freshness statements. A new fleet requires them by default, but an
+ * existing fleet without them gets them only with `--freshness-hours`.
  */
 function updateFreshness(before: PolicyTerms | undefined, options: PolicyOptions): PolicyTerms['freshness'] {
   const current = before ? before.freshness : DEFAULT_FRESHNESS;

@@ -1,6 +1,7 @@
 /**
- * The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. A cluster aggregates either
- * vectors or the reward signals of model–task pairs, and `fleet init` selects vectors if any vector option is given.
+ * The options that declare a vector cluster, shared by `fleet init` and `cluster set-vector`. A cluster aggregates
+ * either vectors or the reward signals of model–task pairs, and `fleet init` selects vectors if any vector option is
+ * given.
  */
 import { type OptionsOf } from '@secagg/host';
 import { MAX_L2_BOUND, MAX_VECTOR_LENGTH, MIN_L2_BOUND, type VectorShape } from '@secagg/schema';

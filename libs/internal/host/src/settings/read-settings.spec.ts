@@ -51,7 +51,7 @@ const getProblems = (environment: Record<string, string>): string[] => {
 describe('settings', () => {
   it('prefer non-empty environment variables to the file, including nested fields', () => {
     const { config } = read({
-      SECAGG_CONFIG: file({ port: 1, maxRoundRho: 2, timings: { graceMs: 5 }, clusters: [{}], id: 'a' }),
+      SECAGG_CONFIG: file({ port: 8600, maxRoundRho: 2, timings: { graceMs: 5 }, clusters: [{}], id: 'a' }),
       SECAGG_PORT: '2',
       SECAGG_MAX_ROUND_RHO: '',
       SECAGG_TIMINGS_GRACE_MS: '7',

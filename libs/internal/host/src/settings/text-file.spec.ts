@@ -22,8 +22,8 @@ describe('encodings', () => {
 
 describe('duplicate keys', () => {
   it('reports the key and both positions, without the values', () => {
-    expect(() => parse('{\n  "budgetRho": 0.2,\n  "port": 1, "budgetRho": 40\n}')).toThrow(
-      new InvalidValueError('has the key "budgetRho" twice, at line 2, column 3 and at line 3, column 14; remove one'),
+    expect(() => parse('{\n  "budgetRho": 0.2,\n  "port": 8600, "budgetRho": 40\n}')).toThrow(
+      new InvalidValueError('has the key "budgetRho" twice, at line 2, column 3 and at line 3, column 17; remove one'),
     );
   });
 

@@ -1,6 +1,7 @@
 /** Runs a range of seeds and reports failures and coverage. */
 import { addCounts, formatCounts, writeJson } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { formatCommand, type SimulatorCommand } from '../options';
 import { runWorkers } from '../session';
 import { type Outcome } from '../simulation';
@@ -60,7 +61,7 @@ function addOutcome(report: Report, outcome: Outcome): void {
   report.seeds += 1;
   report.crashes += crashes;
   report.cpu_s += cpuMs / 1000;
-  report.virtual_hours += virtualMs / 3_600_000;
+  report.virtual_hours += virtualMs / HOUR_MS;
   addCounts(report.outcomes, rounds);
   report.rounds += sum(Object.values(rounds));
   report.least_epoch_changes = Math.min(report.least_epoch_changes ?? Infinity, epochChanges);

@@ -1,6 +1,7 @@
 /** Soak test: runs one fleet for many rounds and checks that its resource usage stays bounded. */
 import { writeJson } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
+import { HOUR_MS } from '@secagg/schema/internal';
 import { formatQuarters, growth } from '@secagg/testbed/growth';
 import { median } from '@secagg/testbed/measure';
 import { type SimulatorCommand } from '../options';
@@ -42,7 +43,7 @@ export async function soak(command: SimulatorCommand): Promise<number> {
     failures: failures.length,
     epochs: sizes.at(-1)?.epoch ?? 0,
     crashes,
-    virtual_hours: virtualMs / 3_600_000,
+    virtual_hours: virtualMs / HOUR_MS,
     problems: failures,
     sizes,
   };

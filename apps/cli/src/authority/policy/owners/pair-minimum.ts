@@ -1,10 +1,10 @@
 /**
  * Derives and describes a cluster's minimum of routers per pair (docs/reference/fleet.md, "A minimum per pair").
  *
- * With a minimum of k routers, each router reports its number of requests for a model–task pair up to a cap T, which the
- * policy signs as `minimum.requests`. The committee decrypts ("opens") the pair only if the noisy sum of these numbers
- * exceeds (k - 1) * T plus a margin for the noise. Fewer than k routers cannot reach that threshold. Exactly k routers
- * reach it only if T is large compared with the noise, so T must be derived again whenever the noise changes.
+ * With a minimum of k routers, each router reports its number of requests for a model–task pair up to a cap T, which
+ * the policy signs as `minimum.requests`. The committee decrypts ("opens") the pair only if the noisy sum of these
+ * numbers exceeds (k - 1) * T plus a margin for the noise. Fewer than k routers cannot reach that threshold. Exactly k
+ * routers reach it only if T is large compared with the noise, so T must be derived again whenever the noise changes.
  */
 import { shellQuote } from '@secagg/host';
 import { isClusterMember, type PolicyTerms } from '@secagg/protocol';

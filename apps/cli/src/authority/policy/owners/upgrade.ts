@@ -100,8 +100,8 @@ export function chooseUpgradeOptions(
   const signed = findSignedCluster(directory, hash);
   if (!signed) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
   if (signed.layout?.pairs) {
-    // `--owners` resets the limit per pair. Retain it if the command only repeats the fleet's earlier choice, unless it is
-    // the default for one owner: the recorded choice may come from another cluster, or from an interrupted upgrade.
+    // `--owners` resets the limit per pair. Retain it if the command only repeats the fleet's earlier choice, unless it
+    // is the default for one owner: the recorded choice may come from another cluster, or from an interrupted upgrade.
     const limit = signed.layout.pairs.max_requests;
     const retainsLimit = directory.record().owners === owners && limit !== REQUESTS_PER_PAIR.one;
     const implied = { plannedKeys: plan.plannedKeys, ...(retainsLimit && { requestsPerPair: limit }) };

@@ -155,7 +155,8 @@ function updatePeriods(before: Periods | undefined, layout: SignedLayout, option
 
 /**
  * Returns the tasks that nodes may detect during a period. With signed pairs, these follow the signed tasks. Nodes
- * discard their current period whenever this list changes, so it is retained if they would detect the same tasks anyway.
+ * discard their current period whenever this list changes, so it is retained if they would detect the same tasks
+ * anyway.
  */
 function chooseDetectedTasks(
   before: Periods | undefined,
@@ -173,8 +174,8 @@ function chooseDetectedTasks(
 
 function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTerms): void {
   const modes = getModes({ ...cluster, suites });
-  // Several groups are useful only for a robust combination, so with signed pairs they are rejected as one. Other signed
-  // layouts tolerate `--max-groups`, as earlier releases did.
+  // Several groups are useful only for a robust combination, so with signed pairs they are rejected as one. Other
+  // signed layouts tolerate `--max-groups`, as earlier releases did.
   rejectConflicts({ ...modes, robust: modes.pairs && modes.groups });
   const admitsEveryRouter = cluster.members.length === 0;
   if (cluster.periods && admitsEveryRouter && clusters.length > 1)

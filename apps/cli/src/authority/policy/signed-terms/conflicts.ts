@@ -1,6 +1,7 @@
 /**
- * Reports features of a cluster that cannot be combined, such as signed pairs and a lattice suite. `@secagg/schema` calls
- * these features modes, and has the table of their conflicts. This module names each mode by the option that selects it.
+ * Reports features of a cluster that cannot be combined, such as signed pairs and a lattice suite. `@secagg/schema`
+ * calls these features modes, and has the table of their conflicts. This module names each mode by the option that
+ * selects it.
  *
  * A conflict that earlier releases accepted is "tolerated", and causes only a warning.
  */
