@@ -21,7 +21,7 @@ import pg from 'pg';
 import { secagg as runInProcess } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
-import { CoordinatorProcess } from '../../apps/coordinator/test/support/process';
+import { TestCoordinator } from '../../apps/coordinator/test/support/test-coordinator';
 
 const ROUTERS = 20;
 /** The number of routers that contribute to the open round before the backup. One more contributes during it. */
@@ -46,7 +46,7 @@ interface Ended {
 (server ? describe : describe.skip)('PostgreSQL backups', () => {
   let fleet: CoordinatorFleet;
   let config: object;
-  let replicas: CoordinatorProcess[];
+  let replicas: TestCoordinator[];
   let members: HttpMember[];
   let serving: Promise<void>[];
   let source: string;
@@ -71,7 +71,7 @@ interface Ended {
     source = await createOwnedDatabase('backed_up');
     target = await createOwnedDatabase('restored');
     config = fleet.config({ databaseUrl: source }, { groups: 2 });
-    replicas = [await CoordinatorProcess.start(fleet, config), await CoordinatorProcess.start(fleet, config)];
+    replicas = [await TestCoordinator.spawn(fleet, config), await TestCoordinator.spawn(fleet, config)];
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => replicas[0].origin));
     await until(async () => (await replicas[1].client.currentEpoch()) !== undefined);
@@ -125,7 +125,7 @@ interface Ended {
     await query(url, `ALTER DATABASE ${url.slice(url.lastIndexOf('/') + 1)} OWNER TO ${role}`);
     return url.replace('//secagg:', `//${role}:`);
   };
-  const startRound = async ({ client }: CoordinatorProcess): Promise<OpenRound> => {
+  const startRound = async ({ client }: TestCoordinator): Promise<OpenRound> => {
     request = operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster });
     return client.startRound(fleet.cluster, request);
   };
@@ -141,7 +141,7 @@ interface Ended {
     }
   };
   /** Collects everything that a coordinator serves about past activity. */
-  const shown = async ({ client }: CoordinatorProcess) => ({
+  const shown = async ({ client }: TestCoordinator) => ({
     first: await client.roundStatus(fleet.cluster, 1),
     transcript: await client.transcript(fleet.cluster, 1),
     signal: await client.signal(fleet.cluster),
@@ -282,10 +282,7 @@ interface Ended {
   it('resumes with all stored data, skipping possibly used round numbers', async () => {
     await Promise.all(replicas.map((replica) => replica.kill()));
     const onTarget = { ...config, databaseUrl: target };
-    replicas = await Promise.all([
-      CoordinatorProcess.start(fleet, onTarget),
-      CoordinatorProcess.start(fleet, onTarget),
-    ]);
+    replicas = await Promise.all([TestCoordinator.spawn(fleet, onTarget), TestCoordinator.spawn(fleet, onTarget)]);
     const [{ client }] = replicas;
     // Exactly one of the two replicas performed the recovery.
     const resumed = replicas.flatMap(({ log }) => log).filter(({ msg }) => msg.includes('restored from a backup'));
@@ -323,7 +320,7 @@ interface Ended {
     expect(ids).toEqual(ids.map((_, i) => i + ids[0]));
     // After another restart, the database no longer counts as restored.
     await replicas[0].kill();
-    replicas[0] = await CoordinatorProcess.start(fleet, onTarget);
+    replicas[0] = await TestCoordinator.spawn(fleet, onTarget);
     expect(replicas[0].log.filter(({ msg }) => msg.includes('restored from a backup'))).toEqual([]);
     expect(getRoundNumber(await startRound(replicas[0]))).toBe(getRoundNumber(third) + 1);
   });
@@ -336,7 +333,7 @@ interface Ended {
     // Simulate a manual pg_restore, or a crash between the command's two steps.
     expect(await query(again, 'DELETE FROM backup_mark RETURNING made_at_ms')).toHaveLength(1);
     await Promise.all(replicas.map((replica) => replica.kill()));
-    replicas = [await CoordinatorProcess.start(fleet, { ...config, databaseUrl: again })];
+    replicas = [await TestCoordinator.spawn(fleet, { ...config, databaseUrl: again })];
     const [{ client }] = replicas;
     expect((await client.roundStatus(fleet.cluster, 2, { waitMs: 50_000 }))?.phase).toBe('aborted');
     const next = await startRound(replicas[0]);

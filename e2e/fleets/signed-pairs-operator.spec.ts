@@ -9,7 +9,7 @@ import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
-import { InProcessCoordinator } from '../../apps/coordinator/test/support/in-process';
+import { TestCoordinator } from '../../apps/coordinator/test/support/test-coordinator';
 import { HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
 import { getDefaultSlotMs } from '../../apps/router-node/test/support/default-slot';
 
@@ -24,7 +24,7 @@ const fleet = new CoordinatorFleet({
 const { cluster } = fleet;
 const plan = { durationMs: 30_000, maxRequestsPerRouter: 10_000, minParticipantsPerGroup: 3, maxParticipants: 3 };
 const logged: string[] = [];
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 
 async function publishPolicy(models: string[], revokedSerials: number[] = []): Promise<void> {
   const layout = createSignedLayout({ pairs: { models, tasks: ['t1'], maxRequests: 100_000, proofs: true } });
@@ -57,7 +57,7 @@ const findDue = async (wanted: string) => (await running.client.overview()).due.
 
 beforeAll(async () => {
   const logger = pino({ level: 'warn' }, { write: (line: string) => logged.push(line) });
-  running = await InProcessCoordinator.start(fleet, fleet.config({ autoEpochs: false }, plan), { logger });
+  running = await TestCoordinator.start(fleet, fleet.config({ autoEpochs: false }, plan), { logger });
   await publishPolicy(['m1', 'm3']);
   running.startCommittee(1);
   await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
@@ -102,7 +102,7 @@ describe('when a router sends invalid proofs from the second round', () => {
     await until(async () => (await running.client.evidenceList()).length > 0);
     await runRound(3, 'invalid-proof');
     await running.stop();
-    running = await InProcessCoordinator.start(fleet, fleet.config({ autoEpochs: false }, plan));
+    running = await TestCoordinator.start(fleet, fleet.config({ autoEpochs: false }, plan));
   }, 120_000);
 
   it("leaves 26 seconds between a node's slot and the deadline", () => {

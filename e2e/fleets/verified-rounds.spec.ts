@@ -13,7 +13,7 @@ import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorFleet, useDatabases } from '../../apps/coordinator/test/support/fleet';
 import { HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
-import { CoordinatorProcess } from '../../apps/coordinator/test/support/process';
+import { TestCoordinator } from '../../apps/coordinator/test/support/test-coordinator';
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping verified inputs on replicas');
@@ -28,7 +28,7 @@ const timings = {
 
 const clock = new ShiftedClock();
 let fleet: CoordinatorFleet;
-let coordinators: CoordinatorProcess[] = [];
+let coordinators: TestCoordinator[] = [];
 let nodes: ServiceProcess[] = [];
 
 /** Uses the released mode with limits per router. recommended-fleet.spec.ts covers the proofs of signed pairs. */
@@ -38,7 +38,7 @@ function createFleet(): CoordinatorFleet {
   return new CoordinatorFleet({ preset: 'unsigned-layout', routers: 6, committee: { size: 4, threshold: 2 }, policy });
 }
 
-async function startNode(index: number, coordinator: CoordinatorProcess, script: string): Promise<ServiceProcess> {
+async function startNode(index: number, coordinator: TestCoordinator, script: string): Promise<ServiceProcess> {
   const { id, secretKey } = fleet.routers[index];
   fleet.write(`${id}.key`, secretKey, 0o600);
   fleet.writeStoreKey(id);
@@ -64,7 +64,7 @@ function forge(index: number, open: OpenRound, forgery: Forgery): Uint8Array {
   return buildContribution(round, router.identity, vector, random, Date.now(), forgery).bytes;
 }
 
-async function listConvictions({ origin }: CoordinatorProcess): Promise<string[]> {
+async function listConvictions({ origin }: TestCoordinator): Promise<string[]> {
   const { evidence } = (await (await fetch(`${origin}/v1/evidence`)).json()) as { evidence: { id: string }[] };
   const convictions = evidence.map(async ({ id }) => {
     const bytes = new Uint8Array(await (await fetch(`${origin}/v1/evidence/${id}`)).arrayBuffer());
@@ -84,7 +84,7 @@ it(
   'makes a node without verified inputs report that it needs an upgrade',
   async () => {
     fleet = createFleet();
-    coordinators = [await CoordinatorProcess.start(fleet, fleet.config({}, plan))];
+    coordinators = [await TestCoordinator.spawn(fleet, fleet.config({}, plan))];
     const node = await startNode(0, coordinators[0], extractRelease('61420082')('router-node'));
     await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.readLogTail()));
     const readReadiness = async () => (await fetch(`${await node.url}/readyz`)).text();
@@ -99,7 +99,7 @@ it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
   async (store) => {
     if (server && store !== 'SQLite') useDatabases(() => server.createDatabase());
     fleet = createFleet();
-    const start = (port = 0) => CoordinatorProcess.start(fleet, fleet.config({ port, timings }, plan));
+    const start = (port = 0) => TestCoordinator.spawn(fleet, fleet.config({ port, timings }, plan));
     coordinators = [await start()];
     if (store !== 'SQLite') coordinators.push(await start());
     const script = findShippedProgram('router-node');

@@ -2,7 +2,7 @@
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { type Caller, checkAccess, getKeys, inviteRouter, signWith, stranger } from './support/readers';
 
 interface Described {
@@ -25,7 +25,7 @@ describe.each([
   { name: 'a fleet that only members can read', isRestricted: true, replicas: 1 },
   ...(server ? [{ name: 'the second replica of such a fleet', isRestricted: true, replicas: 2 }] : []),
 ])('$name', ({ isRestricted, replicas }) => {
-  const running: InProcessCoordinator[] = [];
+  const running: TestCoordinator[] = [];
   let callers: Record<string, Caller>;
   let operations: { method: string; path: string; target: string; audience: string }[];
 
@@ -35,7 +35,7 @@ describe.each([
     const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
     const databaseUrl = replicas > 1 ? server?.createDatabase() : undefined;
     const config = fleet.config({ autoEpochs: false, loginsFile: fleet.at('logins'), databaseUrl });
-    while (running.length < replicas) running.push(await InProcessCoordinator.start(fleet, config));
+    while (running.length < replicas) running.push(await TestCoordinator.start(fleet, config));
     const [member, revoked] = fleet.routers;
     const expired = fleet.certify('expired', ['router'], Date.now() - 1000);
     const { pending, enrolment } = inviteRouter(fleet, 'pending');

@@ -7,9 +7,8 @@ import { type OpenRound } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { type BudgetFigures, contributeAll, fetchBudget, startRequest } from './support/budget';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember } from './support/parties';
-import { CoordinatorProcess } from './support/process';
 
 describe('when the coordinator is killed', () => {
   const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
@@ -17,13 +16,13 @@ describe('when the coordinator is killed', () => {
   const config = fleet.config({}, { privacy: { rho: unitsToRho(units) } });
   const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
   /** Only a coordinator that is about to crash is a separate process. */
-  let coordinator: CoordinatorProcess | InProcessCoordinator;
+  let coordinator: TestCoordinator;
   let serving: Promise<void>[] = [];
   let rounds = 0;
   let settled = 0;
 
   beforeAll(async () => {
-    coordinator = await InProcessCoordinator.start(fleet, config);
+    coordinator = await TestCoordinator.start(fleet, config);
     serving = members.map((member) => member.serve(() => coordinator.origin));
     await until(async () => (await coordinator.client.currentEpoch()) !== undefined);
   });
@@ -37,14 +36,14 @@ describe('when the coordinator is killed', () => {
     // Wait for the last transcript, or the new process would write it at startup and hit the crash point there.
     if (rounds > 0) await coordinator.client.transcript(fleet.cluster, rounds);
     await coordinator.stop();
-    coordinator = await CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: failpoint });
+    coordinator = await TestCoordinator.spawn(fleet, config, { SECAGG_UNSAFE_CRASH_AT: failpoint });
   };
   /** Waits for the crash, and starts a coordinator that crashes at the next point, if there is one. */
   const restart = async (nextPoint?: string): Promise<BudgetFigures> => {
-    expect(await (coordinator as CoordinatorProcess).ended()).toEqual({ code: null, signal: 'SIGKILL' });
+    expect(await coordinator.ended()).toEqual({ code: null, signal: 'SIGKILL' });
     coordinator = await (nextPoint
-      ? CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: nextPoint })
-      : InProcessCoordinator.start(fleet, config));
+      ? TestCoordinator.spawn(fleet, config, { SECAGG_UNSAFE_CRASH_AT: nextPoint })
+      : TestCoordinator.start(fleet, config));
     return fetchBudget(coordinator, fleet);
   };
   /**

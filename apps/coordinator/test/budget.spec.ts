@@ -6,7 +6,7 @@ import { pino } from 'pino';
 import { buildSignedFields } from '@secagg/schema/internal';
 import { contributeAll, fetchBudget, startRequest } from './support/budget';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';
 
 const DAY_MS = 86_400_000;
@@ -21,10 +21,10 @@ describe('with a budget allocated over two rounds', () => {
     privacy: { allocation: { kind: 'horizon', rounds: 2 } },
     minParticipantsPerGroup: 3,
   };
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet, fleet.config({}, plan));
+    running = await TestCoordinator.start(fleet, fleet.config({}, plan));
     running.startCommittee(1);
     await running.waitForEpoch();
   });
@@ -94,7 +94,7 @@ describe('budget scope', () => {
   /** Starts a coordinator whose policy funds one round per window, and runs that round. */
   async function startedWith(
     policy: object,
-  ): Promise<{ running: InProcessCoordinator; fleet: CoordinatorFleet; logged: () => string }> {
+  ): Promise<{ running: TestCoordinator; fleet: CoordinatorFleet; logged: () => string }> {
     const fleet = new CoordinatorFleet({
       routers: 4,
       committee: { size: 1, threshold: 1 },
@@ -103,7 +103,7 @@ describe('budget scope', () => {
     const lines: string[] = [];
     const logger = pino({ level: 'warn' }, { write: (line: string) => void lines.push(line) });
     const plan = { privacy: { rho }, trigger };
-    const running = await InProcessCoordinator.start(fleet, fleet.config({}, plan), { logger });
+    const running = await TestCoordinator.start(fleet, fleet.config({}, plan), { logger });
     running.startCommittee(1);
     await contributeAll(running, fleet, await running.client.waitForFirstRound());
     await running.client.roundStatus(fleet.cluster, 1, { waitMs: 20_000 });

@@ -6,7 +6,7 @@ import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { request } from 'undici';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const server = TestPostgres.start();
@@ -16,12 +16,12 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 (server ? describe : describe.skip)('when the database is killed and restarted', () => {
   const postgres = server as TestPostgres;
   let fleet: CoordinatorFleet;
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   /** A second replica on the same database. Contributions alternate between the two. */
-  let other: InProcessCoordinator;
+  let other: TestCoordinator;
   let turn = 0;
   const logged: string[] = [];
-  let members: ReturnType<InProcessCoordinator['startCommittee']>;
+  let members: ReturnType<TestCoordinator['startCommittee']>;
 
   beforeAll(async () => {
     useDatabases(() => postgres.createDatabase());
@@ -31,8 +31,8 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
       timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
     });
     [running, other] = await Promise.all([
-      InProcessCoordinator.start(fleet, config, { logger: pino({}, { write: (line) => void logged.push(line) }) }),
-      InProcessCoordinator.start(fleet, config),
+      TestCoordinator.start(fleet, config, { logger: pino({}, { write: (line) => void logged.push(line) }) }),
+      TestCoordinator.start(fleet, config),
     ]);
     members = running.startCommittee(4);
     await running.waitForEpoch();
@@ -147,7 +147,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
   it('logs the outage as an outage, without a stack trace', async () => {
     postgres.kill();
-    await running.releaseNow();
+    await running.service.applyRetention();
     postgres.startAgain();
     const log = logged.join('');
     expect(log).toContain('the database is unavailable');

@@ -3,7 +3,7 @@ import { type OpenRound, roundConfigMessage } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest, buildVector } from './support/parties';
 
 const DAY_MS = 86_400_000;
@@ -17,7 +17,7 @@ it('defers the next round after a fully withheld result', async () => {
   );
   const trigger = { kind: 'interval', everyMs: DAY_MS };
   const plan = { trigger, durationMs: 600_000, minParticipantsPerGroup: 3, maxParticipants: 3 };
-  const running = await InProcessCoordinator.start(fleet, fleet.config({}, plan), { logger });
+  const running = await TestCoordinator.start(fleet, fleet.config({}, plan), { logger });
   const { client } = running;
   const routers = fleet.routers.map((identity) => new HttpRouter(fleet.view, identity));
   const contribute = async (open: OpenRound, requests: number): Promise<number> => {

@@ -13,15 +13,16 @@ import { listen, getPort } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
+import { type SpawnOptions } from '@secagg/testbed/logged-process';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess, type ProcessOptions } from './support/process';
+import { TestCoordinator } from './support/test-coordinator';
 
 const NOBODY = 65534;
 const asRoot = process.getuid?.() === 0;
 /** Drops privileges, because file modes do not apply to root. */
-const unprivileged: ProcessOptions = asRoot ? { uid: NOBODY, gid: NOBODY } : {};
-const running: CoordinatorProcess[] = [];
+const unprivileged: SpawnOptions = asRoot ? { uid: NOBODY, gid: NOBODY } : {};
+const running: TestCoordinator[] = [];
 
 afterEach(async () => {
   await Promise.all(running.splice(0).map((process) => process.kill()));
@@ -30,11 +31,11 @@ afterEach(async () => {
 const create = () => new CoordinatorFleet({ routers: 4, committee: { size: 1, threshold: 1 } });
 const start = async (
   fleet: CoordinatorFleet,
-  options: ProcessOptions = {},
+  options: SpawnOptions = {},
   config: object = {},
   environment: Record<string, string> = {},
-): Promise<CoordinatorProcess> => {
-  const started = await CoordinatorProcess.start(fleet, fleet.config(config), environment, options);
+): Promise<TestCoordinator> => {
+  const started = await TestCoordinator.spawn(fleet, fleet.config(config), environment, options);
   running.push(started);
   return started;
 };
@@ -44,12 +45,12 @@ const getStartError = (...args: Parameters<typeof start>): Promise<string> =>
     () => 'it has started',
     (error: Error) => error.message,
   );
-const stop = async (process: CoordinatorProcess): Promise<void> => {
+const stop = async (process: TestCoordinator): Promise<void> => {
   running.splice(running.indexOf(process), 1);
   await process.stop();
 };
 const database = (fleet: CoordinatorFleet): string => join(fleet.folder, 'data', 'coordinator.db');
-const ready = async ({ origin }: CoordinatorProcess): Promise<number> => {
+const ready = async ({ origin }: TestCoordinator): Promise<number> => {
   const reply = await request(`${origin}/readyz/store`);
   await reply.body.dump();
   return reply.statusCode;

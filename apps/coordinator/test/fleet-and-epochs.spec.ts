@@ -4,7 +4,7 @@ import { type Certificate, SecaggError, type Signed, signedMessage } from '@seca
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, operatorRequest } from './support/parties';
 
 const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
@@ -16,10 +16,10 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 describe('fleet documents and epochs', () => {
   const fleet = new CoordinatorFleet({ routers: 5, committee: { size: 4, threshold: 2 }, candidates: 5 });
   const first = fleet.documents;
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet, fleet.config({ epochSetupTimeoutMs: 700 }));
+    running = await TestCoordinator.start(fleet, fleet.config({ epochSetupTimeoutMs: 700 }));
   });
   afterAll(() => running.stop());
 
@@ -125,9 +125,9 @@ describe('fleet documents and epochs', () => {
 
 describe('polling for work', () => {
   const fleet = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet);
+    running = await TestCoordinator.start(fleet);
   });
   afterAll(() => running.stop());
 

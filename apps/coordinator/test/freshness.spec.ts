@@ -9,7 +9,7 @@ import { type FreshnessProof, freshnessProofMessage, SecaggError } from '@secagg
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';
 
 const HOUR_MS = 3_600_000;
@@ -31,12 +31,12 @@ describe('when the policy requires freshness statements', () => {
     { write: (line: string) => lines.push(JSON.parse(line) as (typeof lines)[0]) },
   );
   let nowMs = Date.now();
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
 
   const statement = (issuedAtMs = nowMs, documents = fleet.documents): FreshnessProof =>
     signFreshness(fleet.authority, documents, { issuedAtMs, notAfterMs: issuedAtMs + 4 * HOUR_MS });
   const start = async (config = {}) => {
-    running = await InProcessCoordinator.start(fleet, fleet.config(config), { logger, now: () => nowMs });
+    running = await TestCoordinator.start(fleet, fleet.config(config), { logger, now: () => nowMs });
   };
   const readiness = async () => (await running.client.read('/readyz')).json() as Promise<{ documents: object }>;
   const metric = async () =>
@@ -121,7 +121,7 @@ describe('when the policy requires freshness statements', () => {
 
 it('starts epochs without a statement if the policy requires none', async () => {
   const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
-  const running = await InProcessCoordinator.start(fleet);
+  const running = await TestCoordinator.start(fleet);
   await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
   const ready = await (await running.client.read('/readyz')).json();
   expect(ready).toMatchObject({ documents: { freshness: 'not_required', issued_at: null } });

@@ -4,11 +4,11 @@ import { type Due } from '@secagg/client';
 import { type ClusterPolicy, type RoundConfig, roundConfigMessage, type RoundOverrides } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';
 
 let fleet: CoordinatorFleet;
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 
 /**
  * Starts a coordinator for four routers, and then admits the others. The policy has no periods, because they would
@@ -24,7 +24,7 @@ async function grow(routers: number, plan: object = {}, policy: Partial<ClusterP
     policy,
   });
   const config = fleet.config({ autoEpochs: false }, { maxParticipants: undefined, ...plan });
-  running = await InProcessCoordinator.start(fleet, config);
+  running = await TestCoordinator.start(fleet, config);
   for (let i = 4; i < routers; i++) fleet.certify(`router-${i}`, ['router']);
   await running.client.putFleet(fleet.sign());
   running.startCommittee(1);

@@ -9,7 +9,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { type PolicyPreset } from '@secagg/testbed/policy-presets';
 import { Contacts } from '../src/fleet/contacts';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { type HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { type Caller, getKeys, signWith, stranger } from './support/readers';
 
@@ -22,7 +22,7 @@ const host = { random: systemRandom, now: (): number => Date.now() };
 let offsetMs: number;
 let fleet: CoordinatorFleet;
 let config: object;
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 let sync: jest.SpiedFunction<Contacts['sync']>;
 
 beforeEach(() => {
@@ -38,7 +38,7 @@ afterEach(async () => {
 async function start(settings: object = {}, plan: object = {}, preset?: PolicyPreset): Promise<void> {
   fleet = new CoordinatorFleet({ preset, routers: 4, minParticipants: 3, committee: { size: 1, threshold: 1 } });
   config = fleet.config(settings, plan);
-  running = await InProcessCoordinator.start(fleet, config);
+  running = await TestCoordinator.start(fleet, config);
 }
 
 async function startCommittee(): Promise<HttpMember> {
@@ -116,7 +116,7 @@ describe('if two of four routers stop', () => {
       );
     await storeContacts();
     await running.stop();
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
     await sync.mock.results.at(-1)?.value;
     await expectBlockers('too_few_routers');
     const overview = await readOverview();
@@ -146,7 +146,7 @@ it.each<[string, PolicyPreset, () => Caller]>([
   await storeContacts();
   const { contacts, due } = await readOverview();
   expect(contacts?.[1].in_contact).toBe(true);
-  const replica = await InProcessCoordinator.start(fleet, config);
+  const replica = await TestCoordinator.start(fleet, config);
   try {
     // The routers' contacts and the members' polls reach the replica separately.
     await until(async () => {

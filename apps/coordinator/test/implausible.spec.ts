@@ -6,14 +6,14 @@ import { groupOf, type VerifiedRound } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest, buildVector } from './support/parties';
 
 type Vectors = (router: HttpRouter, round: VerifiedRound) => Float64Array;
 
 async function runRounds(fleet: CoordinatorFleet, plan: object, rounds: readonly Vectors[]) {
   // Use a long deadline, so that each round closes only when all contributions have arrived.
-  const running = await InProcessCoordinator.start(fleet, fleet.config({}, { durationMs: 600_000, ...plan }));
+  const running = await TestCoordinator.start(fleet, fleet.config({}, { durationMs: 600_000, ...plan }));
   try {
     running.startCommittee(1);
     await running.waitForEpoch();

@@ -3,7 +3,7 @@ import { JOINING_MS } from '@secagg/host';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 
 it('warns about missing nodes only after the joining period', async () => {
   const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
@@ -12,7 +12,7 @@ it('warns about missing nodes only after the joining period', async () => {
   fleet.writeDocuments();
   let log = '';
   const logger = pino({}, { write: (line: string) => void (log += line) });
-  const running = await InProcessCoordinator.start(fleet, fleet.config(), { logger });
+  const running = await TestCoordinator.start(fleet, fleet.config(), { logger });
   const warnings = ['too_few_candidates', 'a round needs 2 routers'];
   try {
     expect(log).toContain('waiting for nodes to join');

@@ -6,7 +6,7 @@ import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess } from './support/process';
+import { TestCoordinator } from './support/test-coordinator';
 
 const ROUTERS = 4;
 const server = TestPostgres.start();
@@ -15,7 +15,7 @@ if (!server) console.error('PostgreSQL is not installed: skipping the replica cr
 (server ? describe : describe.skip)('when a replica crashes while storing a contribution', () => {
   let fleet: CoordinatorFleet;
   let config: object;
-  let other: CoordinatorProcess;
+  let other: TestCoordinator;
   let members: HttpMember[];
   let serving: Promise<void>[];
 
@@ -27,7 +27,7 @@ if (!server) console.error('PostgreSQL is not installed: skipping the replica cr
       committee: { size: 4, threshold: 2 },
     });
     config = fleet.config({ leaseMs: 1000 }, { maxParticipants: ROUTERS, durationMs: 600_000 });
-    other = await CoordinatorProcess.start(fleet, config);
+    other = await TestCoordinator.spawn(fleet, config);
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => other.origin));
     await until(async () => (await other.client.currentEpoch()) !== undefined, 60_000);
@@ -56,7 +56,7 @@ if (!server) console.error('PostgreSQL is not installed: skipping the replica cr
     ['after-durable:contribution-accepted', [1]],
     ['before-reply:post-contribution', [1]],
   ])('recovers the receipt from another replica after a crash at %s', async (point, possible) => {
-    const dying = await CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: point });
+    const dying = await TestCoordinator.spawn(fleet, config, { SECAGG_UNSAFE_CRASH_AT: point });
     const open: OpenRound = await other.client.startRound(
       fleet.cluster,
       operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster }),

@@ -5,7 +5,7 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess } from './support/process';
+import { TestCoordinator } from './support/test-coordinator';
 
 const LATER_POINTS = ['in-durable:presence-opened', 'after-durable:presence-opened', 'before-reply:get-presence'];
 const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum: { routers: 3, requests: 10 } };
@@ -18,12 +18,12 @@ const fleet = new CoordinatorFleet({
 const { cluster } = fleet;
 const config = fleet.config({}, { keys: ['m1:t1'] });
 const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
-let running: CoordinatorProcess;
+let running: TestCoordinator;
 let serving: Promise<void>[] = [];
 
 async function start(point?: string): Promise<void> {
   const environment: Record<string, string> = point ? { SECAGG_UNSAFE_CRASH_AT: point } : {};
-  running = await CoordinatorProcess.start(fleet, config, environment);
+  running = await TestCoordinator.spawn(fleet, config, environment);
 }
 
 afterAll(async () => {
@@ -43,7 +43,7 @@ it('publishes the round after a crash at every point', async () => {
     await router.send(running.client, open, router.build(open, 10));
   expect((await running.ended()).signal).toBe('SIGKILL');
   for (const point of LATER_POINTS)
-    await CoordinatorProcess.crashAt(point, fleet, config, (started) => (running = started));
+    await TestCoordinator.crashAt(point, fleet, config, (started) => (running = started));
   await start();
   await until(async () => (await running.client.roundStatus(cluster, 1))?.phase === 'published', 60_000);
   const audited = auditTranscript(fleet.authority.publicKey, await running.client.transcript(cluster, 1));

@@ -4,11 +4,11 @@ import { CoordinatorClient } from '@secagg/client';
 import { epochMessage, roundConfigMessage } from '@secagg/schema';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 let proxy: TestProxy;
 let client: CoordinatorClient;
 /** The number of upcoming responses to drop. */
@@ -17,7 +17,7 @@ let forwarded = 0;
 const config = fleet.config({ autoEpochs: false });
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(fleet, config);
+  running = await TestCoordinator.start(fleet, config);
   running.startCommittee(1);
   proxy = await TestProxy.start(async (request) => {
     const answer = await forwardRequest(request, running.origin);

@@ -16,7 +16,7 @@ import {
 import { roundConfigMessage } from '@secagg/schema';
 import { uniform } from '@secagg/test-support/random';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import {
   type Lie,
   lies,
@@ -66,7 +66,7 @@ const fleet = new CoordinatorFleet({
 const getRouterId = (index: number): string => fleet.routers[index].id;
 const liarNames = liars.map(getRouterId).sort();
 const rounds: Finished[] = [];
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 
 const plan = {
   keys,
@@ -77,7 +77,7 @@ const plan = {
 };
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(fleet, fleet.config({}, plan), { now });
+  running = await TestCoordinator.start(fleet, fleet.config({}, plan), { now });
   running.startCommittee(1, createHost(0));
   await running.waitForEpoch();
   const random = uniform(SEED);
@@ -239,7 +239,7 @@ describe('suspicion scores', () => {
   it('survives a restart', async () => {
     const before = await running.client.suspicion(fleet.cluster);
     await running.stop();
-    running = await InProcessCoordinator.start(fleet, fleet.config({}, plan), { now });
+    running = await TestCoordinator.start(fleet, fleet.config({}, plan), { now });
     expect(await running.client.suspicion(fleet.cluster)).toEqual(before);
   });
 

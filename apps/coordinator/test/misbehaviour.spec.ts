@@ -10,7 +10,7 @@ import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess } from './support/process';
+import { TestCoordinator } from './support/test-coordinator';
 
 /** A member that follows each report and vote with a conflicting one. */
 class EquivocatingMember extends HttpMember {
@@ -82,7 +82,7 @@ it('stores conflicting messages as evidence and excludes the offenders', async (
     candidates: 5,
     fleetPolicy: { misbehaviour: 'exclude' },
   });
-  let coordinator = await CoordinatorProcess.start(fleet, fleet.config({ autoEpochs: false }));
+  let coordinator = await TestCoordinator.spawn(fleet, fleet.config({ autoEpochs: false }));
   const origin = () => coordinator.origin;
   const members = fleet.routers
     .slice(0, 5)
@@ -114,7 +114,7 @@ it('stores conflicting messages as evidence and excludes the offenders', async (
     await until(async () => (await coordinator.client.evidenceList()).length === 3);
 
     await coordinator.kill();
-    coordinator = await CoordinatorProcess.start(fleet, fleet.config({ autoEpochs: false }));
+    coordinator = await TestCoordinator.spawn(fleet, fleet.config({ autoEpochs: false }));
     const kept = await coordinator.client.evidenceList();
     expect(kept.map(({ kind, party, round, excluded }) => ({ kind, party, round, excluded }))).toEqual([
       // This router is not excluded, because a replaced disk could cause the same behaviour.
@@ -179,7 +179,7 @@ it('stores conflicting messages as evidence and excludes the offenders', async (
 
 it('stores conflicting hand-overs as durable evidence against the authority', async () => {
   const fleet = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
-  let coordinator = await CoordinatorProcess.start(fleet, fleet.config());
+  let coordinator = await TestCoordinator.spawn(fleet, fleet.config());
   try {
     fleet.handOver();
     await coordinator.client.putFleet(fleet.sign());
@@ -187,7 +187,7 @@ it('stores conflicting hand-overs as durable evidence against the authority', as
       await expect(coordinator.client.putFleet(fleet.rivalDocuments())).rejects.toMatchObject({ code: 'policy' });
     await until(async () => (await coordinator.client.evidenceList()).length > 0);
     await coordinator.kill();
-    coordinator = await CoordinatorProcess.start(fleet, fleet.config());
+    coordinator = await TestCoordinator.spawn(fleet, fleet.config());
     const kept = await coordinator.client.evidenceList();
     expect(kept).toMatchObject([{ kind: 'two-hand-overs', party: 'authority', serial: 0 }]);
     expect(verifyEvidence(fleet.authority.publicKey, await coordinator.client.evidence(kept[0].id))).toMatchObject({
@@ -198,7 +198,7 @@ it('stores conflicting hand-overs as durable evidence against the authority', as
   }
 });
 
-async function currentMembers(coordinator: CoordinatorProcess): Promise<string[]> {
+async function currentMembers(coordinator: TestCoordinator): Promise<string[]> {
   const certificate = await coordinator.client.currentEpoch();
   return certificate ? epochMessage.decode(certificate.body).members.map(({ id }) => id) : [];
 }

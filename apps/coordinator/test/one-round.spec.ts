@@ -1,15 +1,15 @@
 import { auditTranscript } from '@secagg/protocol';
 import { closingMessage, memberViewsMessage, roundConfigMessage } from '@secagg/schema';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 describe('one round over HTTP', () => {
   const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet);
+    running = await TestCoordinator.start(fleet);
     running.startCommittee(4);
     await running.waitForEpoch();
   });

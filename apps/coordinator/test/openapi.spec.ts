@@ -2,7 +2,7 @@
 import { Conformance } from '@secagg/testbed/api/conformance';
 import { databaseContent } from '@secagg/testbed/api/database-content';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 /** Raise the rate limits, which would otherwise reject most inputs before they are processed. */
@@ -16,11 +16,11 @@ const limits = {
 describe("the coordinator's OpenAPI document", () => {
   const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   const authorization = `Bearer ${fleet.writeLogin('reader', 'operator')}`;
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   let api: Conformance;
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet, fleet.config({ loginsFile: fleet.at('logins'), limits }));
+    running = await TestCoordinator.start(fleet, fleet.config({ loginsFile: fleet.at('logins'), limits }));
     const { client, origin } = running;
     running.startCommittee(1);
     await running.waitForEpoch();

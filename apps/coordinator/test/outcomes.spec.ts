@@ -4,7 +4,7 @@ import { roundConfigMessage, SecaggError, transcriptMessage } from '@secagg/sche
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
 import { holdRounds } from './support/held-rounds';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
@@ -21,13 +21,13 @@ describe('round outcomes', () => {
     minParticipants: 3,
   });
   const timings = { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 };
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   const members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
   let serving: Promise<void>[];
 
   async function start(changes: Partial<typeof timings> = {}): Promise<void> {
     const config = fleet.config({ timings: { ...timings, ...changes } }, { trigger: { kind: 'manual' } });
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
   }
 
   beforeAll(async () => {

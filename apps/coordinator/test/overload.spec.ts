@@ -11,7 +11,7 @@ import { Pool, request } from 'undici';
 import { WaitingRouters } from '../src/fleet/waiting-routers';
 import { JournalContributionStore } from '../src/rounds/contributions';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const ROUTERS = 20;
@@ -20,7 +20,7 @@ const fleet = new CoordinatorFleet({
   routers: ROUTERS,
   committee: { size: 1, threshold: 1 },
 });
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 let open: OpenRound;
 let bodies: Bytes[];
 const routers = fleet.routers.map((identity) => new HttpRouter(fleet.view, identity));
@@ -36,7 +36,7 @@ beforeAll(async () => {
     headersTimeoutMs: 3000,
     bodyGraceMs: 3000,
   };
-  running = await InProcessCoordinator.start(fleet, fleet.config({ limits }));
+  running = await TestCoordinator.start(fleet, fleet.config({ limits }));
   running.startCommittee(1);
   await running.waitForEpoch();
   open = await running.client.startRound(

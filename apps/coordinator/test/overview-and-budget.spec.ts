@@ -2,12 +2,12 @@
 import { type ClusterBudget, type Overview } from '@secagg/client';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const committee = { size: 1, threshold: 1 };
 const planned = { minParticipantsPerGroup: 3, maxParticipants: 4 };
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 afterEach(() => running.stop());
 
 async function get<T>(path: string): Promise<T> {
@@ -39,7 +39,7 @@ it('reports a plan that violates a newer policy', async () => {
     committee,
     policy: { max_round_rho_units: 2 ** 41 },
   });
-  running = await InProcessCoordinator.start(fleet, fleet.config({}, { ...planned, privacy: { epsilon: 1 } }));
+  running = await TestCoordinator.start(fleet, fleet.config({}, { ...planned, privacy: { epsilon: 1 } }));
   // The new policy assumes three colluders per group, which the plan's groups of three cannot tolerate.
   await running.client.putFleet(fleet.sign([], { min_participants_per_group: 4, min_assumed_colluders: 3 }));
   const { due } = await get<Overview>('/v1/overview');
@@ -53,7 +53,7 @@ it('reports no privacy guarantee after a round without noise', async () => {
     routers: 4,
     committee,
   });
-  running = await InProcessCoordinator.start(fleet, fleet.config({}, planned));
+  running = await TestCoordinator.start(fleet, fleet.config({}, planned));
   running.startCommittee(1);
   await running.waitForEpoch();
   const about = { action: 'start-round', cluster: fleet.cluster, overrides: {} } as const;
@@ -76,7 +76,7 @@ it('schedules the next round no earlier than the budget allows', async () => {
   const policy = { budget_rho_units: units, budget_window_days: 30, min_assumed_colluders: 1 };
   const fleet = new CoordinatorFleet({ routers: 4, committee, policy });
   const trigger = { kind: 'interval', everyMs: 6 * 3_600_000 };
-  running = await InProcessCoordinator.start(
+  running = await TestCoordinator.start(
     fleet,
     fleet.config({}, { ...planned, privacy: { rho: units / 2 ** 40 }, trigger }),
   );

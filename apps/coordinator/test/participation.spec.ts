@@ -2,7 +2,7 @@
 import { createClusterHash, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const small = createClusterHash('small', 'a-salt-for-tests-only');
@@ -21,10 +21,10 @@ const plan = {
 /** The coordinator's clock stands still until the test closes a round. */
 let nowMs = Date.now();
 const host = { random, now: () => nowMs };
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(
+  running = await TestCoordinator.start(
     fleet,
     fleet.config({ clusters: [fleet.cluster, small].map((cluster) => ({ ...plan, cluster })) }),
     { now: host.now },

@@ -7,9 +7,8 @@ import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { toStartupFault } from '@secagg/host';
 import { CoordinatorFleet, keys } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { checkConfig, TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';
-import { checkConfig } from './support/process';
 
 const recommended = { routers: 3, committee: { size: 1, threshold: 1 } };
 /** With periods, the coordinator raises a plan's minimum instead of reporting a conflict. */
@@ -18,7 +17,7 @@ const policy = { min_participants_per_group: 3, min_assumed_colluders: 1, max_ro
 /** Starts the service in this process, and returns the exit status and message that main.ts would produce. */
 async function tryConfig(fleet: CoordinatorFleet, config: object): Promise<string> {
   try {
-    await (await InProcessCoordinator.start(fleet, config)).stop();
+    await (await TestCoordinator.start(fleet, config)).stop();
     return 'it has started';
   } catch (error) {
     const { exitCode, message } = toStartupFault(error);
@@ -42,7 +41,7 @@ it.each<[string, object, RegExp]>([
   const output = await tryStart(fleet, config);
   expect(output).toMatch(/^exit 78: /);
   expect(output).toMatch(text);
-  const checked = await checkConfig(fleet, fleet.config({}, config));
+  const checked = checkConfig(fleet, fleet.config({}, config));
   expect(checked).toMatch(/^exit 78: /);
   expect(checked).toMatch(text);
 });
@@ -86,7 +85,7 @@ it('becomes unready while a new policy conflicts with the plan', async () => {
     { level: 'info' },
     { write: (line: string) => void lines.push(JSON.parse(line) as (typeof lines)[0]) },
   );
-  const running = await InProcessCoordinator.start(fleet, fleet.config({ autoEpochs: true }), { logger });
+  const running = await TestCoordinator.start(fleet, fleet.config({ autoEpochs: true }), { logger });
   const readiness = async () => {
     const reply = await fetch(`${running.origin}/readyz`);
     return { code: reply.status, body: (await reply.json()) as { reasons?: { reason: string; detail: string }[] } };
@@ -145,10 +144,7 @@ describe.each<[string, Partial<ClusterPolicy>]>([
     const fleet = new CoordinatorFleet({ ...options, otherClusters: [other] });
     const { cluster } = fleet;
     const [plan] = fleet.config().clusters as object[];
-    const running = await InProcessCoordinator.start(
-      fleet,
-      fleet.config({ clusters: [plan, { ...plan, cluster: other }] }),
-    );
+    const running = await TestCoordinator.start(fleet, fleet.config({ clusters: [plan, { ...plan, cluster: other }] }));
     try {
       running.startCommittee(1);
       await running.waitForEpoch();
@@ -179,7 +175,7 @@ describe.each<[string, Partial<ClusterPolicy>]>([
 
 it('becomes unready if its own certificate is revoked', async () => {
   const fleet = new CoordinatorFleet(recommended);
-  const running = await InProcessCoordinator.start(fleet);
+  const running = await TestCoordinator.start(fleet);
   try {
     await running.client.putFleet(fleet.sign([1]));
     const reply = await fetch(`${running.origin}/readyz`);
@@ -193,7 +189,7 @@ it('becomes unready if its own certificate is revoked', async () => {
 
 it('serves the planned catalogue if the policy signs no layout', async () => {
   const fleet = new CoordinatorFleet(options);
-  const running = await InProcessCoordinator.start(fleet);
+  const running = await TestCoordinator.start(fleet);
   expect(await running.client.catalogue(fleet.cluster).finally(() => running.stop())).toEqual({
     cluster: fleet.cluster,
     keys,

@@ -11,7 +11,7 @@ import { pino } from 'pino';
 import { listenForAppends } from '../src/replicas';
 import { NO_LIMITS, openPool } from '../src/replicas/connect';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 
 const program = ['/usr/sbin/pgbouncer', '/usr/bin/pgbouncer'].find((path) => existsSync(path));
 const server = program === undefined ? undefined : TestPostgres.start();
@@ -85,11 +85,11 @@ pool_mode = session
   it('reports a migration lock that transaction pooling has left behind', async () => {
     useDatabases(() => new URL('/transactions', url).href);
     const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
-    await (await InProcessCoordinator.start(fleet)).stop();
+    await (await TestCoordinator.start(fleet)).stop();
     let log = '';
     const logger = pino({}, { write: (line: string) => void (log += line) });
     // Connect directly, because the pooler might assign the connection that holds the lock.
-    const starting = InProcessCoordinator.start(fleet, { ...fleet.config(), databaseUrl: pooled.href }, { logger });
+    const starting = TestCoordinator.start(fleet, { ...fleet.config(), databaseUrl: pooled.href }, { logger });
     await until(() => log.includes('migration lock'));
     expect(log).toContain('transaction pooling');
     const pool = openPool(pooled.href, 1);
@@ -103,7 +103,7 @@ pool_mode = session
     const stop = listenForAppends(url, () => (heard += 1));
     useDatabases(() => url);
     const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
-    const running = await InProcessCoordinator.start(fleet);
+    const running = await TestCoordinator.start(fleet);
     try {
       await until(() => heard > 0);
       heard = 0;

@@ -3,7 +3,7 @@ import { deriveEpoch, deriveRound, verifyDecisionProof, verifyInclusionProof } f
 import { decisionProofMessage, inclusionProofMessage, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { CoordinatorFleet } from './support/fleet';
 import { holdRounds } from './support/held-rounds';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
@@ -18,10 +18,10 @@ describe('proofs', () => {
     timings: { reportGraceMs: 100, answerGraceMs: 300, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },
     finishedRoundRetentionMs: 0,
   });
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
     running.startCommittee(4);
     await running.waitForEpoch();
   });
@@ -98,11 +98,11 @@ describe('proofs', () => {
     expect(inclusionProofMessage.decode(served.bytes).router).toBe('router-3');
 
     await running.client.transcript(fleet.cluster, number);
-    await running.releaseNow();
+    await running.service.applyRetention();
     expect(await all()).toEqual(served);
     // Restart to clear the cache as well.
     await running.stop();
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
     expect(await all()).toEqual(served);
   });
 

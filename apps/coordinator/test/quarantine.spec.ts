@@ -7,7 +7,7 @@ import { type OpenRound, roundConfigMessage, SecaggError, type SuspicionReport }
 import { uniform } from '@secagg/test-support/random';
 import { pino } from 'pino';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { lies, routerTraffic, sampleSignals, unsafeBytes, encodeVector } from './support/malicious-traffic';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
@@ -40,11 +40,11 @@ const traffic = fleet.routers.map(() => routerTraffic(1000, random));
 const routers = fleet.routers.map((identity, i) => new HttpRouter(fleet.view, identity, createHost(i + 1)));
 /** The only committee member, which keeps running across coordinator restarts. */
 const member = new HttpMember(fleet.view, fleet.routers[0], createHost(0));
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 let serving: Promise<void>;
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(fleet, config, { now, logger });
+  running = await TestCoordinator.start(fleet, config, { now, logger });
   serving = member.serve(() => running.origin);
   await running.waitForEpoch();
 });
@@ -152,7 +152,7 @@ it("quarantines a suspect for the policy's rounds, then resets its score", async
     // The quarantine survives a restart and lasts until its final round has finished.
     if (i === 1) {
       await running.stop();
-      running = await InProcessCoordinator.start(fleet, config, { now, logger });
+      running = await TestCoordinator.start(fleet, config, { now, logger });
     }
     if (i < QUARANTINE) expect(findEntry(await report())).toEqual(findEntry(found));
   }

@@ -3,7 +3,7 @@ import { documentedOperations, listOperations } from '@secagg/testbed/operations
 import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 
 interface Described {
   readonly paths: Record<string, { get?: { parameters: { name: string; in: string; required: boolean }[] } }>;
@@ -23,12 +23,12 @@ const UNKNOWN: Readonly<Record<string, string>> = {
 describe('read requests', () => {
   const fleet = new CoordinatorFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   let monitorPort: number;
   beforeAll(async () => {
     monitorPort = await freePort();
     const config = fleet.config({ autoEpochs: false, loginsFile: fleet.at('logins'), monitorPort });
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
   });
   afterAll(() => running.stop());
 

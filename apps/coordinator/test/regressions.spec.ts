@@ -6,7 +6,7 @@ import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { buildVector, HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 const DAY_MS = 86_400_000;
@@ -16,7 +16,7 @@ describe('regressions', () => {
   const config = fleet.config();
   const members = fleet.routers.slice(0, 1).map((identity) => new HttpMember(fleet.view, identity));
   let serving: Promise<void>[];
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   let report: FleetRegressions;
 
   const getReport = ({ client } = running) => client.regressions(fleet.cluster);
@@ -52,11 +52,11 @@ describe('regressions', () => {
   async function restart(statements: readonly string[], settings = config): Promise<void> {
     await running.stop();
     for (const statement of statements) await execute(statement);
-    running = await InProcessCoordinator.start(fleet, settings);
+    running = await TestCoordinator.start(fleet, settings);
   }
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
     serving = members.map((member) => member.serve(() => running.origin));
     await running.waitForEpoch();
   });
@@ -68,7 +68,7 @@ describe('regressions', () => {
   });
 
   it('names a model whose latency rose, on every replica', async () => {
-    const replica = fleet.databaseUrl === undefined ? undefined : await InProcessCoordinator.start(fleet, config);
+    const replica = fleet.databaseUrl === undefined ? undefined : await TestCoordinator.start(fleet, config);
     try {
       for (let round = 1; round <= 8; round++) await runRound(round, round < 8 ? 1 : 9);
       report = await getReport();

@@ -18,7 +18,7 @@ import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const flip = (bytes: Bytes, at = 0): Bytes => bytes.map((byte, i) => (i === at ? byte ^ 1 : byte));
@@ -31,13 +31,13 @@ describe('invalid contributions', () => {
   fleet.sign([fleet.lastSerial]);
   fleet.writeDocuments();
   const good = [0, 1, 2, 3, 5].map((i) => new HttpRouter(fleet.view, fleet.routers[i]));
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
   let open: OpenRound;
   let bodies: Bytes[];
   let unsent: Bytes;
 
   beforeAll(async () => {
-    running = await InProcessCoordinator.start(fleet);
+    running = await TestCoordinator.start(fleet);
     running.startCommittee(4);
     await running.waitForEpoch();
     const { client } = running;

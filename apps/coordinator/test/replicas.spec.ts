@@ -26,7 +26,7 @@ import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess } from './support/process';
+import { TestCoordinator } from './support/test-coordinator';
 import { FleetClient } from './support/client';
 
 const number = (name: string, byDefault: number): number => Number(process.env[name] ?? byDefault);
@@ -60,7 +60,7 @@ function seeded(seed: string): () => number {
   const draw = seeded(SEED);
   const connections = new Agent({ keepAlive: true, maxSockets: 256 });
   let fleet: CoordinatorFleet;
-  let replicas: CoordinatorProcess[] = [];
+  let replicas: TestCoordinator[] = [];
   let balancer: TestProxy;
   /** The number of requests that the load balancer failed with 502. */
   let failed = 0;
@@ -94,7 +94,7 @@ function seeded(seed: string): () => number {
       },
       { durationMs: 600_000 },
     );
-    replicas = await Promise.all(Array.from({ length: REPLICAS }, () => CoordinatorProcess.start(fleet, config)));
+    replicas = await Promise.all(Array.from({ length: REPLICAS }, () => TestCoordinator.spawn(fleet, config)));
     // A minimal load balancer: round robin without health checks, responding with 502 if the replica fails.
     let turn = 0;
     balancer = await TestProxy.start((request) =>
@@ -127,7 +127,7 @@ function seeded(seed: string): () => number {
         }
         await replicas[victim].kill();
         kills += 1;
-        replicas[victim] = await CoordinatorProcess.start(fleet, config);
+        replicas[victim] = await TestCoordinator.spawn(fleet, config);
       }
     })();
   });

@@ -1,9 +1,8 @@
 import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess } from './support/process';
 
 describe('when the coordinator is killed', () => {
   const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 4, committee: { size: 4, threshold: 2 } });
@@ -13,11 +12,11 @@ describe('when the coordinator is killed', () => {
   });
   const members = fleet.routers.map((identity) => new HttpMember(fleet.view, identity));
   /** Only a coordinator that is about to crash or receive a signal is a separate process. */
-  let coordinator: CoordinatorProcess | InProcessCoordinator;
+  let coordinator: TestCoordinator;
   let serving: Promise<void>[] = [];
 
   beforeAll(async () => {
-    coordinator = await InProcessCoordinator.start(fleet, config);
+    coordinator = await TestCoordinator.start(fleet, config);
     serving = members.map((member) => member.serve(() => coordinator.origin));
     await until(async () => (await coordinator.client.currentEpoch()) !== undefined);
   });
@@ -39,11 +38,11 @@ describe('when the coordinator is killed', () => {
     );
 
   const restart = async () => {
-    coordinator = await InProcessCoordinator.start(fleet, config);
+    coordinator = await TestCoordinator.start(fleet, config);
   };
-  const replaceWithProcess = async (environment: Record<string, string> = {}): Promise<CoordinatorProcess> => {
+  const replaceWithProcess = async (environment: Record<string, string> = {}): Promise<TestCoordinator> => {
     await coordinator.stop();
-    return (coordinator = await CoordinatorProcess.start(fleet, config, environment));
+    return (coordinator = await TestCoordinator.spawn(fleet, config, environment));
   };
 
   it('retains acknowledged contributions and repeats their receipts', async () => {
@@ -104,7 +103,7 @@ describe('when the coordinator is killed', () => {
     const sending = Promise.all(routers.map((router) => retry(router, router.build(open, 7))));
     expect(await dying.ended()).toEqual({ code: null, signal: 'SIGKILL' });
     for (const point of laterPoints)
-      await CoordinatorProcess.crashAt(point, fleet, config, (started) => (coordinator = started));
+      await TestCoordinator.crashAt(point, fleet, config, (started) => (coordinator = started));
     await restart();
     await sending;
     const status = await coordinator.client.roundStatus(fleet.cluster, before + 1, { waitMs: 30_000 });

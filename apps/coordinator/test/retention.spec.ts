@@ -1,7 +1,7 @@
 import { unitsToRho } from '@secagg/dp-noise';
 import { roundConfigMessage } from '@secagg/schema';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 describe('retention', () => {
@@ -10,7 +10,7 @@ describe('retention', () => {
     { finishedRoundRetentionMs: 0, epochSetupTimeoutMs: 2000 },
     { privacy: { rho: unitsToRho(2 ** 36) }, maxParticipants: 3 },
   );
-  let running: InProcessCoordinator;
+  let running: TestCoordinator;
 
   const round = async (): Promise<number> => {
     await running.waitForEpoch();
@@ -29,7 +29,7 @@ describe('retention', () => {
     Number(/^secure_agg_privacy_budget_spent_epsilon\{\S+\} (\S+)$/m.exec(await running.client.readMetrics())?.[1]);
 
   it('serves the same data for a released round across restarts', async () => {
-    running = await InProcessCoordinator.start(fleet, config);
+    running = await TestCoordinator.start(fleet, config);
     const members = fleet.routers.slice(0, 1).map((identity) => new HttpMember(fleet.view, identity));
     const serving = members.map((member) => member.serve(() => running.origin));
     expect(await round()).toBe(1);
@@ -44,8 +44,8 @@ describe('retention', () => {
     // The first restart releases the round, and the second starts without any of its journal entries.
     for (let restart = 0; restart < 2; restart++) {
       await running.stop();
-      running = await InProcessCoordinator.start(fleet, config);
-      await running.releaseNow();
+      running = await TestCoordinator.start(fleet, config);
+      await running.service.applyRetention();
       expect(await fetchServed()).toEqual(before);
       expect(await budgetSpent()).toBeCloseTo(spent, 12);
     }

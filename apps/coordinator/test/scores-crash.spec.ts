@@ -1,9 +1,8 @@
 /** Kills the coordinator around the write of a finished round. Every round must be scored exactly once. */
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
-import { CoordinatorProcess } from './support/process';
 
 const ROUTERS = 15;
 // With 15 routers in 3 groups, only 1 round in 4,782,969 opens fewer than two groups.
@@ -17,11 +16,11 @@ const fleet = new CoordinatorFleet({
 const config = fleet.config({}, { groups: 3, combination: 'median' });
 const member = new HttpMember(fleet.view, fleet.routers[0]);
 /** Only a coordinator that is about to crash is a separate process. */
-let coordinator: CoordinatorProcess | InProcessCoordinator;
+let coordinator: TestCoordinator;
 let serving: Promise<void>;
 
 beforeAll(async () => {
-  coordinator = await InProcessCoordinator.start(fleet, config);
+  coordinator = await TestCoordinator.start(fleet, config);
   serving = member.serve(() => coordinator.origin);
   await until(async () => (await coordinator.client.currentEpoch()) !== undefined);
 });
@@ -38,7 +37,7 @@ it.each([
   [4, 'before-durable:round-published'],
 ])('scores round %d once after a crash at %s', async (number, failpoint) => {
   await coordinator.stop();
-  coordinator = await CoordinatorProcess.start(fleet, config, { SECAGG_UNSAFE_CRASH_AT: failpoint });
+  coordinator = await TestCoordinator.spawn(fleet, config, { SECAGG_UNSAFE_CRASH_AT: failpoint });
   const open = await coordinator.client.startRound(
     fleet.cluster,
     operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster }),
@@ -48,7 +47,7 @@ it.each([
   await Promise.all(routers.map((router) => router.send(dying.client, open, router.build(open, 20))));
   expect(await dying.ended()).toEqual({ code: null, signal: 'SIGKILL' });
 
-  coordinator = await InProcessCoordinator.start(fleet, config);
+  coordinator = await TestCoordinator.start(fleet, config);
   expect(await coordinator.client.roundStatus(fleet.cluster, number, { waitMs: 20_000 })).toMatchObject({
     phase: 'published',
     contributions: ROUTERS,

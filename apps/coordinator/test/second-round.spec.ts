@@ -1,15 +1,15 @@
 /** Tests over HTTP that a cluster has only one open round, unless the operator's signed request sets `force`. */
 import { roundConfigMessage } from '@secagg/schema';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { operatorRequest } from './support/parties';
 
 const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
 const authorization = `Bearer ${fleet.writeLogin('reader', 'viewer')}`;
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(fleet, fleet.config({ loginsFile: fleet.at('logins') }));
+  running = await TestCoordinator.start(fleet, fleet.config({ loginsFile: fleet.at('logins') }));
   running.startCommittee(1);
   await running.waitForEpoch();
 });

@@ -2,7 +2,7 @@
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import { keys, CoordinatorFleet, useDatabases } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the shared cluster test');
@@ -17,18 +17,18 @@ afterAll(() => server?.stop());
   const other = fleet.config({ autoEpochs: false }, { keys: ['m9:t1'] });
   const after = fleet.config({ autoEpochs: false }, { keys: more });
   const running = [
-    await InProcessCoordinator.start(fleet, before),
-    await InProcessCoordinator.start(fleet, before),
-    await InProcessCoordinator.start(fleet, other),
+    await TestCoordinator.start(fleet, before),
+    await TestCoordinator.start(fleet, before),
+    await TestCoordinator.start(fleet, other),
   ];
-  const keysAt = async ({ origin }: InProcessCoordinator) => {
+  const keysAt = async ({ origin }: TestCoordinator) => {
     const reply = await fetch(`${origin}/v1/clusters/${fleet.cluster}/catalogue`);
     return ((await reply.json()) as { keys: string[] }).keys;
   };
   await running[0].service.reload(fleet.writeConfig(after));
   await until(async () => (await keysAt(running[1])).length === more.length);
   // A replica that starts with the previous configuration adopts the new one.
-  running.push(await InProcessCoordinator.start(fleet, before));
+  running.push(await TestCoordinator.start(fleet, before));
   expect(await Promise.all(running.map(keysAt))).toEqual([more, more, ['m9:t1'], more]);
 
   // Reloading an outdated local file does not undo the propagated change.
@@ -36,7 +36,7 @@ afterAll(() => server?.stop());
   expect(await keysAt(running[1])).toEqual(more);
 
   // A file that was reverted after the change is a deliberate rollback.
-  running.push(await InProcessCoordinator.start(fleet, before, { changedMs: Date.now() + 60_000 }));
+  running.push(await TestCoordinator.start(fleet, before, { changedMs: Date.now() + 60_000 }));
   expect(await keysAt(running[4])).toEqual(keys);
   await until(async () => (await keysAt(running[0])).length === keys.length);
   await Promise.all(running.map((each) => each.stop()));

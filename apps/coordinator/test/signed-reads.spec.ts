@@ -10,11 +10,11 @@ import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { WaitingRouters } from '../src/fleet/waiting-routers';
 import { CoordinatorFleet, type CoordinatorFleetOptions } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { type Caller, checkAccess, DAY_MS, getKeys, inviteRouter, signWith, stranger } from './support/readers';
 
 let fleet: CoordinatorFleet;
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 let keys: ReaderKeys;
 let token: string;
 let monitorPort: number;
@@ -25,7 +25,7 @@ async function start(options: Partial<CoordinatorFleetOptions> = {}): Promise<vo
   keys = getKeys(fleet, fleet.routers[0]);
   monitorPort = await freePort();
   const config = fleet.config({ autoEpochs: false, loginsFile: fleet.at('logins'), monitorPort });
-  running = await InProcessCoordinator.start(fleet, config);
+  running = await TestCoordinator.start(fleet, config);
 }
 afterEach(() => running.stop());
 
@@ -173,7 +173,7 @@ it("signs again with the coordinator's time if the clocks differ", async () => {
   await start();
   await running.stop();
   const config = fleet.config({ autoEpochs: false, loginsFile: fleet.at('logins') });
-  running = await InProcessCoordinator.start(fleet, config, { now: () => Date.now() + 3_600_000 });
+  running = await TestCoordinator.start(fleet, config, { now: () => Date.now() + 3_600_000 });
   expect(await check(signWith(keys))).toBe('bad_token');
   await pollAsNode(running.origin);
   expect(await fetchActivity()).toMatchObject({ in_contact: true });

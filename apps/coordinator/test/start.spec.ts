@@ -14,10 +14,10 @@ import { isTransient, toDatabaseFault } from '../src/replicas/startup-errors';
 import { startCoordinator } from '../src/service';
 import { openSqlite } from '../src/store/sqlite';
 import { CoordinatorFleet } from './support/fleet';
-import { checkConfig, CoordinatorProcess } from './support/process';
+import { checkConfig, TestCoordinator } from './support/test-coordinator';
 
 const create = () => new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
-const running: CoordinatorProcess[] = [];
+const running: TestCoordinator[] = [];
 afterEach(async () => {
   await Promise.all(running.splice(0).map((process) => process.kill()));
 });
@@ -52,7 +52,7 @@ const checkedHere = (fleet: CoordinatorFleet, config: object, environment: Envir
 /** Starts a real process, and returns its exit status and output if it fails. */
 async function started(fleet: CoordinatorFleet, config: object = {}, environment: Environment = {}): Promise<string> {
   try {
-    running.push(await CoordinatorProcess.start(fleet, fleet.config(config), environment));
+    running.push(await TestCoordinator.spawn(fleet, fleet.config(config), environment));
     return 'it has started';
   } catch (error) {
     return (error as Error).message;
@@ -185,12 +185,12 @@ it.each(cases)('rejects %s with status %i and names the setting', async (_name, 
 it('reports all problems together, or confirms a valid configuration', async () => {
   const fleet = create();
   const wrong = { identityKeyFile: 'absent.key', authorityKeyFile: 'absent.pub', policyFile: 'absent.cbor' };
-  for (const output of [await started(fleet, wrong), await checkConfig(fleet, fleet.config(wrong))]) {
+  for (const output of [await started(fleet, wrong), checkConfig(fleet, fleet.config(wrong))]) {
     expect(output.trimEnd().split('\n')).toHaveLength(3);
     expect(output).toMatch(new RegExp(`^exit 78: coordinator: ${FIELD}: .*\n${FIELD}: .*\n${FIELD}: .*\n$`));
   }
-  expect(await checkConfig(fleet, fleet.config())).toBe('exit 0: the configuration is ok\n');
-  expect(await checkConfig(fleet, fleet.config(), { SECAGG_PORT: 'tcp://10.0.0.1:80' })).toMatch(
+  expect(checkConfig(fleet, fleet.config())).toBe('exit 0: the configuration is ok\n');
+  expect(checkConfig(fleet, fleet.config(), { SECAGG_PORT: 'tcp://10.0.0.1:80' })).toMatch(
     /^exit 0: ignoring SECAGG_PORT, which holds the address of a Kubernetes service.*\nthe configuration is ok\n$/,
   );
 });

@@ -5,11 +5,12 @@ import { readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { signalLatestProcess } from '@secagg/testbed/logged-process';
 import { CoordinatorFleet } from './support/fleet';
-import { CoordinatorProcess } from './support/process';
+import { TestCoordinator } from './support/test-coordinator';
 
 let fleet: CoordinatorFleet;
-let coordinator: CoordinatorProcess | undefined;
+let coordinator: TestCoordinator | undefined;
 const sockets: Socket[] = [];
 
 beforeEach(() => {
@@ -30,7 +31,7 @@ it.each([
   ['partial headers', HALF_HEAD, 600_000],
   ['a partial body', HALF_BODY, 100],
 ])('exits with 0 while a client has sent %s', async (_what, text, shutdownGraceMs) => {
-  coordinator = await CoordinatorProcess.start(fleet, fleet.config({ shutdownGraceMs }));
+  coordinator = await TestCoordinator.spawn(fleet, fleet.config({ shutdownGraceMs }));
   const socket = connect(coordinator.port, '127.0.0.1');
   sockets.push(socket.on('error', () => undefined));
   await once(socket, 'connect');
@@ -49,9 +50,9 @@ it('installs signal handlers before loading anything else', () => {
 it('defers a SIGHUP received during startup until it is running', async () => {
   const pipe = join(fleet.folder, 'config');
   execFileSync('mkfifo', [pipe]);
-  const started = CoordinatorProcess.start(fleet, {}, { SECAGG_CONFIG: pipe });
+  const started = TestCoordinator.spawn(fleet, {}, { SECAGG_CONFIG: pipe });
   const config = await open(pipe, 'w');
-  CoordinatorProcess.signalNewest('SIGHUP');
+  signalLatestProcess('SIGHUP');
   const write = async (file: FileHandle) => {
     await file.writeFile(JSON.stringify(fleet.config({ logLevel: 'info' })));
     await file.close();
@@ -66,13 +67,13 @@ it('defers a SIGHUP received during startup until it is running', async () => {
 it('exits with 0 on SIGTERM before reading its configuration', async () => {
   const pipe = join(fleet.folder, 'config');
   execFileSync('mkfifo', [pipe]);
-  const started = CoordinatorProcess.start(fleet, {}, { SECAGG_CONFIG: pipe }).then(
+  const started = TestCoordinator.spawn(fleet, {}, { SECAGG_CONFIG: pipe }).then(
     () => 'listens',
     (error: Error) => error.message,
   );
   // Opening the pipe blocks until the process starts reading its configuration.
   const config = await open(pipe, 'w');
-  CoordinatorProcess.signalNewest('SIGTERM');
+  signalLatestProcess('SIGTERM');
   await config.writeFile(JSON.stringify(fleet.config({})));
   await config.close();
   expect(await started).toMatch(/^exit 0: $/);

@@ -2,7 +2,7 @@
 import { createClusterHash, roundConfigMessage } from '@secagg/schema';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
 const other = createClusterHash('other', 'a-salt-for-tests-only');
@@ -20,10 +20,10 @@ const plan = {
   sendDelayMs: 0,
   durationMs: 600_000,
 };
-let running: InProcessCoordinator;
+let running: TestCoordinator;
 
 beforeAll(async () => {
-  running = await InProcessCoordinator.start(
+  running = await TestCoordinator.start(
     fleet,
     fleet.config({
       clusters: [

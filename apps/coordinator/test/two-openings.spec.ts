@@ -6,7 +6,7 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
 const server = TestPostgres.start();
@@ -16,13 +16,13 @@ const pairs = { models: ['m1'], tasks: ['t1'], maxRequests: 100, minimum: { rout
 
 describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] as const)('on %s', (_, replicas) => {
   let fleet: CoordinatorFleet;
-  let running: InProcessCoordinator[];
+  let running: TestCoordinator[];
   let members: HttpMember[];
   let serving: Promise<void>[];
 
   async function start(): Promise<void> {
     const config = fleet.config({}, { keys: ['m1:t1'], maxParticipants: 3 });
-    running = await Promise.all(Array.from({ length: replicas }, () => InProcessCoordinator.start(fleet, config)));
+    running = await Promise.all(Array.from({ length: replicas }, () => TestCoordinator.start(fleet, config)));
   }
 
   const stop = () => Promise.all(running.map((each) => each.stop()));

@@ -5,7 +5,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet, useDatabases } from './support/fleet';
-import { InProcessCoordinator } from './support/in-process';
+import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { type FleetClient } from './support/client';
 
@@ -19,8 +19,8 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
 (server ? describe : describe.skip)('two replicas', () => {
   let fleet: CoordinatorFleet;
-  let one: InProcessCoordinator;
-  let two: InProcessCoordinator;
+  let one: TestCoordinator;
+  let two: TestCoordinator;
   let members: HttpMember[];
   let serving: Promise<void>[];
 
@@ -31,10 +31,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       { finishedRoundRetentionMs: 0 },
       { maxParticipants: 4, trigger: { kind: 'waiting', routers: 4, atMostEveryMs: 500 } },
     );
-    [one, two] = await Promise.all([
-      InProcessCoordinator.start(fleet, config),
-      InProcessCoordinator.start(fleet, config),
-    ]);
+    [one, two] = await Promise.all([TestCoordinator.start(fleet, config), TestCoordinator.start(fleet, config)]);
     // Members alternate between the replicas on every poll.
     let turn = 0;
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
@@ -48,7 +45,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     server?.stop();
   });
 
-  const contributeTo = async (open: OpenRound, at: readonly InProcessCoordinator[]): Promise<void> => {
+  const contributeTo = async (open: OpenRound, at: readonly TestCoordinator[]): Promise<void> => {
     await Promise.all(
       at.map(async ({ client }, i) => {
         const router = new HttpRouter(fleet.view, fleet.routers[i]);
@@ -93,7 +90,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   });
 
   it('reports the same active routers and members at both replicas', async () => {
-    const counts = async ({ client }: InProcessCoordinator): Promise<string> => {
+    const counts = async ({ client }: TestCoordinator): Promise<string> => {
       const text = await client.readMetrics();
       return ['federation_nodes_active', 'federation_committee_answering']
         .map((name) => new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1])
@@ -150,7 +147,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
         (signal) => signal !== undefined,
       ),
     );
-    await Promise.all([one.releaseNow(), two.releaseNow()]);
+    await Promise.all([one.service.applyRetention(), two.service.applyRetention()]);
     for (const { client } of [one, two])
       expect(await getErrorCode(client.contribute(fleet.cluster, 1, new Uint8Array(10)))).toBe('stale_round');
     const connection = new pg.Client(fleet.databaseUrl);

@@ -10,7 +10,7 @@ import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';
 import { buildVector, HttpMember, HttpRouter, operatorRequest } from '../support/parties';
-import { CoordinatorProcess } from '../support/process';
+import { TestCoordinator } from '../support/test-coordinator';
 
 const fleet = new CoordinatorFleet({
   preset: 'recommended-exact',
@@ -21,7 +21,7 @@ const fleet = new CoordinatorFleet({
 const routers = fleet.routers.slice(0, 6).map((identity) => new HttpRouter(fleet.view, identity));
 /** The changes that malicious members make to their reports, by member index. */
 const lies = new Map<number, Partial<Report>>();
-let coordinator: CoordinatorProcess;
+let coordinator: TestCoordinator;
 let operator: CoordinatorClient;
 let serving: Promise<void>[];
 
@@ -43,7 +43,7 @@ const members = routers.slice(0, 4).map(({ identity }) => new LyingMember(fleet.
 beforeAll(async () => {
   // Wait for every report, so that the malicious member's report is never late.
   const timings = { reportGraceMs: 30_000, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 240_000 };
-  coordinator = await CoordinatorProcess.start(fleet, fleet.config({ autoEpochs: false, timings }));
+  coordinator = await TestCoordinator.spawn(fleet, fleet.config({ autoEpochs: false, timings }));
   operator = coordinator.client;
   serving = members.map((member) => member.serve(() => coordinator.origin));
   await operator.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));

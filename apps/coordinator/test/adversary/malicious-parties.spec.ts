@@ -33,13 +33,13 @@ import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from '../support/fleet';
 import { HttpMember, HttpRouter, operatorRequest, buildVector } from '../support/parties';
-import { CoordinatorProcess } from '../support/process';
+import { TestCoordinator } from '../support/test-coordinator';
 
 type Lie = (answer: AnswerBody, liar: MaliciousMember) => AnswerBody | Promise<AnswerBody>;
 
 const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
 const switches = join(fleet.folder, 'checks-off');
-let coordinator: CoordinatorProcess;
+let coordinator: TestCoordinator;
 let members: HttpMember[];
 let serving: Promise<void>[];
 
@@ -120,7 +120,7 @@ async function post(path: string, body: Bytes): Promise<SecaggError | undefined>
 
 beforeAll(async () => {
   writeFileSync(switches, '');
-  coordinator = await CoordinatorProcess.start(
+  coordinator = await TestCoordinator.spawn(
     fleet,
     fleet.config({ autoEpochs: false }),
     { TEST_CHECKS_OFF: switches },

@@ -1,7 +1,7 @@
 /** Runs rounds that spend budget, and reads the coordinator's ledger. */
 import { type OpenRound } from '@secagg/schema';
 import { type CoordinatorFleet } from './fleet';
-import { type InProcessCoordinator } from './in-process';
+import { type TestCoordinator } from './test-coordinator';
 import { HttpRouter, operatorRequest } from './parties';
 
 export interface BudgetFigures {
@@ -15,17 +15,14 @@ export interface BudgetFigures {
   refusal: { code: string; available_at: string } | null;
 }
 
-export const fetchBudget = async (
-  { client }: Pick<InProcessCoordinator, 'client'>,
-  fleet: CoordinatorFleet,
-): Promise<BudgetFigures> =>
+export const fetchBudget = async ({ client }: TestCoordinator, fleet: CoordinatorFleet): Promise<BudgetFigures> =>
   (await client.read(`/v1/clusters/${fleet.cluster}/budget`)).json() as Promise<BudgetFigures>;
 
 export const startRequest = (fleet: CoordinatorFleet, overrides: object = {}) =>
   operatorRequest(fleet, fleet.operator, { action: 'start-round', cluster: fleet.cluster, overrides });
 
 export const contributeAll = (
-  coordinator: Pick<InProcessCoordinator, 'client'>,
+  coordinator: TestCoordinator,
   fleet: CoordinatorFleet,
   open: OpenRound,
   routers = 4,

@@ -1,0 +1,177 @@
+/**
+ * One real coordinator on a free port. `start` runs it in the Jest worker. `spawn` runs it as a process, which starts
+ * more slowly, so use it only to test a crash, a signal, an exit status or another build.
+ */
+import { utimesSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { type HostOptions } from '@secagg/host';
+import { type Ending } from '@secagg/sandbox/processes';
+import { until } from '@secagg/test-support/wait';
+import {
+  type LoggedProcess,
+  type LogLine,
+  runConfigCheck,
+  spawnLogged,
+  type SpawnOptions,
+} from '@secagg/testbed/logged-process';
+import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
+import { pino } from 'pino';
+import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
+import { type Service, startCoordinator } from '../../src/service';
+import { FleetClient } from './client';
+import { type CoordinatorFleet } from './fleet';
+import { HttpMember, type UnsafeHost } from './parties';
+
+type Environment = Record<string, string>;
+
+let files = 0;
+
+/** Runs `--check-config` and returns its exit status and output. */
+export function checkConfig(fleet: CoordinatorFleet, config: object, environment: Environment = {}): string {
+  return runConfigCheck(findShippedProgram('coordinator'), {
+    SECAGG_CONFIG: fleet.writeConfig(config),
+    ...environment,
+  });
+}
+
+export class TestCoordinator {
+  private readonly members: { member: HttpMember; serving: Promise<void> }[] = [];
+
+  private constructor(
+    private readonly host: { readonly service?: Service; readonly spawned?: LoggedProcess },
+    readonly fleet: CoordinatorFleet,
+    readonly configFile: string,
+    readonly origin: string,
+    readonly client = new FleetClient(fleet, origin),
+  ) {}
+
+  /** `changedMs` is the modification time of the configuration file, which replicas compare. */
+  static async start(
+    fleet: CoordinatorFleet,
+    config: object = fleet.config(),
+    { changedMs = 0, ...options }: HostOptions & { readonly changedMs?: number } = {},
+  ): Promise<TestCoordinator> {
+    const configFile = fleet.write(`config-${(files += 1)}.json`, JSON.stringify(config));
+    utimesSync(configFile, new Date(), new Date(changedMs));
+    const service = await startCoordinator(configFile, {
+      logger: pino({ level: process.env.TEST_LOG ?? 'silent' }),
+      onFailure: (error) => {
+        throw error;
+      },
+      ...options,
+    });
+    const client = new FleetClient(fleet, service.url, options.now);
+    return new TestCoordinator({ service }, fleet, configFile, service.url, client);
+  }
+
+  /** Resolves once the process is listening. Rejects with its exit status and output if it fails to start. */
+  static async spawn(
+    fleet: CoordinatorFleet,
+    config: object,
+    environment: Environment = {},
+    { build, ...options }: SpawnOptions = {},
+  ): Promise<TestCoordinator> {
+    const script =
+      build === 'with-switches'
+        ? await buildFaultyService('coordinator', withoutChecks())
+        : findShippedProgram('coordinator');
+    const configFile = fleet.writeConfig({ ...config, logLevel: 'info' });
+    const spawned = spawnLogged({
+      name: 'coordinator',
+      script,
+      environment: { SECAGG_CONFIG: configFile, ...environment },
+      ...options,
+    });
+    const origin = await spawned.child.url.catch(async () => {
+      throw new Error(`exit ${(await spawned.child.kill()).code}: ${spawned.stderr.join('')}`);
+    });
+    return new TestCoordinator({ spawned }, fleet, configFile, origin);
+  }
+
+  /**
+   * Spawns a process that resumes a round, and waits until it has killed itself at the crash point.
+   * @param onListening is not called if the process crashes before it listens
+   */
+  static async crashAt(
+    point: string,
+    fleet: CoordinatorFleet,
+    config: object,
+    onListening: (coordinator: TestCoordinator) => void,
+  ): Promise<void> {
+    const ending = await TestCoordinator.spawn(fleet, config, { SECAGG_UNSAFE_CRASH_AT: point }).then(
+      async (started) => {
+        onListening(started);
+        return (await started.ended()).signal;
+      },
+      (error: Error) => error.message,
+    );
+    // A process that was killed has no exit code.
+    expect(ending).toMatch(/^SIGKILL|^exit null/);
+  }
+
+  get port(): number {
+    return Number(new URL(this.origin).port);
+  }
+
+  /** The service in the Jest worker. */
+  get service(): Service {
+    if (!this.host.service) throw new Error('the coordinator runs as a process; use TestCoordinator.start');
+    return this.host.service;
+  }
+
+  /** The log of the process. */
+  get log(): readonly LogLine[] {
+    return this.spawned.log;
+  }
+
+  /** Starts the first `count` candidates as members. They run until the coordinator is stopped. */
+  startCommittee(count: number, unsafeHost?: UnsafeHost): HttpMember[] {
+    for (const identity of this.fleet.routers.slice(0, count)) {
+      const member = new HttpMember(this.fleet.view, identity, unsafeHost);
+      this.members.push({ member, serving: member.serve(() => this.origin) });
+    }
+    return this.members.map(({ member }) => member);
+  }
+
+  async waitForEpoch(): Promise<void> {
+    await until(async () => (await this.client.currentEpoch()) !== undefined);
+  }
+
+  /** Resolves with the exit code or signal when the process exits for any reason. */
+  async ended(): Promise<Ending> {
+    const ending = await this.spawned.child.ended;
+    await this.client.close();
+    return ending;
+  }
+
+  /** Kills the process with SIGKILL, as a power failure would. */
+  kill(): Promise<Ending> {
+    this.spawned.child.signal('SIGKILL');
+    return this.ended();
+  }
+
+  /** Suspends the process for a while, as an overloaded machine would. */
+  async suspend(ms: number): Promise<void> {
+    this.spawned.child.signal('SIGSTOP');
+    await pause(ms);
+    this.spawned.child.signal('SIGCONT');
+  }
+
+  /** Stops gracefully. Only a process has an exit status. */
+  async stop(): Promise<Ending | undefined> {
+    for (const { member } of this.members) member.stop();
+    await Promise.all(this.members.map(({ serving }) => serving));
+    if (this.host.spawned) {
+      this.spawned.child.signal('SIGTERM');
+      return this.ended();
+    }
+    await this.client.close();
+    await this.service.close();
+    return undefined;
+  }
+
+  private get spawned(): LoggedProcess {
+    if (!this.host.spawned) throw new Error('the coordinator runs in the Jest worker; use TestCoordinator.spawn');
+    return this.host.spawned;
+  }
+}
