@@ -11,7 +11,7 @@ import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
-import { CoordinatorFleet, useDatabases } from '../../apps/coordinator/test/support/fleet';
+import { CoordinatorFleet, type Store } from '../../apps/coordinator/test/support/fleet';
 import { HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
 import { TestCoordinator } from '../../apps/coordinator/test/support/test-coordinator';
 
@@ -32,10 +32,16 @@ let coordinators: TestCoordinator[] = [];
 let nodes: ServiceProcess[] = [];
 
 /** Uses the released mode with limits per router. recommended-fleet.spec.ts covers the proofs of signed pairs. */
-function createFleet(): CoordinatorFleet {
+function createFleet(store: Store): CoordinatorFleet {
   const verified_inputs = { max_requests_per_router: 8, max_scored_per_router: 3 };
   const policy = { privacy_units: ['request' as const], verified_inputs, quarantine_rounds: 5 };
-  return new CoordinatorFleet({ preset: 'unsigned-layout', routers: 6, committee: { size: 4, threshold: 2 }, policy });
+  return new CoordinatorFleet({
+    store,
+    preset: 'unsigned-layout',
+    routers: 6,
+    committee: { size: 4, threshold: 2 },
+    policy,
+  });
 }
 
 async function startNode(index: number, coordinator: TestCoordinator, script: string): Promise<ServiceProcess> {
@@ -83,7 +89,7 @@ afterAll(() => server?.stop());
 it(
   'makes a node without verified inputs report that it needs an upgrade',
   async () => {
-    fleet = createFleet();
+    fleet = createFleet('sqlite');
     coordinators = [await TestCoordinator.spawn(fleet, fleet.config({}, plan))];
     const node = await startNode(0, coordinators[0], extractRelease('61420082')('router-node'));
     await eventually('the reason in the log', () => /Unrecognized key.*verified_inputs/.test(node.readLogTail()));
@@ -97,8 +103,7 @@ it(
 it.each(server ? ['SQLite', 'PostgreSQL replicas'] : ['SQLite'])(
   'excludes and names malicious routers across a crash on %s',
   async (store) => {
-    if (server && store !== 'SQLite') useDatabases(() => server.createDatabase());
-    fleet = createFleet();
+    fleet = createFleet(server && store !== 'SQLite' ? server : 'sqlite');
     const start = (port = 0) => TestCoordinator.spawn(fleet, fleet.config({ port, timings }, plan));
     coordinators = [await start()];
     if (store !== 'SQLite') coordinators.push(await start());

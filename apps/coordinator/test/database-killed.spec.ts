@@ -5,7 +5,7 @@ import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { request } from 'undici';
-import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
@@ -24,8 +24,12 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
   let members: ReturnType<TestCoordinator['startCommittee']>;
 
   beforeAll(async () => {
-    useDatabases(() => postgres.createDatabase());
-    fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 6, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({
+      store: postgres,
+      preset: 'recommended-exact',
+      routers: 6,
+      committee: { size: 4, threshold: 2 },
+    });
     const config = fleet.config({
       leaseMs: 1000,
       timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },

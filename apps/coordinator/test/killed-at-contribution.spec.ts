@@ -4,7 +4,7 @@ import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema'
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
-import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { TestCoordinator } from './support/test-coordinator';
 
@@ -20,8 +20,8 @@ if (!server) console.error('PostgreSQL is not installed: skipping the replica cr
   let serving: Promise<void>[];
 
   beforeAll(async () => {
-    useDatabases(() => (server as TestPostgres).createDatabase());
     fleet = new CoordinatorFleet({
+      store: server,
       preset: 'recommended-exact',
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },

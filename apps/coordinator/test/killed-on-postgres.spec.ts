@@ -1,3 +1,6 @@
+/** Repeats the crashes of the coordinator on PostgreSQL. */
+import { testBudgetCrash } from './suites/budget-crash';
+import { testRestart } from './suites/restart';
 import { onPostgres } from './support/on-postgres';
 
-onPostgres(['restart', 'budget-crash.scheduled']);
+onPostgres([testRestart, testBudgetCrash]);

@@ -10,7 +10,7 @@ import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { listenForAppends } from '../src/replicas';
 import { NO_LIMITS, openPool } from '../src/replicas/connect';
-import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 
 const program = ['/usr/sbin/pgbouncer', '/usr/bin/pgbouncer'].find((path) => existsSync(path));
@@ -83,8 +83,11 @@ pool_mode = session
   });
 
   it('reports a migration lock that transaction pooling has left behind', async () => {
-    useDatabases(() => new URL('/transactions', url).href);
-    const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
+    const fleet = new CoordinatorFleet({
+      store: { createDatabase: () => new URL('/transactions', url).href },
+      routers: 4,
+      committee: { size: 4, threshold: 2 },
+    });
     await (await TestCoordinator.start(fleet)).stop();
     let log = '';
     const logger = pino({}, { write: (line: string) => void (log += line) });
@@ -101,8 +104,11 @@ pool_mode = session
   it('delivers notifications and starts an epoch', async () => {
     let heard = 0;
     const stop = listenForAppends(url, () => (heard += 1));
-    useDatabases(() => url);
-    const fleet = new CoordinatorFleet({ routers: 4, committee: { size: 4, threshold: 2 } });
+    const fleet = new CoordinatorFleet({
+      store: { createDatabase: () => url },
+      routers: 4,
+      committee: { size: 4, threshold: 2 },
+    });
     const running = await TestCoordinator.start(fleet);
     try {
       await until(() => heard > 0);

@@ -24,7 +24,7 @@ import { TestPostgres } from '@secagg/testbed/postgres';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
-import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { TestCoordinator } from './support/test-coordinator';
 import { FleetClient } from './support/client';
@@ -75,8 +75,8 @@ function seeded(seed: string): () => number {
   const results: object[] = [];
 
   beforeAll(async () => {
-    useDatabases(() => (server as TestPostgres).createDatabase());
     fleet = new CoordinatorFleet({
+      store: server,
       preset: 'recommended-exact',
       ...(MINIMUM && {
         policy: {

@@ -1,7 +1,7 @@
 /** Tests reloading the configuration on one of several replicas, as `secagg cluster add-model` does. */
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
-import { keys, CoordinatorFleet, useDatabases } from './support/fleet';
+import { keys, CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 
 const server = TestPostgres.start();
@@ -9,9 +9,13 @@ if (!server) console.error('PostgreSQL is not installed: skipping the shared clu
 afterAll(() => server?.stop());
 
 (server ? it : it.skip)('propagates reloaded clusters to replicas that had the same configuration', async () => {
-  useDatabases(() => (server as TestPostgres).createDatabase());
   // With signed pairs, the policy would determine the catalogue, and not the reloaded configuration.
-  const fleet = new CoordinatorFleet({ preset: 'unsigned-layout', routers: 3, committee: { size: 1, threshold: 1 } });
+  const fleet = new CoordinatorFleet({
+    store: server,
+    preset: 'unsigned-layout',
+    routers: 3,
+    committee: { size: 1, threshold: 1 },
+  });
   const more = [...keys, 'm3:t1'];
   const before = fleet.config({ autoEpochs: false });
   const other = fleet.config({ autoEpochs: false }, { keys: ['m9:t1'] });

@@ -5,7 +5,7 @@ import { roundConfigMessage } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { until } from '@secagg/test-support/wait';
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 
@@ -29,8 +29,8 @@ describe.each([['SQLite', 1], ...(server ? [['PostgreSQL', 2] as const] : [])] a
   const isPresenceOpened = () => running[0].client.presence(fleet.cluster, 1).then(Boolean, () => false);
 
   beforeAll(async () => {
-    if (replicas > 1) useDatabases(() => (server as TestPostgres).createDatabase());
     fleet = new CoordinatorFleet({
+      store: replicas > 1 ? server : 'sqlite',
       routers: 4,
       committee: { size: 4, threshold: 2 },
       policy: { privacy_units: ['request'], layout: createSignedLayout({ measures: ['success'], pairs }) },

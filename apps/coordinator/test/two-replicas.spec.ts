@@ -4,7 +4,7 @@ import { decisionProofMessage, type OpenRound, roundConfigMessage, SecaggError }
 import { TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
-import { CoordinatorFleet, useDatabases } from './support/fleet';
+import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { type FleetClient } from './support/client';
@@ -25,8 +25,12 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   let serving: Promise<void>[];
 
   beforeAll(async () => {
-    useDatabases(() => (server as TestPostgres).createDatabase());
-    fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
+    fleet = new CoordinatorFleet({
+      store: server,
+      preset: 'recommended-exact',
+      routers: 5,
+      committee: { size: 4, threshold: 2 },
+    });
     const config = fleet.config(
       { finishedRoundRetentionMs: 0 },
       { maxParticipants: 4, trigger: { kind: 'waiting', routers: 4, atMostEveryMs: 500 } },

@@ -1,2 +1,4 @@
-/** Repeats the closed-loop test without a signed layout or periods. That spec omits them for this file's name. */
-import './closed-loop-sensitivity.spec';
+/** Repeats the closed-loop test without a signed layout or periods. */
+import { testClosedLoop } from './suites/closed-loop';
+
+testClosedLoop('unsigned-layout');

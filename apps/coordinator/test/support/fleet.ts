@@ -1,4 +1,7 @@
-/** Writes a test fleet's keys and documents to disk for a real coordinator. */
+/**
+ * The keys, documents and settings for a real coordinator, whose routers, members and operator the test scripts with
+ * parties.ts. A test of real nodes uses `NodeFleet` instead.
+ */
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +18,12 @@ import {
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { listSignedKeys } from '@secagg/schema/internal';
 
+/** Where a coordinator stores its data: in a SQLite file, or in a new database of this PostgreSQL server. */
+export type Store = 'sqlite' | { createDatabase(): string };
+
 export interface CoordinatorFleetOptions extends PresetOptions {
+  /** Defaults to SQLite. */
+  readonly store?: Store | undefined;
   readonly routers: number;
   readonly committee: { readonly size: number; readonly threshold: number };
   /** How many of the first routers are committee candidates. Defaults to the committee size. */
@@ -34,30 +42,24 @@ export interface CoordinatorFleetOptions extends PresetOptions {
 /** The catalogue of a cluster whose policy signs no pairs. */
 export const keys = ['m1:t1', 'm1:t2', 'm2:t1'];
 
-let newDatabase: (() => string) | undefined;
-
-/** Makes fleets created after this call use PostgreSQL databases from `create` instead of SQLite files. */
-export function useDatabases(create: () => string): void {
-  newDatabase = create;
-}
-
 export class CoordinatorFleet extends FleetFiles {
   readonly routers: readonly Identity[];
   readonly operator: Identity;
   readonly coordinator: Identity;
-  readonly databaseUrl = newDatabase?.();
+  readonly databaseUrl: string | undefined;
   terms: PresetTerms;
   /** The routers' latest keys, by id. */
   private readonly readers = new Map<string, Identity>();
 
   constructor(private readonly options: CoordinatorFleetOptions) {
-    const { issuedAtMs } = options;
+    const { issuedAtMs, store = 'sqlite' } = options;
     super({
       name: 'test-fleet',
       folder: mkdtempSync(join(tmpdir(), 'secagg-coordinator-')),
       cluster: createClusterHash('test', 'a-salt-for-tests-only'),
       ...(issuedAtMs === undefined ? {} : { nowMs: () => issuedAtMs }),
     });
+    this.databaseUrl = store === 'sqlite' ? undefined : store.createDatabase();
     this.terms = createPresetTerms(options, options.policy);
     const candidates = options.candidates ?? options.committee.size;
     this.coordinator = this.enrol('coordinator', ['coordinator']);

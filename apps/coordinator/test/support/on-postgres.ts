@@ -1,17 +1,16 @@
 import { TestPostgres } from '@secagg/testbed/postgres';
-import { useDatabases } from './fleet';
+import { type Store } from './fleet';
 
-/** Reruns suites written for SQLite against PostgreSQL. */
-export function onPostgres(suites: readonly string[]): void {
+/** Runs the suites on one PostgreSQL server, or skips them if PostgreSQL is not installed. */
+export function onPostgres(suites: readonly ((store: Store) => void)[]): void {
   const server = TestPostgres.start();
   if (!server) {
     console.error('PostgreSQL is not installed: skipping the coordinator tests on it');
     it.skip('runs on PostgreSQL (not installed)', () => undefined);
     return;
   }
-  useDatabases(() => server.createDatabase());
   describe('on PostgreSQL', () => {
     afterAll(() => server.stop());
-    for (const suite of suites) jest.requireActual(`../${suite}.spec`);
+    for (const suite of suites) suite(server);
   });
 }
