@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
-import { TestFleet } from '../../apps/router-node/test/support/fleet';
+import { NodeFleet } from '../../apps/router-node/test/support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */
 const REPORT_HEAP = `data:text/javascript,
@@ -18,12 +18,12 @@ const REPORT_HEAP = `data:text/javascript,
 const SAMPLES = 4;
 const MAX_HEAP_MB = { coordinator: 20.1, node: 36.1 };
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 const services: ServiceProcess[] = [];
 
 beforeEach(() => {
   // The limits cover only what the services load at start-up. No round runs, so the fleet has the smallest policy.
-  fleet = new TestFleet({ preset: 'unsigned-layout', routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ preset: 'unsigned-layout', routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   for (const service of services.splice(0)) await service.kill();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type RewardObservation, roundStatusMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
@@ -16,13 +16,13 @@ const HOUR_MS = 3_600_000;
 /** More than a day after the end of a one-hour epoch. */
 const LATER_MS = 30 * HOUR_MS;
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let node: TestNode;
 let member: TestNode;
 
 async function begin(settings: Record<string, string>): Promise<void> {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   // The offset, which is read from a file, advances both of the process's clocks and shortens its long timers.

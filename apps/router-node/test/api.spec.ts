@@ -7,15 +7,15 @@ import { readConfig } from './support/read-config';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { DatabaseInUse } from '@secagg/journal/sqlite';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { lockedBy } from '@secagg/test-support/lock';
 import { findWorkerScript } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: RouterNode | undefined;
 
 beforeEach(() => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   await node?.close();

@@ -8,15 +8,15 @@ import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 const running: TestNode[] = [];
 
 beforeEach(async () => {
-  fleet = new TestFleet({
+  fleet = new NodeFleet({
     preset: 'recommended-exact',
     routers: 1,
     committee: { size: 1, threshold: 1 },

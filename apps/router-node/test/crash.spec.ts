@@ -3,12 +3,12 @@ import { eventually } from '@secagg/test-support/wait';
 import { type RouterNodeClient } from '@secagg/client';
 import { auditTranscript, type OpenedRound } from '@secagg/protocol';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from './support/fleet';
+import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 jest.setTimeout(400_000);
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 const running = new Set<TestNode>();
 
@@ -28,8 +28,8 @@ async function startSurvivor(id: string): Promise<TestNode> {
 /** Long enough for all restarts on a busy machine. */
 const plan = { durationMs: 600_000 };
 
-async function begin(options: TestFleetOptions): Promise<void> {
-  fleet = new TestFleet({ preset: 'recommended-exact', ...options });
+async function begin(options: NodeFleetOptions): Promise<void> {
+  fleet = new NodeFleet({ preset: 'recommended-exact', ...options });
   coordinator = new CoordinatorDouble(fleet, {
     reportGraceMs: 60_000,
     answerGraceMs: 60_000,

@@ -2,17 +2,17 @@
 import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { type DenseBody, ENVELOPE_SHAPES, READ_SHAPES, UNREAD_SHAPES } from './support/dense-bodies';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 const BYTES = 6_000_000;
 const HEAP_MB = 112;
 const LIMIT = 'has too many values (limit: 250000)';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: TestNode;
 beforeAll(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   const overrides = { NODE_OPTIONS: `--max-old-space-size=${HEAP_MB}`, SECAGG_PRIVACY_UNIT: 'router' };
   node = await TestNode.spawn(fleet.environment('router-0', await freePort(), overrides));
 });

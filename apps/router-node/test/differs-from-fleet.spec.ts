@@ -3,14 +3,14 @@ import { SignalAccumulator } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 import { createRows, PAIRS } from './support/summed-rounds';
 
 const PERIOD_MS = 60_000;
 
 describe.each(['requests', 'signals'] as const)('when a router reports %s in milliseconds', (input) => {
-  let fleet: TestFleet;
+  let fleet: NodeFleet;
   let coordinator: CoordinatorDouble;
   const nodes: TestNode[] = [];
 
@@ -44,7 +44,7 @@ describe.each(['requests', 'signals'] as const)('when a router reports %s in mil
 
   beforeAll(async () => {
     const layout = createSignedLayout({ input, pairs: { ...PAIRS, maxRequests: 1000 } });
-    fleet = new TestFleet({
+    fleet = new NodeFleet({
       routers: 2,
       committee: { size: 1, threshold: 1 },
       preset: 'recommended-exact',

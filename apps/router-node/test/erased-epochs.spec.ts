@@ -8,12 +8,12 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 import { storedSecret } from './support/stored-secret';
 
 const MEMBER = 0 as MemberIndex;
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[] = [];
 
@@ -31,7 +31,7 @@ const start = async (id: string): Promise<TestNode> => {
 };
 
 const startFleet = async (): Promise<void> => {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [];

@@ -6,11 +6,11 @@ import { eventually } from '@secagg/test-support/wait';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 import { storedSecret } from './support/stored-secret';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let node: TestNode;
 
@@ -29,7 +29,7 @@ const isOnDisk = (bytes: Buffer): boolean =>
 it.each(['after-durable:epoch-erased', 'before-durable:purge'])(
   'erases epoch secrets after a crash at %s',
   async (point) => {
-    fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+    fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
     coordinator = new CoordinatorDouble(fleet);
     await coordinator.listen();
     const start = async (environment: Record<string, string> = {}) => {

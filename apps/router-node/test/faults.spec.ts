@@ -11,7 +11,7 @@ import { freePort, listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { type SpawnOptions } from '@secagg/testbed/logged-process';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 const NOBODY = 65534;
@@ -19,7 +19,7 @@ const asRoot = process.getuid?.() === 0;
 /** Run as an unprivileged user, because root ignores file modes. */
 const unprivileged: SpawnOptions = asRoot ? { uid: NOBODY, gid: NOBODY } : {};
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 /** Nothing listens on this port. */
 let coordinatorPort: number;
 const running: TestNode[] = [];
@@ -29,7 +29,7 @@ beforeAll(async () => {
   coordinatorPort = await freePort();
 });
 beforeEach(() => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));

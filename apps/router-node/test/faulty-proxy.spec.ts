@@ -3,10 +3,10 @@ import { type ServerResponse } from 'node:http';
 import { CoordinatorClient } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let node: TestNode;
 
@@ -18,7 +18,7 @@ const findWarning = async (name: string) => (await node.client.status()).warning
 
 async function start(settings: Record<string, string> = {}): Promise<void> {
   openRound.mockClear();
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet, timings);
   await coordinator.listen();
   node = await TestNode.start(

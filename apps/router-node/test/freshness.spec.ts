@@ -10,10 +10,10 @@ import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { freePort } from '@secagg/test-support/ports';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-const fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+const fleet = new NodeFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
 const coordinator = new CoordinatorDouble(fleet);
 const first = fleet.documents;
 let member: TestNode;

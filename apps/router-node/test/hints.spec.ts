@@ -18,10 +18,10 @@ import {
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[] = [];
 let node: TestNode;
@@ -34,7 +34,7 @@ type Forgery = (url: URL, response: ServerResponse) => boolean;
 let forgeries: Forgery[] = [];
 
 beforeEach(async () => {
-  fleet = new TestFleet({
+  fleet = new NodeFleet({
     routers: 3,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,

@@ -8,12 +8,12 @@ import { eventually } from '@secagg/test-support/wait';
 import { randomBytes } from 'node:crypto';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 it("retains the last usable result and names the implausible round's routers", async () => {
   // Proofs would exclude the contribution that makes the sum implausible.
-  const fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new NodeFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   const node = await TestNode.start(fleet.environment('router-0', coordinator.port));
@@ -73,7 +73,7 @@ it("retains the last usable result and names the implausible round's routers", a
 class MaliciousRouter {
   private readonly state;
 
-  constructor(private readonly fleet: TestFleet) {
+  constructor(private readonly fleet: NodeFleet) {
     this.state = emptyRouter(fleet.view);
     for (const event of takeFreshness(this.state, fleet.freshness, Date.now())) evolveRouter(this.state, event);
   }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { request } from 'undici';
 import { freePort } from '@secagg/test-support/ports';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { payload } from './support/litellm-payloads';
 import { TestNode } from './support/test-node';
 
@@ -27,7 +27,7 @@ async function* batch(onProgress: () => Promise<unknown>): AsyncGenerator<Buffer
 (existsSync('/proc/self/status') ? it : it.skip)(
   'streams a large batch in bounded memory while serving other requests',
   async () => {
-    const fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+    const fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
     const node = await TestNode.spawn(fleet.environment('router-0', await freePort()));
     try {
       const url = `http://127.0.0.1:${node.port}`;

@@ -5,7 +5,7 @@
 import { roundCost, worstCaseRho } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 const STEPS = ['prepare', 'send', 'settle'] as const;
@@ -30,7 +30,7 @@ const ids = Object.keys(victims);
 const listVictims = (step: Step): string[] => ids.filter((id) => victims[id][step]);
 
 // The last router never starts, so a round stays open until the test closes it.
-const fleet = new TestFleet({ routers: ids.length + 2, committee: { size: 1, threshold: 1 } });
+const fleet = new NodeFleet({ routers: ids.length + 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet, {
   reportGraceMs: 60_000,
   answerGraceMs: 60_000,

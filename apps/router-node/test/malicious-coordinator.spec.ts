@@ -21,7 +21,7 @@ import {
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { OTHER_CLUSTER, TestFleet } from './support/fleet';
+import { OTHER_CLUSTER, NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 const BUDGET_RHO = 0.2;
@@ -30,7 +30,7 @@ const ROUND_RHO = 0.05;
 const invented = createClusterHash('invented', 'a-salt-for-tests-only');
 
 /** This policy also lists `OTHER_CLUSTER`, with the same routers. One ledger must cover both clusters. */
-const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+const fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
 const coordinator = new CoordinatorDouble(fleet);
 let member: TestNode;
 let node: TestNode;

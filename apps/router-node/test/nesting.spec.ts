@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
 import { freePort } from '@secagg/test-support/ports';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 /** Parsing this many levels takes several hundred megabytes. */
@@ -13,10 +13,10 @@ const TOKEN = 'a-token-for-this-test-only-0123456789';
 const JSON_LIMIT = 'nested too deeply (limit: 128 levels)';
 const PROTOBUF_LIMIT = 'nested too deeply (limit: 100 levels)';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: TestNode;
 beforeAll(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   node = await TestNode.spawn(
     fleet.environment('router-0', await freePort(), {
       NODE_OPTIONS: `--max-old-space-size=${HEAP_MB}`,

@@ -4,10 +4,10 @@ import { type RewardObservation, signalFromObservations, splitSignalKey } from '
 import { eventually } from '@secagg/test-support/wait';
 import { computePairSignal } from '@secagg/sandbox/recommended';
 import { catalogue, CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from './support/fleet';
+import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { type Launch, TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[] = [];
 
@@ -36,8 +36,8 @@ const start = async (
   return node;
 };
 
-async function setUpFleet(options: Pick<TestFleetOptions, 'preset' | 'suite'> = {}): Promise<void> {
-  fleet = new TestFleet({
+async function setUpFleet(options: Pick<NodeFleetOptions, 'preset' | 'suite'> = {}): Promise<void> {
+  fleet = new NodeFleet({
     preset: 'recommended-exact',
     pairs,
     routers: 4,

@@ -6,11 +6,11 @@ import { RouterNodeClient } from '@secagg/client';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { findWorkerScript } from './support/test-node';
 
 describe('the OpenAPI document of a router-node', () => {
-  const fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
+  const fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
   const coordinator = new CoordinatorDouble(fleet);
   const token = 'correct-horse-battery';
   const nodes: RouterNode[] = [];

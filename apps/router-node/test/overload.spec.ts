@@ -5,17 +5,17 @@
 import { type RewardObservation } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[] = [];
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
 const plan = { minParticipantsPerGroup: 1 };
 
 beforeEach(async () => {
-  fleet = new TestFleet({
+  fleet = new NodeFleet({
     preset: 'recommended-exact',
     routers: 2,
     committee: { size: 1, threshold: 1 },

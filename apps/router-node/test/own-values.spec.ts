@@ -3,10 +3,10 @@ import { LocalPriors, type PriorsPack } from '@secagg/client';
 import { type OwnComparison, type OwnValues } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
+const fleet = new NodeFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: TestNode[] = [];
 

@@ -3,10 +3,10 @@ import { type RewardObservation, roundConfigMessage, transcriptMessage } from '@
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from './support/fleet';
+import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[] = [];
 
@@ -18,10 +18,10 @@ const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency
  */
 async function begin(
   settings: Record<string, string> = {},
-  options: Partial<TestFleetOptions> = {},
+  options: Partial<NodeFleetOptions> = {},
   processId?: string,
 ): Promise<TestNode> {
-  fleet = new TestFleet({
+  fleet = new NodeFleet({
     routers: 2,
     committee: { size: 1, threshold: 1 },
     minParticipants: 1,

@@ -11,10 +11,10 @@ import { eventually } from '@secagg/test-support/wait';
 import { build } from 'esbuild';
 import { ObservationService } from '../src/worker/observations/observation-service';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let member: TestNode;
 let node: TestNode | undefined;
@@ -32,7 +32,7 @@ const noisy = {
 const SHORT_SLOT = { SECAGG_PREPARE_MS: '500' };
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   polls = [];

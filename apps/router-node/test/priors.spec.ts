@@ -3,16 +3,16 @@ import { LocalPriors, toLitellm } from '@secagg/client';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from './support/fleet';
+import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { type Launch, TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[];
 
 /** @param launch how to run the first node. Spawn it if the test kills it. */
-async function begin(options: Partial<TestFleetOptions> = {}, launch: Launch = 'start'): Promise<void> {
-  fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 }, ...options });
+async function begin(options: Partial<NodeFleetOptions> = {}, launch: Launch = 'start'): Promise<void> {
+  fleet = new NodeFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 }, ...options });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   nodes = [

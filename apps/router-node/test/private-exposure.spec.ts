@@ -1,10 +1,10 @@
 /** Tests that only its owner learns that a node supplies all the scores of a pair, or has a lower success rate. */
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-const fleet = new TestFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
+const fleet = new NodeFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);
 const nodes: TestNode[] = [];
 /** The URL, headers and body of every request to the coordinator. */

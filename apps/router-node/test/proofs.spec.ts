@@ -22,7 +22,7 @@ import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { type Launch, TestNode } from './support/test-node';
 
 const row: RewardObservation = { model: 'm1', task: 't1', success: true, latency_s: 1 };
@@ -32,7 +32,7 @@ const plan = {
   minParticipantsPerGroup: 1,
 };
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[] = [];
 let proxy: TestProxy | undefined;
@@ -62,7 +62,7 @@ const getPort = ({ origin }: TestProxy): number => Number(new URL(origin).port);
  * @param launch how to run the second node. Spawn it if the test kills it.
  */
 async function begin(launch: Launch = 'start'): Promise<[TestNode, TestNode]> {
-  fleet = new TestFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
+  fleet = new NodeFleet({ routers: 3, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
   coordinator = new CoordinatorDouble(fleet);
   await coordinator.listen();
   pretended = undefined;

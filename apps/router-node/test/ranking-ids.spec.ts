@@ -6,7 +6,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { freePort } from '@secagg/test-support/ports';
 import { type Ranking, type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { findWorkerScript } from './support/test-node';
 
 jest.setTimeout(120_000);
@@ -14,7 +14,7 @@ jest.setTimeout(120_000);
 const REQUEST = { task: 'chat', candidates: ['vendor/a', 'vendor/b'], can_score: true };
 /** The probability that none or all of these requests are drawn is below 10^-8. */
 const REQUESTS = 30;
-const fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+const fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 const aliasesFile = join(mkdtempSync(join(tmpdir(), 'secagg-ranking-ids-')), 'aliases.json');
 writeFileSync(aliasesFile, JSON.stringify({ models: { 'region-*': 'vendor/a' } }));
 let node: RouterNode;

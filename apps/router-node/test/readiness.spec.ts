@@ -10,11 +10,11 @@ import { freePort, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { makeCertificate } from './support/certificates';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from './support/fleet';
+import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { type Launch, TestNode } from './support/test-node';
 
-const terms: TestFleetOptions = { routers: 3, committee: { size: 1, threshold: 1 } };
-const fleets: TestFleet[] = [];
+const terms: NodeFleetOptions = { routers: 3, committee: { size: 1, threshold: 1 } };
+const fleets: NodeFleet[] = [];
 const doubles: CoordinatorDouble[] = [];
 const servers: Server[] = [];
 const nodes: TestNode[] = [];
@@ -26,19 +26,19 @@ afterEach(async () => {
   for (const fleet of fleets.splice(0)) fleet.remove();
 });
 
-function createFleet(options: Partial<TestFleetOptions> = {}): TestFleet {
-  const fleet = new TestFleet({ ...terms, ...options });
+function createFleet(options: Partial<NodeFleetOptions> = {}): NodeFleet {
+  const fleet = new NodeFleet({ ...terms, ...options });
   fleets.push(fleet);
   return fleet;
 }
-async function startCoordinator(fleet: TestFleet): Promise<CoordinatorDouble> {
+async function startCoordinator(fleet: NodeFleet): Promise<CoordinatorDouble> {
   const double = new CoordinatorDouble(fleet);
   doubles.push(double);
   await double.listen();
   return double;
 }
 async function start(
-  fleet: TestFleet,
+  fleet: NodeFleet,
   port: number,
   overrides: Record<string, string> = {},
   id = 'router-1',
@@ -277,7 +277,7 @@ describe('readiness based on the coordinator', () => {
 });
 
 describe('TLS', () => {
-  const tls = async (fleet: TestFleet, name: string, validity?: [string, string]) => {
+  const tls = async (fleet: NodeFleet, name: string, validity?: [string, string]) => {
     const made = makeCertificate(fleet.folder, name, validity);
     const coordinator = await startCoordinator(fleet);
     const forward: RequestListener = (request, response) => coordinator.answerTo(request, response);

@@ -5,11 +5,11 @@
 import { auditTranscript, publishedResult } from '@secagg/protocol';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
 it("reports the groups' scores and how they were combined", async () => {
-  const fleet = new TestFleet({
+  const fleet = new NodeFleet({
     preset: 'unsigned-layout',
     routers: 2,
     committee: { size: 1, threshold: 1 },

@@ -1,14 +1,14 @@
 /** One of four members routes a group whose calls count under the name of the model behind it. */
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { createPayload, createSpan, wrapSpans } from './support/named-calls';
 import { TestNode } from './support/test-node';
 
 const MODEL = 'claude-sonnet-4-5';
 
 const OUTCOMES = Array.from({ length: 200 }, (_, i) => i % 4 > 0);
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 const nodes: TestNode[] = [];
 
@@ -24,7 +24,7 @@ async function post({ url }: TestNode, path: string, body: object): Promise<void
 }
 
 beforeAll(async () => {
-  fleet = new TestFleet({
+  fleet = new NodeFleet({
     routers: 4,
     committee: { size: 1, threshold: 1 },
     preset: 'recommended-exact',

@@ -8,7 +8,7 @@ import { eventually } from '@secagg/test-support/wait';
 import * as fc from 'fast-check';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { FORMATS, MODELS, neighbours, type Request, toPosts } from './support/histories';
 import { TestNode } from './support/test-node';
 
@@ -26,7 +26,7 @@ const pairs = groups.flatMap((group) => group.pairs);
 
 /** The limit exceeds every history. The default limit would make the send slot too long for a held round. */
 const MAX_REQUESTS = 20;
-const fleet = new TestFleet({
+const fleet = new NodeFleet({
   preset: 'recommended-exact',
   pairs: { models: MODELS, tasks: pairs.flatMap(({ tasks }) => tasks), maxRequests: MAX_REQUESTS },
   routers: 2,

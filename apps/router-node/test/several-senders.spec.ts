@@ -2,15 +2,15 @@
 import { freePort } from '@secagg/test-support/ports';
 import { type RequestSignal } from '@secagg/schema';
 import { startRouterNode } from '../src/service';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { findWorkerScript, TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let environment: Record<string, string>;
 let node: TestNode | undefined;
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   environment = fleet.environment('router-0', await freePort(), { SECAGG_SEVERAL_SENDERS: 'true' });
 });
 afterEach(async () => {

@@ -7,14 +7,14 @@ import { accumulate, splitSignalKey, transcriptMessage } from '@secagg/schema';
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { checkConfig, TestNode } from './support/test-node';
 
 jest.setTimeout(300_000);
 
 const TOKEN = 'a-token-for-this-test-0123456789abcdef';
 const [PAIR] = buildWatchKeys(['better', 'usual']);
-const fleet = new TestFleet({
+const fleet = new NodeFleet({
   preset: 'recommended-exact',
   pairs: { models: ['usual'], tasks: [] },
   routers: 2,

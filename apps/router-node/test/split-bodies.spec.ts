@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { payload } from './support/litellm-payloads';
 import { TestNode } from './support/test-node';
 import fc from 'fast-check';
@@ -14,10 +14,10 @@ const ROWS = 3;
 const JSON_TYPE = 'application/json';
 const LINES_TYPE = 'application/x-ndjson';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: TestNode;
 beforeAll(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   node = await TestNode.spawn(fleet.environment('router-0', await freePort()));
 });
 afterAll(async () => {

@@ -8,13 +8,13 @@ import { freePort } from '@secagg/test-support/ports';
 import { readConfig } from './support/read-config';
 import { readStartFiles } from '../src/secrets/key-files';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { checkConfig, TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 const running: TestNode[] = [];
 beforeEach(() => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
@@ -160,7 +160,7 @@ it('exits with 78 if the data directory belongs to another authority', async () 
   await eventually('it knows the fleet', async () => (await node.client.status()).fleet !== null);
   await node.stop();
   await coordinator.close();
-  const other = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  const other = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   other.remove();
   expect(await started({ SECAGG_AUTHORITY_KEY_FILE: write('other.pub', other.authority.publicKey) })).toMatch(
     /^exit 78: router-node: authorityKeyFile \(SECAGG_AUTHORITY_KEY_FILE\): the fleet documents in .* are not signed/,

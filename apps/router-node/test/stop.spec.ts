@@ -9,15 +9,15 @@ import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
 import { signalLatestProcess } from '@secagg/testbed/logged-process';
 import { freePort } from '@secagg/test-support/ports';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: TestNode | undefined;
 const sockets: Socket[] = [];
 
 beforeEach(() => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
 });
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();

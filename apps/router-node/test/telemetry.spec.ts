@@ -6,15 +6,15 @@ import { gzipSync } from 'node:zlib';
 import { messageType } from '@secagg/gateway-formats/otlp/definitions';
 import { request } from 'undici';
 import { freePort } from '@secagg/test-support/ports';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { answerType } from './support/otlp-responses';
 import { ownSums } from './support/own-sums';
 import { TestNode } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: TestNode;
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   node = await TestNode.start(fleet.environment('router-0', await freePort()));
 });
 afterEach(async () => {

@@ -5,7 +5,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { readConfig } from './support/read-config';
 import { preparationMs } from '../src/rounds/slot';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 import { Stopwatch } from './support/stopwatch';
 import { areDistinguishable, CONFIRMATION_ROUNDS } from './support/rank-test';
@@ -19,7 +19,7 @@ const CANDIDATES = ['router-1', 'router-2'];
 const [BUSY, IDLE] = randomInt(2) === 0 ? CANDIDATES : CANDIDATES.toReversed();
 
 /** Only a fleet without periods retains a backlog. `adversary/timing-leaks` tests the recommended policy. */
-const fleet = new TestFleet({
+const fleet = new NodeFleet({
   preset: 'unsigned-layout',
   routers: 3,
   committee: { size: 1, threshold: 1 },

@@ -2,14 +2,14 @@
 import { freePort } from '@secagg/test-support/ports';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { findWorkerScript } from './support/test-node';
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let node: RouterNode;
 
 beforeEach(async () => {
-  fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   const environment = fleet.environment('router-0', await freePort(), {
     SECAGG_LOG_LEVEL: 'silent',
     SECAGG_PRIVACY_UNIT: 'router',

@@ -4,7 +4,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';
-import { TestFleet } from './support/fleet';
+import { NodeFleet } from './support/fleet';
 import { findWorkerScript } from './support/test-node';
 
 const privacy = { unit: 'router', rho: 'unsafe-none', assumedColluders: 0, deltaInverse: 1_000_000 } as const;
@@ -12,7 +12,7 @@ const vectorPlan = { keys: [], fields: [], vector: { length: 2, l2Bound: 1 }, ma
 /** The node prepares such a round immediately, but does not send its contribution during the test. */
 const late = { sendDelayMs: 120_000, durationMs: 240_000 };
 
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let node: RouterNode;
 /** How far the node's clock is ahead of the coordinator's. */
@@ -29,7 +29,7 @@ function servePlan(intercept: CoordinatorDouble['intercept'] = () => false, leng
 }
 
 beforeEach(async () => {
-  fleet = new TestFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
+  fleet = new NodeFleet({ preset: 'unsigned-layout', routers: 2, committee: { size: 1, threshold: 1 } });
   coordinator = new CoordinatorDouble(fleet);
   servePlan();
   await coordinator.listen();

@@ -37,7 +37,7 @@ import {
 import { catchCode, now, random } from './support/scenario';
 
 const HOUR_MS = 3_600_000;
-const authority = createAuthority('trial', random);
+const authority = createAuthority('acme', random);
 const cluster = 'ab'.repeat(16) as ClusterHash;
 const keysById = new Map(
   ['operator', 'member', 'joining', 'thief'].map((id) => [id, generateIdentityKey(random)] as const),
@@ -81,7 +81,7 @@ const invited = (changes: Partial<Parameters<typeof invite>[1]> = {}, operator =
   invite(
     party(operator),
     {
-      fleet: 'trial',
+      fleet: 'acme',
       authorityKey: authority.publicKey,
       id: 'joining' as PartyId,
       roles: ['router'],
@@ -148,7 +148,7 @@ describe('an invitation', () => {
     // The invitation names the operator but is signed with another key.
     const token = invited();
     const body = invitationMessage.decode(token.invitation.body);
-    const forged = signDocument(invitationMessage, 'trial', body, key('thief').secretKey);
+    const forged = signDocument(invitationMessage, 'acme', body, key('thief').secretKey);
     expect(rejectionCode(ask({ ...token, invitation: forged }))).toBe('bad_signature');
   });
 
@@ -157,7 +157,7 @@ describe('an invitation', () => {
     const honest = ask(token);
     const enrolment = { ...enrolmentMessage.decode(honest.body), public_key: key('thief').publicKey };
     const body = enrolmentMessage.encode(enrolment);
-    const signed = signMessage(key('thief').secretKey, { type: 'enrolment', fleet: 'trial' }, body);
+    const signed = signMessage(key('thief').secretKey, { type: 'enrolment', fleet: 'acme' }, body);
     // The coordinator substitutes its own key, but lacks the invitation's secret.
     expect(rejectionCode({ ...honest, body, signature: signed })).toBe('bad_signature');
     expect(rejectionCode({ ...honest, body, signature: signed, authorisation: signed })).toBe('bad_signature');
@@ -165,7 +165,7 @@ describe('an invitation', () => {
     expect(rejectionCode({ ...honest, signature: honest.authorisation })).toBe('bad_signature');
     // One party's invitation is used under another party's name.
     const other = enrolmentMessage.encode({ ...enrolmentMessage.decode(honest.body), id: 'other' as PartyId });
-    const by = (secret: Uint8Array) => signMessage(secret, { type: 'enrolment', fleet: 'trial' }, other);
+    const by = (secret: Uint8Array) => signMessage(secret, { type: 'enrolment', fleet: 'acme' }, other);
     expect(
       rejectionCode({
         ...honest,
@@ -188,7 +188,7 @@ describe('a renewal', () => {
     for (const next of ['member', 'joining'])
       expect(verifyEnrolment(view, askToRenew(view, party('member'), key(next).secretKey), now).enrolment).toEqual({
         v: 1,
-        fleet: 'trial',
+        fleet: 'acme',
         id: 'member',
         public_key: key(next).publicKey,
         replaces: 2,

@@ -22,7 +22,7 @@ import {
   suspicionEvent,
   type SuspicionState,
 } from '../src';
-import { MaliciousFleet, pooled, routerName, type SimulatedRound } from './support/malicious-fleet';
+import { pooled, RoundSimulator, routerName, type SimulatedRound } from './support/round-simulator';
 import { lies, type Lie, type Signals, Traffic, encodeVector } from './support/routing-traffic';
 
 const now = Date.UTC(2026, 0, 1);
@@ -138,14 +138,14 @@ const attacks: Record<string, { epsilon: number; requests: number; of: readonly 
 
 describe.each(Object.entries(attacks))('30 rounds with 5 malicious routers %s', (_name, { epsilon, requests, of }) => {
   const liars = liarsAt(of);
-  const fleet = new MaliciousFleet({
+  const simulator = new RoundSimulator({
     config: makeConfig(epsilon, requests, 'median', 7),
     traffic: makeTraffic(requests, 1),
     routers,
     liars,
     seed: 11,
   });
-  const rounds = Array.from({ length: 30 }, (_, i) => fleet.round(i + 1));
+  const rounds = Array.from({ length: 30 }, (_, i) => simulator.round(i + 1));
 
   it('keeps 99% of results within 3 standard errors of the truth', () => {
     const tolerable = rounds.filter(withinTolerance);
@@ -168,14 +168,14 @@ describe.each(Object.entries(attacks))('30 rounds with 5 malicious routers %s', 
 });
 
 describe('without malicious routers', () => {
-  const fleet = new MaliciousFleet({
+  const simulator = new RoundSimulator({
     config: makeConfig(1, 2000, 'trimmed-mean', 7),
     traffic: makeTraffic(2000, 1),
     routers,
     liars: new Map(),
     seed: 12,
   });
-  const rounds = Array.from({ length: 30 }, (_, i) => fleet.round(i + 1));
+  const rounds = Array.from({ length: 30 }, (_, i) => simulator.round(i + 1));
 
   it('flags at most 3% of groups and suspects no router', () => {
     const flags = rounds.flatMap((round) => examine(round).scores.map(({ flagged }) => Number(flagged)));
@@ -194,8 +194,8 @@ it('withholds a trimmed mean only if more than two groups are corrupted', () => 
   const config = makeConfig(1, 2000, 'trimmed-mean', 7);
   const run = (of: readonly Lie[]) => {
     const liars = liarsAt(of);
-    const fleet = new MaliciousFleet({ config, traffic: makeTraffic(2000, 1), routers, liars, seed: 13 });
-    return Array.from({ length: 15 }, (_, i) => fleet.round(i + 1))
+    const simulator = new RoundSimulator({ config, traffic: makeTraffic(2000, 1), routers, liars, seed: 13 });
+    return Array.from({ length: 15 }, (_, i) => simulator.round(i + 1))
       .filter(({ spoiled }) => spoiled.size === of.length)
       .map((round) => measureErrors(round, routers - of.length));
   };

@@ -12,7 +12,7 @@ import { accumulate, defaultFields, type RewardObservation, type RoundConfig, tr
 import * as undici from 'undici';
 import { TrialService } from '../../src/rounds/trial-service';
 import { CoordinatorDouble } from '../support/coordinator-double';
-import { TestFleet } from '../support/fleet';
+import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
 
 let mockRandom: () => number = Math.random;
@@ -75,7 +75,7 @@ const listKeys = (scenario: Scenario, side: number): string[] =>
   listModels(scenario).map((model) => `${model}:${getTask(scenario, side)}`);
 
 let isRecommended: boolean;
-let fleet: TestFleet;
+let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 const nodes: TestNode[] = [];
 /** The number of later requests for which the two nodes chose different models. */
@@ -207,7 +207,7 @@ function fixPauseBetweenPriors(): jest.SpyInstance {
 
 async function runScenarios(preset: Preset): Promise<void> {
   isRecommended = preset === 'recommended-exact';
-  fleet = new TestFleet({
+  fleet = new NodeFleet({
     preset,
     routers: 2,
     committee: { size: 1, threshold: 1 },

@@ -8,7 +8,7 @@ import { freePort, listen } from '@secagg/test-support/ports';
 import { type Provider, startProvider } from '@secagg/test-support/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { type BehaviourRow, type Outcome } from './behaviour-table';
-import { TestFleet } from './fleet';
+import { NodeFleet } from './fleet';
 import { TestNode } from './test-node';
 
 /** The client must use `id` as the prompt and as the task, and offer the models `first-FAMILY` and `backup-FAMILY`. */
@@ -36,7 +36,7 @@ export class BehaviourRig {
   provider!: Provider;
   nodeUrl = '';
   private node!: TestNode;
-  private fleet!: TestFleet;
+  private fleet!: NodeFleet;
   private readonly cases = new Map<string | undefined, CaseState>();
   /** The node's status since the latest report. It is reused, because it lists hundreds of models. */
   private status: ReturnType<TestNode['client']['status']> | undefined;
@@ -48,7 +48,7 @@ export class BehaviourRig {
   });
 
   async start(): Promise<void> {
-    this.fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+    this.fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
     this.node = await TestNode.start(
       this.fleet.environment('router-0', await freePort(), { SECAGG_LOG_LEVEL: 'silent' }),
     );

@@ -43,7 +43,7 @@ import { eventually } from '@secagg/test-support/wait';
 import { getPeriodMinimum } from '@secagg/protocol/internal';
 import { HELD_ROUND_MS, type RoundNode, releaseSlots, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
-import { type TestFleet } from './fleet';
+import { type NodeFleet } from './fleet';
 
 export const catalogue = ['m1:t1', 'm1:t2', 'm2:t1'];
 
@@ -77,7 +77,7 @@ export class CoordinatorDouble {
   port = 0;
 
   constructor(
-    readonly fleet: TestFleet,
+    readonly fleet: NodeFleet,
     timings: CoordinatorTimings = {
       reportGraceMs: 200,
       answerGraceMs: 500,

@@ -11,7 +11,7 @@ import { HELD_SLOT } from '@secagg/testbed/held-round';
 import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/testbed/policy-presets';
 import { type ShiftedClock } from '@secagg/testbed/shifted-clock';
 
-export interface TestFleetOptions extends PresetOptions {
+export interface NodeFleetOptions extends PresetOptions {
   readonly routers: number;
   /** The first `size` routers are the committee members. */
   readonly committee: { readonly size: number; readonly threshold: number };
@@ -29,7 +29,7 @@ export interface TestFleetOptions extends PresetOptions {
 
 export const OTHER_CLUSTER = createClusterHash('other', 'a-salt-for-tests-only');
 
-export class TestFleet extends FleetFiles {
+export class NodeFleet extends FleetFiles {
   readonly coordinator: Identity;
   readonly routers: readonly Identity[];
   /** A statement that the most recently signed documents are current. */
@@ -37,7 +37,7 @@ export class TestFleet extends FleetFiles {
   /** The clock of the fleet's coordinator double, once there is one. */
   clock: ShiftedClock | undefined;
 
-  constructor(private options: TestFleetOptions) {
+  constructor(private options: NodeFleetOptions) {
     super({
       name: 'test-fleet',
       folder: mkdtempSync(join(tmpdir(), 'secagg-router-node-')),
@@ -86,7 +86,7 @@ export class TestFleet extends FleetFiles {
   }
 
   /** Signs new documents with other options. */
-  switchPolicy(options: Partial<TestFleetOptions>): FleetDocuments {
+  switchPolicy(options: Partial<NodeFleetOptions>): FleetDocuments {
     this.options = { ...this.options, ...options };
     return this.sign();
   }

@@ -2,11 +2,11 @@
 import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { type RouterNode } from '../../src/handle';
-import { TestFleet } from './fleet';
+import { NodeFleet } from './fleet';
 import { TestNode } from './test-node';
 
 export interface NodeHandle {
-  readonly fleet: TestFleet;
+  readonly fleet: NodeFleet;
   readonly url: string;
   /** Returns the node's settings. */
   environment(overrides?: Record<string, string>): Record<string, string>;
@@ -34,7 +34,7 @@ export interface Answer {
 
 /** Provides a node with an unreachable coordinator. Each test starts it, and it is stopped after each test. */
 export function useTestNode(): NodeHandle {
-  let fleet: TestFleet;
+  let fleet: NodeFleet;
   let node: TestNode | undefined;
   let unreachablePort: number;
   const environment: NodeHandle['environment'] = (overrides) =>
@@ -43,7 +43,7 @@ export function useTestNode(): NodeHandle {
     unreachablePort = await freePort();
   });
   beforeEach(() => {
-    fleet = new TestFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
+    fleet = new NodeFleet({ routers: 1, committee: { size: 1, threshold: 1 } });
   });
   afterEach(async () => {
     await node?.stop();

@@ -70,7 +70,7 @@ import { getPeriodMinimum, recommendQuorum } from '@secagg/protocol/internal';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { type LogLine } from '@secagg/testbed/logged-process';
 import { CoordinatorDouble } from '../../support/coordinator-double';
-import { TestFleet, type TestFleetOptions } from '../../support/fleet';
+import { NodeFleet, type NodeFleetOptions } from '../../support/fleet';
 import { TestNode } from '../../support/test-node';
 import { emptyContribution } from './forge';
 import { keystreamSum, openSum } from './open-sum';
@@ -94,7 +94,7 @@ export type MemberReply =
   | { readonly sent: Bytes; readonly refused?: undefined }
   | { readonly sent?: undefined; readonly refused: LogLine };
 
-interface HarnessOptions extends Partial<TestFleetOptions> {
+interface HarnessOptions extends Partial<NodeFleetOptions> {
   /**
    * Runs the victim in the test's process, like the members. By default, it has its own process, because only there can
    * the checks of its store be disabled.
@@ -103,7 +103,7 @@ interface HarnessOptions extends Partial<TestFleetOptions> {
 }
 
 export class AttackHarness {
-  readonly fleet: TestFleet;
+  readonly fleet: NodeFleet;
   readonly coordinator: CoordinatorDouble;
   readonly nodes = new Map<string, TestNode>();
   /** The ids of the nodes that run in their own processes. */
@@ -135,7 +135,7 @@ export class AttackHarness {
   ) {
     if (!hasLocalVictim) this.processIds.add(VICTIM);
     const { routers = 5 } = options;
-    this.fleet = new TestFleet({
+    this.fleet = new NodeFleet({
       preset: 'recommended-exact',
       routers,
       committee: { size: 4, threshold: 2 },
@@ -212,7 +212,7 @@ export class AttackHarness {
   }
 
   /** Replaces the recommended policy, for attacks on a mode that it excludes. */
-  async switchToUnsignedLayout(cluster: TestFleetOptions['cluster']): Promise<void> {
+  async switchToUnsignedLayout(cluster: NodeFleetOptions['cluster']): Promise<void> {
     this.switchOff([]);
     this.fleet.switchPolicy({ preset: 'unsigned-layout', cluster });
     await this.adoptDocuments();

@@ -15,7 +15,7 @@ export interface SimulatedRound {
   readonly spoiled: ReadonlySet<number>;
 }
 
-export interface MaliciousFleetOptions {
+export interface RoundSimulatorOptions {
   readonly config: RoundConfig;
   readonly traffic: Traffic;
   readonly routers: number;
@@ -25,11 +25,11 @@ export interface MaliciousFleetOptions {
 
 export const routerName = (index: number): string => `router-${index}`;
 
-export class MaliciousFleet {
+export class RoundSimulator {
   private readonly random: () => number;
   private readonly gaussian: () => number;
 
-  constructor(private readonly options: MaliciousFleetOptions) {
+  constructor(private readonly options: RoundSimulatorOptions) {
     this.random = uniform(options.seed);
     this.gaussian = gaussianFrom(this.random);
   }
