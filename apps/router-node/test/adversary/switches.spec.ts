@@ -1,23 +1,34 @@
 /** Verifies that checks can be disabled only in test builds. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { type Build } from '@secagg/testbed/logged-process';
 import { findProgram } from '../support/test-node';
 
-/** Returns the source code of a bundle. */
-const readBundle = async (kind: Build): Promise<string> =>
-  readFileSync((await findProgram(kind)).replace(/js$/, 'cjs'), 'utf8');
+const workspace = join(__dirname, '../../../..');
 
-/** Returns the paths of the modules in a bundle, from esbuild's comments. */
-const modulesIn = (bundle: string): string[] => [...bundle.matchAll(/^\/\/ (\S+\.ts)$/gm)].map(([, path]) => path);
+/** Returns the contents of the files with this extension. */
+function readFiles(directory: string, extension: string): string[] {
+  const names = readdirSync(directory).filter((name) => name.endsWith(extension));
+  return names.map((name) => readFileSync(join(directory, name), 'utf8'));
+}
+
+/** Returns the workspace paths of the TypeScript modules in a build, from its source maps. */
+async function listModules(build: Build): Promise<string[]> {
+  const directory = realpathSync(dirname(await findProgram(build)));
+  return readFiles(directory, '.js.map')
+    .flatMap((map) => (JSON.parse(map) as { sources: string[] }).sources)
+    .filter((source) => source.endsWith('.ts'))
+    .map((source) => relative(workspace, resolve(directory, source)).replaceAll(sep, '/'));
+}
 
 it('ships no code that can disable checks', async () => {
-  const shipped = modulesIn(await readBundle('as-shipped'));
-  const test = modulesIn(await readBundle('with-switches'));
+  const shipped = await listModules('as-shipped');
+  const test = await listModules('with-switches');
   const ofTests = (modules: string[]) => modules.filter((path) => path.includes('/test/'));
   expect(shipped).toContain('libs/protocol/src/core/checks/check.ts');
   expect(ofTests(shipped)).toEqual([]);
   expect(ofTests(test)).toContain('libs/protocol/test/without-checks/core/checks/check.ts');
   expect(ofTests(test)).toContain('apps/router-node/test/adversary/without-checks/fleet/unsigned-responses.ts');
   expect(test).not.toContain('libs/protocol/src/core/checks/check.ts');
-  expect(await readBundle('as-shipped')).not.toContain('TEST_CHECKS_OFF');
+  expect(readFiles(dirname(await findProgram()), '.js').join('')).not.toContain('TEST_CHECKS_OFF');
 });
