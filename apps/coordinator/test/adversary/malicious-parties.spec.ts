@@ -35,7 +35,7 @@ import { CoordinatorFleet } from '../support/fleet';
 import { HttpMember, HttpRouter, operatorRequest, buildVector } from '../support/parties';
 import { TestCoordinator } from '../support/test-coordinator';
 
-type Lie = (answer: AnswerBody, liar: MaliciousMember) => AnswerBody | Promise<AnswerBody>;
+type Lie = (answer: AnswerBody, liar: MaliciousHttpMember) => AnswerBody | Promise<AnswerBody>;
 
 const fleet = new CoordinatorFleet({ preset: 'recommended-exact', routers: 5, committee: { size: 4, threshold: 2 } });
 const switches = join(fleet.folder, 'checks-off');
@@ -44,7 +44,7 @@ let members: HttpMember[];
 let serving: Promise<void>[];
 
 /** The malicious member. The other members wait for its answer before sending theirs. */
-class MaliciousMember extends HttpMember {
+class MaliciousHttpMember extends HttpMember {
   lie: Lie = (answer) => answer;
   /** Produces a second answer to send after the first. */
   again: Lie | undefined;
@@ -105,7 +105,7 @@ class DelayedMember extends HttpMember {
   }
 }
 
-let liar: MaliciousMember;
+let liar: MaliciousHttpMember;
 
 async function post(path: string, body: Bytes): Promise<SecaggError | undefined> {
   const response = await fetch(`${coordinator.origin}${path}`, {
@@ -126,7 +126,7 @@ beforeAll(async () => {
     { TEST_CHECKS_OFF: switches },
     { build: 'with-switches' },
   );
-  liar = new MaliciousMember(fleet.view, fleet.routers[0]);
+  liar = new MaliciousHttpMember(fleet.view, fleet.routers[0]);
   members = [liar, ...fleet.routers.slice(1, 4).map((identity) => new DelayedMember(fleet.view, identity))];
   serving = members.map((member) => member.serve(() => coordinator.origin));
   await coordinator.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
@@ -181,7 +181,7 @@ async function settledRound(): Promise<{ round: number }> {
 }
 
 /** Fabricates the words of every piece in an answer, optionally with matching hashes. */
-function fabricate(body: AnswerBody, self: MaliciousMember, hashesFit: boolean): AnswerBody {
+function fabricate(body: AnswerBody, self: MaliciousHttpMember, hashesFit: boolean): AnswerBody {
   const honest = answerMessage.decode(body.answer.body);
   const pieces = honest.hashes.map(({ group, piece }) => ({ group, piece, words: wrongWords(piece) }));
   if (!hashesFit) return { answer: body.answer, pieces };
@@ -193,7 +193,7 @@ function fabricate(body: AnswerBody, self: MaliciousMember, hashesFit: boolean):
   return { answer: resigned({ ...honest, hashes }, self), pieces };
 }
 
-const resigned = (answer: Answer, self: MaliciousMember) =>
+const resigned = (answer: Answer, self: MaliciousHttpMember) =>
   signDocument(answerMessage, fleet.authority.fleet, answer, self.voteSecret);
 /** Returns incorrect words with a valid encoding: the right length and no trailing bits. */
 const wrongWords = (piece: number): Bytes => new Uint8Array(pieceBytes).fill(piece & 0x7f, 0, pieceBytes - 1);

@@ -3,13 +3,11 @@ import { rhoToEpsilon } from '@secagg/dp-noise';
 import { type SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { buildSignedFields } from '@secagg/schema/internal';
+import { buildSignedFields, DAY_MS } from '@secagg/schema/internal';
 import { contributeAll, fetchBudget, startRequest } from '../support/budget';
 import { CoordinatorFleet, type Store } from '../support/fleet';
 import { TestCoordinator } from '../support/test-coordinator';
 import { operatorRequest } from '../support/parties';
-
-const DAY_MS = 86_400_000;
 
 export function testBudget(store: Store): void {
   describe('with a budget allocated over two rounds', () => {
@@ -90,7 +88,7 @@ export function testBudget(store: Store): void {
 
   describe('budget scope', () => {
     const rho = 0.05;
-    const trigger = { kind: 'interval', everyMs: 86_400_000 };
+    const trigger = { kind: 'interval', everyMs: DAY_MS };
     const units = Math.floor(rho * 2 ** 40) + 1;
 
     /** Starts a coordinator whose policy funds one round per window, and runs that round. */

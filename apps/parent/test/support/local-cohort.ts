@@ -1,4 +1,4 @@
-/** An in-memory fleet that a parent can follow through direct calls instead of HTTP. */
+/** Serves the rounds of a `LocalFleet` to a parent, through direct calls or over HTTP. */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Server } from 'node:http';
 import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';

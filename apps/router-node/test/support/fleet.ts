@@ -1,4 +1,7 @@
-/** Creates a fleet's files on disk for real router-node processes. */
+/**
+ * The keys, documents and settings for real nodes, whose coordinator the test scripts with `CoordinatorDouble`. A test
+ * of a real coordinator uses `CoordinatorFleet` instead.
+ */
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * The fixed start time of every scenario. A scenario is a fleet with an open round in which each router sends a
- * distinguishable vector.
- */
+/** A scenario is an open round of a `LocalFleet`, in which each router sends a distinguishable vector. */
 import { defaultFields, type RandomBytes, type RoundConfig, SecaggError, type Transcript } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
@@ -17,6 +14,7 @@ import {
   type RoundState,
 } from '../../src';
 
+/** The fixed start time of every scenario. */
 export const now = Date.UTC(2026, 0, 1);
 /** The seed makes a spec's keys, groups and noise the same in every run. */
 export const random: RandomBytes = unsafeSeededRandom('scenario');
