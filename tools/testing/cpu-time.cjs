@@ -23,8 +23,8 @@ function countTicks(pid) {
 }
 
 /**
- * Returns the CPU time in seconds of this process and its descendants. It includes those that are still running,
- * because LiteLLM's fork server outlives a spec. On systems other than Linux, the result is undefined.
+ * Returns the CPU time in seconds of this process and its descendants. It includes those that are still running.
+ * On systems other than Linux, the result is undefined.
  */
 function readCpuSeconds() {
   return existsSync('/proc/self/stat') ? countTicks(process.pid) / TICKS_PER_SECOND : undefined;

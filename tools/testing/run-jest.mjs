@@ -8,11 +8,12 @@
  */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { run } from 'jest';
-import { escapePattern, matchPaths, readSpecList } from './spec-lists.cjs';
 
 const root = join(import.meta.dirname, '../..');
+const escapePattern = (text) => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 /** Jest would insert its `<rootDir>` into a pattern without escaping it. */
 const rootPattern = escapePattern(root.replaceAll(sep, '/'));
 
@@ -29,8 +30,17 @@ const toolSpecs = `${rootPattern}/(tools|libs/support)/`;
 /** The only service spec of the quick tests. */
 const auditedRound = '/e2e/fleets/recommended-fleet\\.spec\\.ts$';
 
-const readExtendedSpecs = () => readSpecList('extended-specs.txt');
+/** Returns a pattern that matches the given paths, which are relative to the workspace. */
+const matchPaths = (paths) => `/(${paths.map(escapePattern).join('|')})$`;
 const allExcept = (...patterns) => `^(?!.*(${patterns.join('|')}))`;
+
+function readExtendedSpecs() {
+  const list = 'tools/testing/extended-specs.txt';
+  const paths = readFileSync(list, 'utf8').match(/^[^#\s]+/gm);
+  const missing = paths.filter((path) => !existsSync(path));
+  if (missing.length > 0) throw new Error(`${list} lists files that do not exist: ${missing.join(', ')}`);
+  return matchPaths(paths);
+}
 
 /** Finds the specs that the scheduled tier repeats with a new seed, or with the versions that other tiers omit. */
 function findVariableSpecs() {
@@ -70,14 +80,10 @@ if (tier === 'scheduled') {
   console.error(`Property tests use TEST_PROPERTY_SEED=${process.env.TEST_PROPERTY_SEED}`);
 }
 
-// Give the workers a large young generation, because most allocations in specs are short-lived. Collector threads would
-// only add overhead, because the workers already keep every core busy.
-process.execArgv.push('--min-semi-space-size=32', '--max-semi-space-size=64', '--single-threaded-gc');
 await run([
   '--config=jest.config.cjs',
-  // Service specs mostly wait, but with more than three workers they miss their deadlines on two cores.
-  ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${isQuick ? 2 : 3}`]),
-  ...(tier === 'all' || tier === 'extended' ? ['--runner=<rootDir>/tools/testing/runner.cjs'] : []),
+  // Service specs spend much of their time waiting, so they need more than one worker per core.
+  ...(args.some((arg) => /^(-w|-i$|--maxWorkers|--runInBand)/.test(arg)) ? [] : [`--maxWorkers=${isQuick ? 2 : 4}`]),
   ...(suite === 'services' ? [`--testPathPatterns=${serviceSpecs}`] : []),
   ...args,
   // This option must come last, because Jest treats any following arguments as more patterns.

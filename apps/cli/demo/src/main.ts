@@ -1,7 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { getErrorMessage } from '@secagg/host';
 import { exitAfterOutput, runTool } from '@secagg/sandbox/command-line';
-import { stopForkServer } from '@secagg/sandbox/litellm-preload';
 import { runAttackDemo } from './attack/attack-demo';
 import { type Attack, MALICIOUS_ROUTER_COMMAND, runMaliciousRouter } from './attack/malicious-router';
 import { runDemo } from './demo';
@@ -25,8 +24,6 @@ async function demo(options: DemoOptions): Promise<number> {
   } catch (error) {
     process.stderr.write(`demo: ${getErrorMessage(error)}\n`);
     return 1;
-  } finally {
-    await stopForkServer();
   }
 }
 

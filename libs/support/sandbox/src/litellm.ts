@@ -1,9 +1,8 @@
 /** Starts a real LiteLLM proxy for tests and demos. */
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { devNull, homedir } from 'node:os';
 import { basename, join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
-import { connectToForkServer, installPreload } from './litellm-preload';
 import { ServiceProcess } from './processes';
 import { eventually } from '@secagg/test-support/wait';
 
@@ -47,12 +46,7 @@ const COMMON_ENVIRONMENT = {
   LITELLM_DANGEROUSLY_PERMIT_WEAK_OR_UNSET_MASTER_KEY: 'true',
   // LiteLLM's built-in log sends a batch every 5 s by default.
   DEFAULT_FLUSH_INTERVAL_SECONDS: '1',
-  // LiteLLM formats several tracebacks for each failed call, which is faster without column positions.
-  PYTHONNODEBUGRANGES: '1',
 };
-
-/** The variables that are known to be read only after LiteLLM's import, so that a forked proxy can set them. */
-const LATE_VARIABLE = /^(ROUTER_NODE_\w+|LITELLM_RATE_LIMIT_WINDOW_SIZE)$/;
 
 export interface LitellmOptions {
   /** The directory for the configuration. It is created if necessary. */
@@ -61,7 +55,6 @@ export interface LitellmOptions {
   readonly config: object;
   /** Python files to copy next to the configuration. */
   readonly modules: readonly string[];
-  /** A variable that does not match `LATE_VARIABLE` makes the start much slower, because LiteLLM is imported again. */
   readonly environment?: Readonly<Record<string, string>>;
   readonly workers?: number;
   /** By default, the proxy listens on any free port. */
@@ -72,7 +65,6 @@ export interface Litellm {
   readonly url: string;
   /** The proxy's output so far. */
   readonly lines: readonly string[];
-  /** Controls the proxy. On Linux, its `pid` may be that of a stand-in (litellm-preload.ts). */
   readonly process: ServiceProcess;
 }
 
@@ -83,9 +75,7 @@ export interface Litellm {
 export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
   const { folder, config, modules, environment = {}, workers = 1 } = options;
   if (litellmProgram === undefined) throw new Error('LiteLLM is not installed: run .ci/install-programs');
-  const preload = installPreload(folder);
-  const canFork = process.platform === 'linux' && Object.keys(environment).every((name) => LATE_VARIABLE.test(name));
-  const forkServer = canFork ? await connectToForkServer(litellmProgram, COMMON_ENVIRONMENT) : {};
+  mkdirSync(folder, { recursive: true });
   for (const module of modules) copyFileSync(module, join(folder, basename(module)));
   const configFile = join(folder, 'config.yaml');
   writeFileSync(configFile, JSON.stringify(config));
@@ -99,7 +89,7 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
     onLine: (line) => lines.push(line),
     script: configFile,
     wrap: () => [litellmProgram, ...args],
-    environment: { ...COMMON_ENVIRONMENT, ...preload, ...forkServer, ...environment },
+    environment: { ...COMMON_ENVIRONMENT, HOME: folder, ...environment },
   });
   const url = `http://127.0.0.1:${port}`;
   const isReady = async () => {
