@@ -62,7 +62,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       # One spec measures timing, so the specs run one at a time.
-      - run: .ci/run scheduled --runInBand
+      - run: .ci/run scheduled --maxWorkers=1
       - run: npm run soak
         if: ${{ !cancelled() }}
 
