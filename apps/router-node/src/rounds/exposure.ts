@@ -1,6 +1,11 @@
 /**
- * Tells the owner if published sums reveal this router's totals. Only the status, the metrics and the log read the
- * findings, because participation must not depend on them. They cover the time since the node started.
+ * Warns the node's owner if published sums reveal this router's totals. That can happen in two ways:
+ *
+ * - Several rounds left the node out. A reader can compare the rounds with and without it.
+ * - The node sent most of the requests in a published count, so the sum mostly describes its own traffic.
+ *
+ * Only the status, the metrics and the log may read the findings. They depend on the node's data, so they must not
+ * affect its participation. They are held in memory, and cover the time since the node started.
  */
 import { type Condition } from '@secagg/conditions';
 import { type RoundConfig } from '@secagg/schema';
@@ -9,39 +14,33 @@ import { type Node } from '../node';
 import { readRequestCounts, type RequestCounts } from '../worker/observations/request-counts';
 import { dominatesSum, oftenExcluded } from './exposure-conditions';
 
+/** The number of published rounds in which exclusions are counted. */
 const RECENT_ROUNDS = 28;
-/** The alert SecaggNodeExcluded uses the same number. */
+/** The number of exclusions that causes a warning. The alert SecaggNodeExcluded uses the same number. */
 const MIN_EXCLUSIONS = 3;
-/** A count below this many standard errors is hidden by the noise. */
-const VISIBLE_ERRORS = 5;
-const MAX_PENDING_ROUNDS = 4;
+/** The noise hides a count of up to this many standard errors. */
+const HIDDEN_STANDARD_ERRORS = 5;
+/** Without noise, a count of up to this size is a rounding error and not a request. */
+const ROUNDING_ERROR = 0.5;
+/** The number of contributions whose counts are retained for the comparison with their results. */
+const MAX_CONTRIBUTIONS = 4;
 
 type Round = Pick<RoundConfig, 'round' | 'round_time_ms' | 'start_ms' | 'layout'>;
 
-interface Total {
+/** The noisy sum of all contributions to a round. */
+interface PublishedSum {
   readonly sums: Float64Array;
+  /** The variance of the noise on each element of `sums`. */
   readonly noiseVariance: number;
-}
-
-/** Lists the pairs, and the requests of a pair without a measure, of which this node sent the majority. */
-function listDominated(layout: Round['layout'], own: readonly RequestCounts[], total: Total): string[] {
-  const names: string[] = [];
-  for (const [kind, { without, counts, unitError }] of readRequestCounts(layout, total.sums).entries()) {
-    const error = unitError * Math.sqrt(total.noiseVariance);
-    for (const [k, key] of layout.keys.entries()) {
-      const count = own[kind].counts[k];
-      if (count <= Math.max(0.5, VISIBLE_ERRORS * error) || isClosed(layout, total.sums, k)) continue;
-      if (count > counts[k] / 2) names.push(without ? `${key} without ${without}` : key);
-    }
-  }
-  return names;
 }
 
 export class Exposure {
   private readonly startedAtMs: number;
-  /** Whether each recent round included this node. */
+  /** Whether each recent round included this node, by round number. */
   private readonly inclusions = new Map<number, boolean>();
-  private readonly contributions = new Map<number, readonly RequestCounts[]>();
+  /** The exact counts in the node's latest contributions, by round number. */
+  private readonly ownCounts = new Map<number, readonly RequestCounts[]>();
+  /** The result of {@link listDominatedCounts} for the round that was compared last. */
   private dominated: { readonly round: number; readonly names: readonly string[] } = { round: 0, names: [] };
 
   constructor(private readonly node: Pick<Node, 'log' | 'metrics' | 'now'>) {
@@ -49,40 +48,78 @@ export class Exposure {
   }
 
   recordContribution(round: number, counts: readonly RequestCounts[]): void {
-    this.contributions.set(round, counts);
-    if (this.contributions.size > MAX_PENDING_ROUNDS) this.contributions.delete(Math.min(...this.contributions.keys()));
+    this.ownCounts.set(round, counts);
+    if (this.ownCounts.size > MAX_CONTRIBUTIONS) deleteOldestRound(this.ownCounts);
   }
 
-  /** Records a verified round. `total` is absent if the round has no plain sum. */
-  recordResult(config: Round, isOurs: boolean, total?: Total): void {
-    const own = this.contributions.get(config.round);
-    if (own || (config.start_ms ?? config.round_time_ms) >= this.startedAtMs)
-      this.recordInclusion(config.round, isOurs);
-    if (!own || !isOurs || !total) return;
-    const names = listDominated(config.layout, own, total);
-    if (names.length > 0 && this.dominated.names.length === 0)
-      this.node.log.warn(
-        { round: config.round },
-        "a published sum mostly consists of this node's requests; see secagg status",
-      );
-    this.dominated = { round: config.round, names };
+  /**
+   * Records a published round that the node has verified.
+   * @param isIncluded whether the round's sum includes this node's contribution
+   * @param published undefined if the round has no plain sum
+   */
+  recordResult(config: Round, isIncluded: boolean, published?: PublishedSum): void {
+    const { round, layout } = config;
+    const ownCounts = this.ownCounts.get(round);
+    // A round that began before the node started does not count, unless the node contributed to it nevertheless.
+    const beganAtMs = config.start_ms ?? config.round_time_ms;
+    if (ownCounts || beganAtMs >= this.startedAtMs) this.recordInclusion(round, isIncluded);
+    if (ownCounts && isIncluded && published)
+      this.recordDominated(round, listDominatedCounts(layout, ownCounts, published));
   }
 
   listProblems(): Condition[] {
+    const problems: Condition[] = [];
     const excluded = this.countExclusions();
-    return [
-      ...(excluded >= MIN_EXCLUSIONS ? [oftenExcluded({ excluded, rounds: this.inclusions.size })] : []),
-      ...(this.dominated.names.length > 0 ? [dominatesSum(this.dominated)] : []),
-    ];
+    if (excluded >= MIN_EXCLUSIONS) problems.push(oftenExcluded({ excluded, rounds: this.inclusions.size }));
+    if (this.dominated.names.length > 0) problems.push(dominatesSum(this.dominated));
+    return problems;
   }
 
-  private recordInclusion(round: number, isOurs: boolean): void {
-    this.inclusions.set(round, isOurs);
-    if (this.inclusions.size > RECENT_ROUNDS) this.inclusions.delete(Math.min(...this.inclusions.keys()));
+  private recordInclusion(round: number, isIncluded: boolean): void {
+    this.inclusions.set(round, isIncluded);
+    if (this.inclusions.size > RECENT_ROUNDS) deleteOldestRound(this.inclusions);
     this.node.metrics.roundsExcluded(this.countExclusions());
   }
 
-  private countExclusions(): number {
-    return [...this.inclusions.values()].filter((isOurs) => !isOurs).length;
+  /** Logs only the first of consecutive findings. The names are private, so only the status shows them. */
+  private recordDominated(round: number, names: readonly string[]): void {
+    const isNewFinding = names.length > 0 && this.dominated.names.length === 0;
+    if (isNewFinding)
+      this.node.log.warn({ round }, "a published sum mostly consists of this node's requests; see secagg status");
+    this.dominated = { round, names };
   }
+
+  private countExclusions(): number {
+    return [...this.inclusions.values()].filter((isIncluded) => !isIncluded).length;
+  }
+}
+
+/**
+ * Names the published counts in which this node's part is visible despite the noise, and is more than half of the
+ * total. A name is either a model–task pair, or a pair and a missing measure, such as `m:chat without quality`.
+ */
+function listDominatedCounts(
+  layout: Round['layout'],
+  ownCounts: readonly RequestCounts[],
+  { sums, noiseVariance }: PublishedSum,
+): string[] {
+  const names: string[] = [];
+  for (const total of readRequestCounts(layout, sums)) {
+    const own = ownCounts.find(({ without }) => without === total.without);
+    if (!own) continue;
+    const standardError = total.noiseGain * Math.sqrt(noiseVariance);
+    const maxHiddenCount = Math.max(ROUNDING_ERROR, HIDDEN_STANDARD_ERRORS * standardError);
+    for (const [pairIndex, key] of layout.keys.entries()) {
+      // A closed pair remained encrypted, so its sum reveals nothing.
+      if (isClosed(layout, sums, pairIndex)) continue;
+      const isVisible = own.counts[pairIndex] > maxHiddenCount;
+      const isMajority = own.counts[pairIndex] > total.counts[pairIndex] / 2;
+      if (isVisible && isMajority) names.push(total.without ? `${key} without ${total.without}` : key);
+    }
+  }
+  return names;
+}
+
+function deleteOldestRound(byRound: Map<number, unknown>): void {
+  byRound.delete(Math.min(...byRound.keys()));
 }

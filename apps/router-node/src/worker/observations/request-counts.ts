@@ -1,39 +1,80 @@
-/** Reads the counts in a vector that can single out a router. */
-import { type RoundLayout } from '@secagg/schema';
+/**
+ * Reads the numbers of requests from a contribution or from a published sum. rounds/exposure.ts compares the two, to
+ * find the counts that mostly consist of this node's requests.
+ *
+ * A vector has one block for each model–task pair, and each block has one integer for each field of the layout
+ * (docs/design/protocol.md, "Layout: from observations to integers"). A request adds a field's `scale` to each field
+ * that counts it, so every count is a linear combination of the integers in the pair's block:
+ *
+ *     all requests                = samples / scale
+ *     requests without a measure  = samples / scale − Σ field / scale, over the fields that count the measure
+ */
+import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';
 
+type Layout = Pick<RoundLayout, 'keys' | 'fields'>;
+
+/** Counts one group of requests: either all of them, or those that lack one measure. */
 export interface RequestCounts {
-  /** The measure that these requests lack. If it is undefined, all requests are counted. */
+  /** The measure that the counted requests lack, such as `quality`. If it is undefined, all requests are counted. */
   readonly without?: string;
-  /** The number of requests of each model–task pair. */
+  /** The number of requests of each model–task pair, in the order of the layout's keys. */
   readonly counts: Float64Array;
-  /** The standard error of a count if each coordinate has noise with a standard deviation of one unit. */
-  readonly unitError: number;
+  /** Multiply this by the standard deviation of the noise on each integer to obtain the standard error of a count. */
+  readonly noiseGain: number;
 }
 
-/** The work depends only on the layout. A vector round has no counts. */
-export function readRequestCounts(
-  { keys, fields }: Pick<RoundLayout, 'keys' | 'fields'>,
-  vector: ArrayLike<number>,
-): RequestCounts[] {
-  const listTerms = (names: readonly string[], sign = 1) =>
-    fields.flatMap(({ name, scale }, offset) => (names.includes(name) ? { offset, weight: sign / scale } : []));
-  const listMeasured = (measure: string, sign = 1) => listTerms([`${measure}_samples`, `${measure}_knot`], sign);
-  const add = (terms: ReturnType<typeof listTerms>): Pick<RequestCounts, 'counts' | 'unitError'> => ({
-    counts: Float64Array.from(keys, (key, k) =>
-      isWatchKey(key)
-        ? 0
-        : terms.reduce((sum, { offset, weight }) => sum + weight * vector[k * fields.length + offset], 0),
-    ),
-    unitError: Math.hypot(...terms.map(({ weight }) => weight)),
-  });
-  const all = listTerms(['samples']);
-  if (all.length === 0) return [];
-  const isCounted = (measure: string): boolean => listMeasured(measure).length > 0;
-  // The requests without a latency are then the failures, whose latency every router omits.
-  const optional = CONTINUOUS_MEASURE_NAMES.filter((name) => name !== 'latency' || !omitsFailedLatencies(fields));
-  return [
-    add(all),
-    ...optional.filter(isCounted).map((without) => ({ without, ...add([...all, ...listMeasured(without, -1)]) })),
-  ];
+/** One term of a linear combination: `weight` times the integer at `offset` in a pair's block. */
+interface Term {
+  readonly offset: number;
+  readonly weight: number;
+}
+
+/**
+ * Counts all requests first, and then the requests without each optional measure of the layout. A vector round has no
+ * requests, so its result is empty. The running time depends only on the layout, and not on the values.
+ */
+export function readRequestCounts(layout: Layout, vector: ArrayLike<number>): RequestCounts[] {
+  const allRequests = listTerms(layout.fields, ['samples']);
+  if (allRequests.length === 0) return [];
+  const groups = [countRequests(layout, vector, allRequests)];
+  for (const measure of listOptionalMeasures(layout.fields)) {
+    // A linear measure has a field for its count. The count of a histogram is the sum of its knots.
+    const withMeasure = listTerms(layout.fields, [`${measure}_samples`, `${measure}_knot`]);
+    if (withMeasure.length === 0) continue;
+    const withoutMeasure = [...allRequests, ...withMeasure.map(negateTerm)];
+    groups.push({ without: measure, ...countRequests(layout, vector, withoutMeasure) });
+  }
+  return groups;
+}
+
+/** Lists the measures whose absence can distinguish one router from the others. */
+function listOptionalMeasures(fields: readonly FieldSpec[]): readonly string[] {
+  if (!omitsFailedLatencies(fields)) return CONTINUOUS_MEASURE_NAMES;
+  // In this layout, the requests without a latency are the failures, whose latency every router omits.
+  return CONTINUOUS_MEASURE_NAMES.filter((measure) => measure !== 'latency');
+}
+
+/** Returns the terms that add up the fields with these names, in units of requests. */
+function listTerms(fields: readonly FieldSpec[], names: readonly string[]): Term[] {
+  const terms: Term[] = [];
+  for (const [offset, { name, scale }] of fields.entries()) {
+    if (names.includes(name)) terms.push({ offset, weight: 1 / scale });
+  }
+  return terms;
+}
+
+const negateTerm = ({ offset, weight }: Term): Term => ({ offset, weight: -weight });
+
+/** Evaluates a linear combination for each pair. The reserved keys of shared comparisons count as 0. */
+function countRequests({ keys, fields }: Layout, vector: ArrayLike<number>, terms: readonly Term[]): RequestCounts {
+  const counts = new Float64Array(keys.length);
+  for (const [pairIndex, key] of keys.entries()) {
+    if (isWatchKey(key)) continue;
+    const blockStart = pairIndex * fields.length;
+    for (const { offset, weight } of terms) counts[pairIndex] += weight * vector[blockStart + offset];
+  }
+  // The integers have independent noise with one variance σ², so a count has the variance σ² · Σ weight².
+  const noiseGain = Math.hypot(...terms.map(({ weight }) => weight));
+  return { counts, noiseGain };
 }
