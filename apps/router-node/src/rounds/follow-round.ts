@@ -34,19 +34,27 @@ import {
 const MAX_INVALID_OUTCOMES = 12;
 /** How long the coordinator may fail to provide an outcome before the node abandons a round whose epoch has ended. */
 const ABANDON_AFTER_MS = HOUR_MS;
+/** If a poll lasted longer than this, the coordinator held it, so the next one needs no delay. */
+const LONG_POLL_MS = 1000;
+/** Limits the backoff while a round is in progress, so that the node notices its outcome soon. */
+const MAX_BACKOFF_ATTEMPT = 3;
+
+/** `no-receipt` means that the node has no receipt, and therefore did not request an inclusion proof. */
+type Inclusion = VerifiedInclusion | 'no-receipt';
 
 export class RoundFollower {
   private readonly backoff = new ElapsedBackoff();
-  private rejections = 0;
-  /** The proven standing of this node's contribution in the round. */
-  private place: Awaited<ReturnType<typeof checkInclusion>>;
-  private needsRecord = false;
+  private invalidOutcomes = 0;
+  /** What the round's inclusion proof shows about this node's contribution. Undefined until a proof is valid. */
+  private inclusion: Inclusion | undefined;
+  private hasTriedAttestedOutcome = false;
   private isUndecidedLogged = false;
 
+  /** @param undecided contains `key` while the coordinator reports the round as finished without an outcome */
   constructor(
     private readonly router: RouterParts,
     private readonly key: string,
-    private readonly setUndecided: (undecided: boolean) => void,
+    private readonly undecided: Set<string>,
   ) {}
 
   /** Returns true if the round has a verified outcome, which another party may have supplied in the meantime. */
@@ -59,19 +67,26 @@ export class RoundFollower {
     const { router } = this;
     const { cluster, round } = ofRoundKey(this.key);
     for (let attempt = 1; !this.isSettled(); attempt++) {
-      const askedMs = router.now();
+      const polledAtMs = router.now();
       const reported = await pollRoundStatus(router, cluster, round, signal);
       if (this.isSettled()) return;
-      if (isReportedFinished(reported)) await this.settle(reported, attempt, signal);
-      else if (reported !== 'away') {
-        this.setUndecided(false);
-        // The long poll already waited, so no further delay is needed.
-        if (router.now() - askedMs > 1000) attempt = 0;
-        else await router.contact.backOff(Math.min(attempt, 3), signal);
-      } else await router.contact.backOff(attempt, signal);
+      if (isReportedFinished(reported)) {
+        await this.settle(reported, attempt, signal);
+      } else if (reported === 'away') {
+        await router.contact.backOff(attempt, signal);
+      } else {
+        // The round is still in progress.
+        this.undecided.delete(this.key);
+        if (router.now() - polledAtMs > LONG_POLL_MS) attempt = 0;
+        else await router.contact.backOff(Math.min(attempt, MAX_BACKOFF_ATTEMPT), signal);
+      }
     }
   }
 
+  /**
+   * Tries to settle a round that the coordinator reports as finished. If that fails, it waits before it returns, and
+   * eventually abandons the round.
+   */
   protected async settle(reported: ReportedStatus, attempt: number, signal: AbortSignal): Promise<void> {
     const { router, key } = this;
     const status = typeof reported === 'string' ? undefined : reported;
@@ -80,7 +95,7 @@ export class RoundFollower {
       await router.store.unlocked();
       if (status?.phase === 'published') await this.settlePublished(signal);
       else if (status?.phase === 'aborted' && status.decision) settleFromAbort(router, key, status.decision);
-      else this.undecided(status);
+      else this.recordUndecided(status);
     } catch (error) {
       assertSecaggError(error, signal);
       this.recordRejection(error);
@@ -96,17 +111,17 @@ export class RoundFollower {
 
   private async settlePublished(signal: AbortSignal): Promise<void> {
     const { router, key } = this;
-    this.place ??= await checkInclusion(router, key, signal);
-    if (this.place && this.place !== 'unasked' && !this.needsRecord) {
-      // Request the attested outcome only once, whatever the result.
-      this.needsRecord = true;
-      if (await settleFromOutcome(router, key, this.place, signal)) return;
+    this.inclusion ??= await checkInclusion(router, key, signal);
+    // The attested outcome is much smaller than the transcript. Request it only once, whatever the result.
+    if (this.inclusion && this.inclusion !== 'no-receipt' && !this.hasTriedAttestedOutcome) {
+      this.hasTriedAttestedOutcome = true;
+      if (await settleFromOutcome(router, key, this.inclusion, signal)) return;
     }
     await settleFromTranscript(router, key, signal);
   }
 
-  private undecided(status: RoundStatus | undefined): void {
-    this.setUndecided(true);
+  private recordUndecided(status: RoundStatus | undefined): void {
+    this.undecided.add(this.key);
     if (this.isUndecidedLogged) return;
     this.isUndecidedLogged = true;
     const { metrics, log } = this.router;
@@ -120,12 +135,11 @@ export class RoundFollower {
 
   private recordRejection(error: SecaggError): void {
     const { metrics, log } = this.router;
-    if (!isTransient(error)) this.rejections += 1;
-    log[this.rejections <= MAX_INVALID_OUTCOMES ? 'warn' : 'debug'](
-      { round: ofRoundKey(this.key).round, ...failureFields(error) },
-      'the outcome of the round could not be verified',
-    );
-    if (this.rejections === MAX_INVALID_OUTCOMES && !isTransient(error)) metrics.roundFailed(error.code);
+    if (!isTransient(error)) this.invalidOutcomes += 1;
+    const fields = { round: ofRoundKey(this.key).round, ...failureFields(error) };
+    const level = this.invalidOutcomes <= MAX_INVALID_OUTCOMES ? 'warn' : 'debug';
+    log[level](fields, 'the outcome of the round could not be verified');
+    if (this.invalidOutcomes === MAX_INVALID_OUTCOMES && !isTransient(error)) metrics.roundFailed(error.code);
   }
 
   private abandonRound(): void {
@@ -146,13 +160,13 @@ export class RoundFollower {
  * Checks whether the coordinator honoured its receipt, as soon as a round is decided. Requests a proof of this node's
  * standing in the list that the quorum signed, and stores the decision and any evidence. A coordinator gains nothing by
  * withholding or forging the proof, because the transcript also reveals a missing contribution.
- * @returns the standing if the proof is valid, or `unasked` if the node has no receipt
+ * @returns undefined if the coordinator provides no valid proof
  */
-async function checkInclusion(router: RouterParts, key: string, signal: AbortSignal) {
+async function checkInclusion(router: RouterParts, key: string, signal: AbortSignal): Promise<Inclusion | undefined> {
   const { client, contact, context, log, metrics } = router;
   const { cluster, round } = ofRoundKey(key);
   const participation = getRouterState(router).participations.get(key);
-  if (!participation?.receipt) return 'unasked';
+  if (!participation?.receipt) return 'no-receipt';
   let proof: InclusionProof | undefined;
   try {
     proof = await contact.ask('inclusion', () =>
@@ -171,6 +185,8 @@ async function checkInclusion(router: RouterParts, key: string, signal: AbortSig
 }
 
 /**
+ * Verifies an inclusion proof, and stores the decision that it contains. If the proof shows that the coordinator did not
+ * honour its receipt, it also stores the evidence.
  * @param participation the state at the time of the request, because the round may have been settled and pruned since
  */
 function storeInclusion(
@@ -183,23 +199,23 @@ function storeInclusion(
   const { view } = getRouterState(router);
   const receipt = participation.receipt as Signed;
   const round = answeredRound(view, participation);
-  const place = verifyInclusionProof(round, context.identity.id, proof);
-  const { decision, standing } = place;
+  const inclusion = verifyInclusionProof(round, context.identity.id, proof);
+  const { decision, standing } = inclusion;
   checkOneDecision(router, key, decision.decision.body);
   const documents = namedView(view, round.config)?.documents;
   // The node does not retain very old documents, and a third party could not check a proof without them.
-  if (!documents) return place;
-  const shown = proofOfRound(documents, round, decision);
+  if (!documents) return inclusion;
+  const decisionProof = proofOfRound(documents, round, decision);
   // The contribution is listed: it is either in the set, or excluded for a reason that the reports state.
   const isListed = standing.kind !== 'absent' && sameBytes(standing.headerHash, participation.headerHash);
   const evidence = isHonoured(receipt, isListed)
     ? undefined
-    : buildReceiptEvidence(router, receipt, shown, proof.standing);
+    : buildReceiptEvidence(router, receipt, decisionProof, proof.standing);
   let isNew = false;
   store.journal.append(openingShown(participation, key), () => {
-    store.decided.put(key, shown, router.now());
+    store.decided.put(key, decisionProof, router.now());
     isNew = evidence !== undefined && store.evidence.put(key, receipt, evidence, router.now());
   });
   if (isNew) raiseAlarm(router, round.config.cluster, round.config.round);
-  return place;
+  return inclusion;
 }

@@ -6,6 +6,7 @@ import { pause } from '@secagg/client';
 import { isDiskFault } from '@secagg/host';
 import { checkRound, ownKey, recordContribution, roundKey, type VerifiedRound } from '@secagg/protocol';
 import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { type Prepared } from '../worker/observations/messages';
 import { updateBudgetGauges } from './budget';
 import { type RouterParts, getRouterState } from './router-parts';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
@@ -23,32 +24,38 @@ interface AcceptedRound {
   readonly checkedAtMs: number;
 }
 
+export interface EnteredRound {
+  /** The result of {@link prepareRound}, which is still running. The caller must handle its rejection. */
+  readonly preparation: Promise<string>;
+  readonly slot: Slot;
+}
+
 /**
  * Checks an announced round and starts preparing for it. Resolves without waiting for the preparation, because the
  * timing of the next poll must not reveal how much data there is.
- * @param begun receives the promise from {@link prepareRound} and the time at which to send the contribution
+ * @throws SecaggError if the node rejects the round
  */
 export async function enterRound(
   router: RouterParts,
   open: OpenRound,
   seenAtMs: number,
   signal: AbortSignal,
-  begun: (preparing: Promise<string>, slot: Slot) => void,
-): Promise<void> {
+): Promise<EnteredRound> {
   await router.fleet.catchUp(getRouterState(router).view, roundConfigMessage.decode(open.announcement.body), signal);
   await router.fleet.renewStatementIfDue(signal);
   const checkedAtMs = router.now();
-  const checked = check(router, open, checkedAtMs);
-  const { layout, round } = checked.config;
-  if (layout.vector) router.vectors.learn(layout.vector, round);
-  else router.values.learn(layout);
-  const slot = chooseSlot(checked.config, router.config, seenAtMs);
-  router.periods.admitAttempt(checked.config, checkedAtMs);
-  begun(prepareRound(router, { open, round: checked, checkedAtMs }, slot, signal), slot);
+  const round = verifyRound(router, open, checkedAtMs);
+  const { config } = round;
+  if (config.layout.vector) router.vectors.learn(config.layout.vector, config.round);
+  else router.values.learn(config.layout);
+  const slot = chooseSlot(config, router.config, seenAtMs);
+  router.periods.admitAttempt(config, checkedAtMs);
+  const preparation = prepareRound(router, { open, round, checkedAtMs }, slot, signal);
+  return { preparation, slot };
 }
 
 /** Verifies a round, and throws without changing any state if the node rejects it. */
-function check(router: RouterParts, open: OpenRound, nowMs: number): VerifiedRound {
+function verifyRound(router: RouterParts, open: OpenRound, nowMs: number): VerifiedRound {
   const { misbehaviour, store, context } = router;
   const state = getRouterState(router);
   const round = checkRound(state, context, open, nowMs);
@@ -66,51 +73,61 @@ function check(router: RouterParts, open: OpenRound, nowMs: number): VerifiedRou
  * @returns the key of the participation, whose bytes are durable and ready to send
  * @throws SecaggError `slot_missed` if the contribution is not ready in time, or any error from recording it
  */
-async function prepareRound(router: RouterParts, accepted: AcceptedRound, slot: Slot, signal: AbortSignal) {
-  const { open, round, checkedAtMs } = accepted;
-  const { store, context, log } = router;
-  const { cluster, round: number } = round.config;
+async function prepareRound(
+  router: RouterParts,
+  accepted: AcceptedRound,
+  slot: Slot,
+  signal: AbortSignal,
+): Promise<string> {
+  const { open, round } = accepted;
+  const { cluster, round: number, layout, start_ms: startMs } = round.config;
   const key = roundKey(cluster, number);
   await pause(POLL_FIRST_MS, signal);
-  if (round.config.layout.vector) await waitForEarlierRounds(router, slot.sendAtMs, signal);
-  if (round.config.start_ms !== undefined || router.periods.pairs) {
+  if (layout.vector) await waitForEarlierRounds(router, slot.sendAtMs, signal);
+  if (startMs !== undefined || router.periods.pairs) {
     await router.periods.sync();
     // A retry needs all the data of the aborted round, which the store may not have returned yet.
     await router.claims.settlePending();
   }
-  const { seenAtMs } = slot;
-  const secretKey = ownKey(round.view, context.identity);
-  const minVectorAfter = round.config.layout.vector && findMinVectorAfter(router, number);
-  const preparing = router.observations.prepare({ open, secretKey, seenAtMs, minVectorAfter });
-  const cancelClaim = (): Promise<void> => cancelClaimWithRetry(router, key, signal);
-  const built = await readyBySlot(preparing, slot, RECORD_MS, router.now(), signal).catch((error: unknown) => {
+
+  const secretKey = ownKey(round.view, router.context.identity);
+  const minVectorAfter = layout.vector && findMinVectorAfter(router, number);
+  const building = router.observations.prepare({ open, secretKey, seenAtMs: slot.seenAtMs, minVectorAfter });
+  const built = await readyBySlot(building, slot, RECORD_MS, router.now(), signal).catch((error: unknown) => {
     throw isDiskFault(error) ? new SecaggError('unavailable', 'the disk is not writable') : error;
   });
   if (!built) {
-    preparing.then(cancelClaim).catch(() => undefined);
+    // The store is still working, and will claim the data when it finishes.
+    building.then(() => cancelClaimWithRetry(router, key, signal)).catch(() => undefined);
     throw new SecaggError('slot_missed', `the contribution to round ${number} was not ready in time for its slot`, {
       round: number,
       check: 'timing.slot',
     });
   }
+
   try {
-    await store.unlocked();
-    // Check again, because the fleet documents and the ledger may have changed. Use the time of the first check. With
-    // the current time, a coordinator could backdate the round so that only a node with little data passes.
-    const rechecked = check(router, open, checkedAtMs);
-    const { events } = recordContribution(getRouterState(router), context, rechecked, built, seenAtMs);
-    const { observations } = built;
-    store.journal.append(
-      events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
-    );
+    await router.store.unlocked();
+    chargeAndRecord(router, accepted, built, slot.seenAtMs);
   } catch (error) {
-    void cancelClaim();
+    void cancelClaimWithRetry(router, key, signal);
     throw error;
   }
   router.exposure.recordContribution(number, built.counts);
   updateBudgetGauges(router);
-  log.info({ round: number }, 'contribution prepared');
+  router.log.info({ round: number }, 'contribution prepared');
   return key;
+}
+
+/** Charges the budget and stores the contribution in the journal, in one transaction. */
+function chargeAndRecord(router: RouterParts, accepted: AcceptedRound, built: Prepared, seenAtMs: number): void {
+  // Check again, because the fleet documents and the ledger may have changed. Use the time of the first check. With
+  // the current time, a coordinator could backdate the round so that only a node with little data passes.
+  const round = verifyRound(router, accepted.open, accepted.checkedAtMs);
+  const { events } = recordContribution(getRouterState(router), router.context, round, built, seenAtMs);
+  const { observations } = built;
+  router.store.journal.append(
+    events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
+  );
 }
 
 /** Returns claimed data to the store as soon as the database is unlocked. If that fails, the next start does so. */

@@ -8,7 +8,6 @@ import {
   observeAttested,
   observeRound as verifyObserved,
   ofRoundKey,
-  type Participation,
   proofOfRound,
   roundKey,
 } from '@secagg/protocol';
@@ -20,6 +19,7 @@ import { assertSecaggError, isTransient } from '../connection/coordinator-contac
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
 import { readScheduleFacts } from './result-schedule';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
+import { RollbackReminder } from './rollback-reminder';
 import { type RouterParts, getRouterState } from './router-parts';
 
 const MAX_FOLLOWED_ROUNDS = 8;
@@ -29,7 +29,9 @@ const POLL_INTERVAL_MS = 60_000;
 /** The maximum number of missed vector rounds to fetch after downtime, because their transcripts can be large. */
 const MAX_MISSED_VECTORS = 32;
 /** With exponential backoff, the last attempt happens after about eight hours. */
-const MAX_ATTEMPTS = 10;
+const MAX_CATCH_UPS = 10;
+/** A round that is still in progress is polled again after the constant delay of this backoff attempt. */
+const REPOLL_BACKOFF_ATTEMPT = 3;
 
 export class ResultFollower {
   private readonly followed = new Set<number>();
@@ -40,11 +42,12 @@ export class ResultFollower {
   /** Whether the node was out of contact and may have missed rounds before the latest one. */
   private isBehind = false;
   private isCatchingUp = false;
-  /** The number of consecutive incomplete catch-up attempts. `catchUpAtMs` is the monotonic time of the next one. */
-  private attempts = 0;
-  private catchUpAtMs = 0;
+  /** The number of consecutive attempts to fetch missed rounds that remained incomplete. */
+  private failedCatchUps = 0;
+  /** The time of the next such attempt, on the monotonic clock. */
+  private nextCatchUpAtMs = 0;
   private hasLoggedAdmission = false;
-  private readonly reminder: Reminder;
+  private readonly reminder: RollbackReminder;
   /** The last rejected transcript. It is not fetched again immediately, because transcripts can be large. */
   private lastRejection: { readonly round: number; readonly times: number; readonly untilMs: number } | undefined;
 
@@ -54,12 +57,12 @@ export class ResultFollower {
     undecided: ReadonlySet<string>,
     private readonly preparing: ReadonlySet<number>,
   ) {
-    this.reminder = new Reminder(router, undecided);
+    this.reminder = new RollbackReminder(router, undecided);
   }
 
   /** Whether results may be missing because the first attempt to fetch missed rounds has not finished. */
   get isIncomplete(): boolean {
-    return this.attempts === 0 && (this.isCatchingUp || (this.isBehind && this.latest !== 0));
+    return this.failedCatchUps === 0 && (this.isCatchingUp || (this.isBehind && this.latest !== 0));
   }
 
   /** Polls for the result of an announced round. Stops if the node joins the round in the meantime. */
@@ -71,7 +74,7 @@ export class ResultFollower {
       while (backoff.elapsedMs < FOLLOW_DURATION_MS && !this.isKnown(round)) {
         const reported = await pollRoundStatus(this.router, this.router.config.cluster, round, signal);
         if (typeof reported !== 'string' && reported.phase === 'published') await this.observe(round, signal);
-        if (!this.isKnown(round)) await this.router.contact.backOff(3, signal);
+        if (!this.isKnown(round)) await this.router.contact.backOff(REPOLL_BACKOFF_ATTEMPT, signal);
         if (isReportedFinished(reported)) await backoff.wait(signal);
       }
     } finally {
@@ -79,29 +82,43 @@ export class ResultFollower {
     }
   }
 
-  /** Polls the latest round if a poll is due, because a round may have finished while either side was unreachable. */
-  async poll(isDue: boolean, signal: AbortSignal): Promise<void> {
-    const { router } = this;
-    this.isBehind ||= isDue;
-    if (this.isPolling || (!isDue && performance.now() < this.nextPollAtMs)) return;
+  /**
+   * Fetches the latest round's result, at most once in `POLL_INTERVAL_MS`, and then any rounds that the node missed.
+   * @param mayBeBehind true if the node was stopped or out of contact. It then polls without regard to the interval.
+   */
+  async poll({ mayBeBehind }: { readonly mayBeBehind: boolean }, signal: AbortSignal): Promise<void> {
+    if (mayBeBehind) this.isBehind = true;
+    const isDue = mayBeBehind || performance.now() >= this.nextPollAtMs;
+    if (this.isPolling || !isDue) return;
     this.isPolling = true;
     this.nextPollAtMs = performance.now() + POLL_INTERVAL_MS;
     try {
-      for (let isFirst = isDue; await this.pollLatestRound(isFirst, signal); isFirst = false)
-        await router.contact.backOff(3, signal);
+      let isInProgress = await this.pollLatestRound(mayBeBehind, signal);
+      while (isInProgress) {
+        await this.router.contact.backOff(REPOLL_BACKOFF_ATTEMPT, signal);
+        isInProgress = await this.pollLatestRound(false, signal);
+      }
     } finally {
       this.isPolling = false;
     }
-    if (isDue) this.attempts = this.catchUpAtMs = 0;
-    if (this.isCatchingUp || !this.isBehind || !this.latest || performance.now() < this.catchUpAtMs) return;
+    if (mayBeBehind) {
+      this.failedCatchUps = 0;
+      this.nextCatchUpAtMs = 0;
+    }
+    await this.catchUpIfDue(signal);
+  }
+
+  private async catchUpIfDue(signal: AbortSignal): Promise<void> {
+    if (this.isCatchingUp || !this.isBehind || !this.latest || performance.now() < this.nextCatchUpAtMs) return;
     this.isCatchingUp = true;
     this.isBehind = false;
     try {
+      const isComplete = await this.catchUp(this.latest - 1, signal);
+      if (isComplete) return;
       // Round statuses are unsigned and an undecided round may still be decided, so retry with exponential backoff.
-      if (await this.catchUp(this.latest - 1, signal)) return;
-      this.attempts += 1;
-      this.catchUpAtMs = performance.now() + POLL_INTERVAL_MS * 2 ** (this.attempts - 1);
-      this.isBehind ||= this.attempts < MAX_ATTEMPTS;
+      this.failedCatchUps += 1;
+      this.nextCatchUpAtMs = performance.now() + POLL_INTERVAL_MS * 2 ** (this.failedCatchUps - 1);
+      if (this.failedCatchUps < MAX_CATCH_UPS) this.isBehind = true;
     } finally {
       this.isCatchingUp = false;
     }
@@ -122,15 +139,18 @@ export class ResultFollower {
       if (typeof reported === 'string' || !isReportedFinished(reported)) return false;
       if (reported.phase === 'undecided') isComplete = false;
       if (reported.phase !== 'published') continue;
-      // Earlier transcripts would fail for the same reason, so only record that those rounds are missing.
-      hasFailed ||= !(await this.observe(round, signal)) || !this.isKnown(round);
+      // After one failure, earlier transcripts would fail for the same reason, so only record that they are missing.
+      if (!hasFailed) {
+        const isFinal = await this.observe(round, signal);
+        hasFailed = !isFinal || !this.isKnown(round);
+      }
       if (hasFailed) roundFeed.recordMissed(round);
     }
     return isComplete && !hasFailed;
   }
 
   /** Fetches the result of the latest round if it has finished. Returns true while the round is still in progress. */
-  private async pollLatestRound(isDue: boolean, signal: AbortSignal): Promise<boolean> {
+  private async pollLatestRound(remindsNow: boolean, signal: AbortSignal): Promise<boolean> {
     const { client, contact, config, log } = this.router;
     try {
       const latest = await contact.ask('latest-round', () =>
@@ -138,7 +158,7 @@ export class ResultFollower {
       );
       this.latest = latest?.round ?? 0;
       this.router.schedule.recordHint(latest, this.router.now(), readScheduleFacts(this.router));
-      await this.reminder.remind(latest?.round ?? 0, isDue, signal);
+      await this.reminder.remind(latest?.round ?? 0, remindsNow, signal);
       if (!latest || this.isKnown(latest.round) || this.followed.has(latest.round)) return false;
       const reported = await pollRoundStatus(this.router, config.cluster, latest.round, signal);
       if (typeof reported === 'string') return false;
@@ -164,7 +184,10 @@ export class ResultFollower {
     );
   }
 
-  /** @returns false if the failure is transient and a retry may succeed */
+  /**
+   * Verifies and stores the result of a published round. If that is impossible, it records the round as missed.
+   * @returns false after a transient failure, in which case a retry may succeed
+   */
   private async observe(round: number, signal: AbortSignal): Promise<boolean> {
     const { router } = this;
     const { config, log } = router;
@@ -184,64 +207,6 @@ export class ResultFollower {
     const times = (before?.times ?? 0) + 1;
     this.lastRejection = { round, times, untilMs: performance.now() + config.retryMaxMs * 2 ** Math.min(times, 10) };
     return true;
-  }
-}
-
-const REMIND_EVERY_MS = 60_000;
-
-/**
- * Detects a coordinator that may have been rolled back, because its latest round is below one that this node answered.
- * The node sends the announcement back, so that the coordinator never signs the same round number twice
- * (docs/design/protocol.md, "Numbers and backups").
- */
-class Reminder {
-  private remindAtMs = 0;
-  private lastLoggedRound = 0;
-
-  /** @param undecided the keys of answered rounds for which the coordinator reports no outcome */
-  constructor(
-    private readonly router: RouterParts,
-    private readonly undecided: ReadonlySet<string>,
-  ) {}
-
-  /**
-   * Sends a reminder if one is needed. Errors from the coordinator are logged, not thrown.
-   * @param latest the latest round that the coordinator reports, or 0 if there is none
-   */
-  async remind(latest: number, isDue: boolean, signal: AbortSignal): Promise<void> {
-    const { client, contact, log } = this.router;
-    const answered = this.highestAnswered();
-    if (!answered || answered.round <= latest) return;
-    // Use the monotonic clock, which changes to the system time do not affect.
-    if (!isDue && performance.now() < this.remindAtMs) return;
-    this.remindAtMs = performance.now() + REMIND_EVERY_MS;
-    const { round, announcement } = answered;
-    try {
-      await contact.track(client.remind(announcement, { signal, attempts: 1 }), 'announcement');
-    } catch (error) {
-      assertSecaggError(error, signal);
-      if (isTransient(error)) this.remindAtMs = 0;
-      log.debug({ round, latest, code: error.code }, 'the coordinator did not accept the reminder of its announcement');
-      return;
-    }
-    if (this.lastLoggedRound !== round)
-      log.warn(
-        { round, latest },
-        'the coordinator seems to have forgotten a round that it announced; sent it the announcement',
-      );
-    this.lastLoggedRound = round;
-  }
-
-  /** Ignores contributions that are not yet sent, because the time when one is ready reveals how much data it has. */
-  private highestAnswered(): Participation | undefined {
-    const { cluster } = this.router.config;
-    let highest: Participation | undefined;
-    for (const [key, participation] of getRouterState(this.router).participations) {
-      const { receipt, outcome, round } = participation;
-      if (participation.cluster !== cluster || round <= (highest?.round ?? 0)) continue;
-      if (receipt || outcome || this.undecided.has(key)) highest = participation;
-    }
-    return highest;
   }
 }
 

@@ -42,13 +42,13 @@ import { type RouterParts, getRouterState } from './router-parts';
 export async function settleFromOutcome(
   router: RouterParts,
   key: string,
-  place: VerifiedInclusion,
+  inclusion: VerifiedInclusion,
   signal: AbortSignal,
 ) {
   // Only the transcript shows why this node was left out.
-  if (place.standing.kind !== 'included') return false;
+  if (inclusion.standing.kind !== 'included') return false;
   return tryAttested(router, key, false, signal, (attested) => {
-    const { events, reply: opened } = settleAttested(getRouterState(router), key, attested, place, router.now());
+    const { events, reply: opened } = settleAttested(getRouterState(router), key, attested, inclusion, router.now());
     const result = buildResult(router, opened, true);
     if (needsRecord(result)) return false;
     router.store.journal.append(events, () => {

@@ -1,0 +1,63 @@
+/**
+ * Detects a coordinator that may have been rolled back, because its latest round is below one that this node answered.
+ * The node sends the announcement back, so that the coordinator never signs the same round number twice
+ * (docs/design/protocol.md, "Numbers and backups").
+ */
+import { type Participation } from '@secagg/protocol';
+import { MINUTE_MS } from '@secagg/schema/internal';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
+import { getRouterState, type RouterParts } from './router-parts';
+
+const REMIND_EVERY_MS = MINUTE_MS;
+
+export class RollbackReminder {
+  private remindAtMs = 0;
+  private lastLoggedRound = 0;
+
+  /** @param undecided the keys of answered rounds for which the coordinator reports no outcome */
+  constructor(
+    private readonly router: RouterParts,
+    private readonly undecided: ReadonlySet<string>,
+  ) {}
+
+  /**
+   * Sends a reminder if one is needed. Errors from the coordinator are logged, not thrown.
+   * @param latest the latest round that the coordinator reports, or 0 if there is none
+   * @param isUrgent sends the reminder even if the last one was recent
+   */
+  async remind(latest: number, isUrgent: boolean, signal: AbortSignal): Promise<void> {
+    const { client, contact, log } = this.router;
+    const answered = this.findHighestAnswered();
+    if (!answered || answered.round <= latest) return;
+    // Use the monotonic clock, which changes to the system time do not affect.
+    if (!isUrgent && performance.now() < this.remindAtMs) return;
+    this.remindAtMs = performance.now() + REMIND_EVERY_MS;
+    const { round, announcement } = answered;
+    try {
+      await contact.track(client.remind(announcement, { signal, attempts: 1 }), 'announcement');
+    } catch (error) {
+      assertSecaggError(error, signal);
+      if (isTransient(error)) this.remindAtMs = 0;
+      log.debug({ round, latest, code: error.code }, 'the coordinator did not accept the reminder of its announcement');
+      return;
+    }
+    if (this.lastLoggedRound !== round)
+      log.warn(
+        { round, latest },
+        'the coordinator seems to have forgotten a round that it announced; sent it the announcement',
+      );
+    this.lastLoggedRound = round;
+  }
+
+  /** Ignores contributions that are not yet sent, because the time when one is ready reveals how much data it has. */
+  private findHighestAnswered(): Participation | undefined {
+    const { cluster } = this.router.config;
+    let highest: Participation | undefined;
+    for (const [key, participation] of getRouterState(this.router).participations) {
+      const { receipt, outcome, round } = participation;
+      if (participation.cluster !== cluster || round <= (highest?.round ?? 0)) continue;
+      if (receipt || outcome || this.undecided.has(key)) highest = participation;
+    }
+    return highest;
+  }
+}
