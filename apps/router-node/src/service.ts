@@ -158,7 +158,10 @@ function wire(node: Node, stores: Stores, { listLogins }: StartFiles, context: S
       (report) => findExhaustedBudget(router, report),
     ),
   };
-  node.warnings.addDetector(() => [router.vectors.findExhaustedBudget() ?? []].flat().map(budgetExhausted));
+  node.warnings.addDetector(() => {
+    const exhausted = router.vectors.findExhaustedBudget();
+    return exhausted ? [budgetExhausted(exhausted)] : [];
+  });
   const byName = context.withoutFeatures ? {} : startFeatures(router);
   const features = Object.values(byName);
   const member: Member | undefined = seats && { ...node, store: seats, misbehaviour };

@@ -60,10 +60,16 @@ export class Committee {
     const { member } = this;
     await member.fleet.untilKnown(signal);
     try {
-      for (let failures = 0; ;) {
+      let failures = 0;
+      for (;;) {
         await this.eraseDue();
-        failures = (await this.next(signal)) ? 0 : failures + 1;
-        if (failures > 0) await member.contact.backOff(failures, signal);
+        const hasSucceeded = await this.pollAndWork(signal);
+        if (hasSucceeded) {
+          failures = 0;
+        } else {
+          failures += 1;
+          await member.contact.backOff(failures, signal);
+        }
       }
     } finally {
       this.rounds.wipeAll();
@@ -81,7 +87,7 @@ export class Committee {
   }
 
   /** Polls for work and handles it. Returns false if the caller should back off before polling again. */
-  private async next(signal: AbortSignal): Promise<boolean> {
+  private async pollAndWork(signal: AbortSignal): Promise<boolean> {
     const { member } = this;
     try {
       const getView = () => memberState(member).view;

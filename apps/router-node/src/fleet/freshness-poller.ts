@@ -2,7 +2,7 @@
 import { pause } from '@secagg/client';
 import { FreshnessLog } from '@secagg/host';
 import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { clamp, HOUR_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type DocumentsDirectory } from './documents-directory';
 
@@ -58,8 +58,7 @@ export class FreshnessPoller {
   private interval(status: FreshnessStatus | undefined): number {
     const maxAgeMs = this.node.fleet.view?.policy.freshness?.max_age_ms;
     if (maxAgeMs === undefined) return WAIT_WITHOUT_POLICY_MS;
-    const [parts, maxMs] =
-      status?.state === 'fresh' ? [POLLS_WHEN_FRESH, MAX_WAIT_FRESH_MS] : [POLLS_WHEN_DUE, MAX_WAIT_DUE_MS];
-    return Math.min(maxMs, Math.max(CHECK_INTERVAL_MS, maxAgeMs / parts));
+    if (status?.state === 'fresh') return clamp(maxAgeMs / POLLS_WHEN_FRESH, CHECK_INTERVAL_MS, MAX_WAIT_FRESH_MS);
+    return clamp(maxAgeMs / POLLS_WHEN_DUE, CHECK_INTERVAL_MS, MAX_WAIT_DUE_MS);
   }
 }

@@ -94,7 +94,7 @@ export class ValueLog {
     this.count('dropped', dropped, this.metrics.valuesDropped);
     this.addDroppedScores(sum(dropped.quality));
     for (const [field, values] of Object.entries(bounded) as [BoundedField, number][])
-      this.judge(field, values, sum(clipped[field]));
+      this.checkUnit(field, values, sum(clipped[field]));
     return this.warnings()
       .filter(({ field }) => clipped[field] !== undefined)
       .map(({ text }) => text);
@@ -151,12 +151,19 @@ export class ValueLog {
     }
   }
 
-  private judge(field: BoundedField, values: number, clipped: number): void {
+  /**
+   * Updates a moving average of the share of a field's values that were clipped. A high share suggests a wrong unit.
+   * @param values the number of new values, including the `clipped` ones
+   */
+  private checkUnit(field: BoundedField, values: number, clipped: number): void {
     const before = this.recent.get(field) ?? { seen: 0, clipped: 0, suspected: false };
-    const kept = Math.max(0, 1 - values / MEMORY);
-    const seen = before.seen * kept + values;
-    const share = (before.clipped * kept + clipped) / seen;
-    const suspected = Math.round(seen) >= MIN_VALUES && share >= (before.suspected ? HARMLESS_SHARE : SUSPICIOUS_SHARE);
+    // The earlier counts decay, so that the average covers about the last `MEMORY` values.
+    const decay = Math.max(0, 1 - values / MEMORY);
+    const seen = before.seen * decay + values;
+    const share = (before.clipped * decay + clipped) / seen;
+    // A suspicion ends at a lower share than it begins, so that the warning does not flap.
+    const minShare = before.suspected ? HARMLESS_SHARE : SUSPICIOUS_SHARE;
+    const suspected = Math.round(seen) >= MIN_VALUES && share >= minShare;
     this.recent.set(field, { seen, clipped: share * seen, suspected });
     if (suspected && !before.suspected)
       this.log.warn(

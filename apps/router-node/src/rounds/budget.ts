@@ -56,9 +56,15 @@ export function routerPrivacy(router: RouterParts): RouterPrivacy & Required<Pic
 
 export function updateBudgetGauges(router: RouterParts): void {
   const privacy = routerPrivacy(router);
-  const { spent_epsilon, remaining_epsilon, request_epsilon, protects, without_noise, sampling } = privacy;
-  const usedRatio = privacy.spent_rho / privacy.budget_rho;
-  const [spent, request] = without_noise === null ? [spent_epsilon, request_epsilon] : [Infinity, Infinity];
-  const figures = { spent, remaining: remaining_epsilon, request, protects, usedRatio, drawn: sampling?.drawn_epsilon };
-  router.metrics.privacyBudget(new Map([[router.config.cluster, figures]]));
+  // A round without noise has no privacy guarantee, whatever the ledger has recorded.
+  const hasGuarantee = privacy.without_noise === null;
+  const gauges = {
+    spent: hasGuarantee ? privacy.spent_epsilon : Infinity,
+    remaining: privacy.remaining_epsilon,
+    request: hasGuarantee ? privacy.request_epsilon : Infinity,
+    protects: privacy.protects,
+    usedRatio: privacy.spent_rho / privacy.budget_rho,
+    drawn: privacy.sampling?.drawn_epsilon,
+  };
+  router.metrics.privacyBudget(new Map([[router.config.cluster, gauges]]));
 }

@@ -147,10 +147,14 @@ function findDecision({ store }: RouterParts, key: string): Status['participatio
   return body ? voteBodyMessage.decode(body).kind : null;
 }
 
-const getParticipationState = (
+function getParticipationState(
   { outcome, receipt }: Participation,
-  undecided: boolean,
-): Status['participations'][number]['state'] => outcome ?? (undecided ? 'undecided' : receipt ? 'sent' : 'prepared');
+  isUndecided: boolean,
+): Status['participations'][number]['state'] {
+  if (outcome) return outcome;
+  if (isUndecided) return 'undecided';
+  return receipt ? 'sent' : 'prepared';
+}
 
 function describeCertificate(router: RouterParts): Status['certificate'] {
   const certificate = getRouterState(router).view.certificates.get(router.config.id);

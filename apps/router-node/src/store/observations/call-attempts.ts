@@ -64,7 +64,8 @@ export function excludeLaterAttempts(
     // or a comparison may have used.
     const isFirstFailure = hasFailed && names.first(failures) === undefined;
     const replaces = isFirstFailure && !routed.precedesClaim(first) && !routed.has(first);
-    const [counted, surplus] = replaces ? [id, first] : [first, id];
+    const counted = replaces ? id : first;
+    const surplus = replaces ? first : id;
     if (counted !== surplus) {
       later.add(row);
       if (!routed.has(surplus)) {

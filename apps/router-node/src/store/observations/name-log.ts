@@ -8,6 +8,7 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId } from '@secagg/node-feature/sealed-rows';
+import { clamp } from '@secagg/schema/internal';
 import { NameIndex } from './name-index';
 
 /** The prefix of hashes in the current format. Hashes in the format of earlier releases never start with it. */
@@ -33,7 +34,7 @@ export class NameLog {
     expectedRequests = 0,
     minObservation = 0,
   ) {
-    this.index = new NameIndex(Math.min(Math.max(2 * expectedRequests, MIN_BUCKETS), MAX_BUCKETS));
+    this.index = new NameIndex(clamp(2 * expectedRequests, MIN_BUCKETS, MAX_BUCKETS));
     this.rebuildIndex(minObservation);
   }
 

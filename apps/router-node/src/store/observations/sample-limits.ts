@@ -5,17 +5,25 @@
  * therefore evicts a third of its rows, up to 100,000, over several commits. A round ignores every row that an eviction
  * would remove, so its selection does not depend on the eviction's progress.
  */
+import { clamp } from '@secagg/schema/internal';
+
 export interface SampleLimits {
   readonly maxObservations: number;
   /** Without it, a round may use the whole sample. */
   readonly maxRequestsPerRound?: number;
 }
 
+/** How many rows an eviction frees: a fraction of the store's capacity, up to `maxRows`. */
+interface Spare {
+  readonly fraction: number;
+  readonly maxRows: number;
+}
+
 const MIN_DEFAULT_CAPACITY = 100_000;
 /** An eviction rewrites almost every page of the sample, however few rows it removes, so it removes many. */
-const PREFERRED_SPARE = { fraction: 1 / 3, maxRows: 100_000 };
+const PREFERRED_SPARE: Spare = { fraction: 1 / 3, maxRows: 100_000 };
 /** An eviction frees this much even if a round could use every row. Otherwise each report would cause one. */
-const MIN_SPARE = { fraction: 0.05, maxRows: 10_000 };
+const MIN_SPARE: Spare = { fraction: 0.05, maxRows: 10_000 };
 
 export function getSampleLimits(config: {
   readonly maxObservations?: number | undefined;
@@ -27,11 +35,14 @@ export function getSampleLimits(config: {
 
 /** Returns how many of the lowest draws the store holds, even immediately after an eviction. */
 export function countRetainedRows({ maxObservations, maxRequestsPerRound = Infinity }: SampleLimits): number {
-  const [preferred, max] = [PREFERRED_SPARE, MIN_SPARE].map(
-    ({ fraction, maxRows }) => maxObservations - Math.min(Math.floor(maxObservations * fraction), maxRows),
-  );
-  return Math.min(Math.max(preferred, maxRequestsPerRound), max);
+  const preferredRows = maxObservations - countSpareRows(maxObservations, PREFERRED_SPARE);
+  const maxRows = maxObservations - countSpareRows(maxObservations, MIN_SPARE);
+  // Retain more than the preferred number only if a round could use them.
+  return clamp(maxRequestsPerRound, preferredRows, maxRows);
 }
+
+const countSpareRows = (capacity: number, { fraction, maxRows }: Spare): number =>
+  Math.min(Math.floor(capacity * fraction), maxRows);
 
 /** Returns the maximum number of rows that the node includes in a round. */
 export const countRoundRows = (limits: SampleLimits): number =>

@@ -22,7 +22,9 @@ const selectEarlier = (time: string): string =>
  * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
  */
 export function matchUsableRows(claimed: NonNullable<ClaimedKeys>): { sql: string; values: string[] } {
-  const [column, keys] = 'served' in claimed ? ['coalesce(served_key, key)', claimed.served] : ['key', claimed];
+  const isByServedKey = 'served' in claimed;
+  const column = isByServedKey ? 'coalesce(served_key, key)' : 'key';
+  const keys = isByServedKey ? claimed.served : claimed;
   const hasKey = `${column} IN (SELECT value FROM json_each(?))`;
   return {
     sql: `${hasKey} AND (draw < ${-COIN_RANGE} OR NOT ${hasKey})`,

@@ -10,6 +10,7 @@ import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol';
 import { type FieldSpec } from '@secagg/schema';
 import {
+  clamp,
   decodeHistogram,
   estimateQuantile,
   findHistogram,
@@ -143,7 +144,7 @@ function estimateLinearMean(
 function describeDifferences({ name, label, factor, unit }: Measure, differences: readonly Difference[]): string {
   const [{ key, own, others }, ...rest] = differences;
   const format = (value: number): string => {
-    const clamped = Math.min(Math.max(value, 0), name === 'successes' ? 1 : Infinity);
+    const clamped = clamp(value, 0, name === 'successes' ? 1 : Infinity);
     return `${Number((factor * clamped).toPrecision(2))}${unit}`;
   };
   const more =

@@ -1,6 +1,9 @@
 /**
- * Finds the published measures of which this node supplied a large share. If two routers supply a measure, each can
- * subtract its own part and read the other's, so the limit is below one half.
+ * Finds the published measures of which this node supplied a large share, so that the status can warn its owner.
+ *
+ * A reader can add up rounds, or the pairs of one model, to obtain values that the noise of a single pair hides. The
+ * share is therefore checked for each pair and for each model, both in the latest round that included this node and in
+ * the total of that round and the earlier ones.
  */
 import { type Condition } from '@secagg/conditions';
 import { type KnownRound } from '@secagg/node-feature/core-types';
@@ -16,11 +19,17 @@ import {
   selectCompatible,
   selectKnots,
 } from '@secagg/schema/internal';
-import { type ContributedPairs, REVIEWED_ROUNDS } from '../../store/observations/contributed-pairs';
+import {
+  type ContributedPair,
+  type ContributedPairs,
+  REVIEWED_ROUNDS,
+} from '../../store/observations/contributed-pairs';
 import { type DominatedMeasures, dominatesMeasure } from './contribution-conditions';
 
+/** If two routers supply a measure, each can subtract its own part and read the other's, so this is below one half. */
 const LARGE_SHARE = 0.4;
 
+/** The word for each measure's values in the warning. */
 const NOUNS = { quality: 'scores', cost: 'costs', speed: 'speeds', latency: 'latencies', successes: 'outcomes' };
 type Measure = keyof typeof NOUNS;
 const MEASURES = Object.keys(NOUNS) as Measure[];
@@ -32,101 +41,128 @@ interface Finding {
   readonly key?: string;
 }
 
+/** The sums of one pair or model. Each array has one element for each field of the layout. */
 interface Totals {
+  /** This node's exact part. */
   readonly own: Float64Array;
+  /** The published sums of all routers, including the noise. */
   readonly all: Float64Array;
   noiseVariance: number;
 }
 
-/**
- * Checks the latest round that included this node, and its combination with earlier rounds, because combining rounds
- * or tasks publishes values that the noise of one pair hides.
- * @param rounds the verified rounds, latest first
- */
+interface RunningTotals {
+  readonly byPair: Map<string, Totals>;
+  readonly byModel: Map<string, Totals>;
+}
+
+/** @param rounds the verified rounds, latest first */
 export function checkMeasureShares(
   rounds: readonly KnownRound[],
   contributed: Pick<ContributedPairs, 'get'>,
 ): Condition[] {
-  const first = rounds.findIndex(({ isOurs }) => isOurs);
-  if (first < 0) return [];
-  const recent = selectCompatible(rounds.slice(first, first + REVIEWED_ROUNDS)) as (PoolableRound & KnownRound)[];
-  const fields = recent.at(0)?.layout.fields ?? [];
-  const byPair = new Map<string, Totals>();
-  const byModel = new Map<string, Totals>();
-  const findings: Finding[] = [];
-  const check = (): void => {
-    for (const measure of MEASURES) {
-      const listLarge = (byName: ReadonlyMap<string, Totals>): string[] =>
-        [...byName].filter(([, totals]) => measureShare(fields, measure, totals) >= LARGE_SHARE).map(([name]) => name);
-      for (const key of listLarge(byPair)) findings.push({ measure, model: splitSignalKey(key).model, key });
-      for (const model of listLarge(byModel)) findings.push({ measure, model });
-    }
-  };
-  for (const [age, round] of recent.entries()) {
-    const own = round.isOurs ? contributed.get(roundKey(round.cluster, round.round)) : [];
-    if (!own) break;
-    addRound(round, new Map(own.map(({ index, units }) => [index, units])), byPair, byModel);
-    if (age === 0) check();
+  const latestOwn = rounds.findIndex(({ isOurs }) => isOurs);
+  if (latestOwn < 0) return [];
+  const candidates = rounds.slice(latestOwn, latestOwn + REVIEWED_ROUNDS);
+  const reviewed = selectCompatible(candidates) as (PoolableRound & KnownRound)[];
+  const fields = reviewed.at(0)?.layout.fields ?? [];
+  const totals: RunningTotals = { byPair: new Map(), byModel: new Map() };
+  let inLatestRound: Finding[] = [];
+  for (const round of reviewed) {
+    const ownPairs = round.isOurs ? contributed.get(roundKey(round.cluster, round.round)) : [];
+    // The node no longer knows its part of this round, so the total must not reach further back.
+    if (!ownPairs) break;
+    addRound(totals, round, ownPairs);
+    if (round === reviewed[0]) inLatestRound = findLargeShares(fields, totals);
   }
-  check();
+  const findings = [...inLatestRound, ...findLargeShares(fields, totals)];
   return findings.length > 0 ? [dominatesMeasure(groupFindings(findings))] : [];
 }
 
+/** Adds the sums of each pair that a round opened to the totals of that pair and of its model. */
 function addRound(
+  { byPair, byModel }: RunningTotals,
   { layout, source }: PoolableRound,
-  own: ReadonlyMap<number, readonly number[]>,
-  byPair: Map<string, Totals>,
-  byModel: Map<string, Totals>,
+  ownPairs: readonly ContributedPair[],
 ): void {
   const width = layout.fields.length;
-  for (const [k, key] of layout.keys.entries()) {
-    if (isWatchKey(key) || isClosed(layout, source.sums, k)) continue;
-    const units = own.get(k);
-    for (const totals of [getTotals(byPair, key, width), getTotals(byModel, splitSignalKey(key).model, width)]) {
+  const ownUnitsByIndex = new Map(ownPairs.map(({ index, units }) => [index, units]));
+  for (const [pairIndex, key] of layout.keys.entries()) {
+    if (isWatchKey(key) || isClosed(layout, source.sums, pairIndex)) continue;
+    const ownUnits = ownUnitsByIndex.get(pairIndex);
+    const pairTotals = getOrCreateTotals(byPair, key, width);
+    const modelTotals = getOrCreateTotals(byModel, splitSignalKey(key).model, width);
+    for (const totals of [pairTotals, modelTotals]) {
       totals.noiseVariance += source.noiseVariance;
-      for (let f = 0; f < width; f++) {
-        totals.own[f] += units?.[f] ?? 0;
-        totals.all[f] += source.sums[k * width + f];
+      for (let field = 0; field < width; field++) {
+        totals.own[field] += ownUnits?.[field] ?? 0;
+        totals.all[field] += source.sums[pairIndex * width + field];
       }
     }
   }
 }
 
-function getTotals(byName: Map<string, Totals>, name: string, width: number): Totals {
+function getOrCreateTotals(byName: Map<string, Totals>, name: string, width: number): Totals {
   const totals = byName.get(name) ?? { own: new Float64Array(width), all: new Float64Array(width), noiseVariance: 0 };
   byName.set(name, totals);
   return totals;
 }
 
-/** Names a whole model only for the measures that none of its pairs explains. */
+function findLargeShares(fields: readonly FieldSpec[], { byPair, byModel }: RunningTotals): Finding[] {
+  const findings: Finding[] = [];
+  for (const measure of MEASURES) {
+    for (const [key, totals] of byPair) {
+      const isLarge = computeOwnShare(fields, measure, totals) >= LARGE_SHARE;
+      if (isLarge) findings.push({ measure, model: splitSignalKey(key).model, key });
+    }
+    for (const [model, totals] of byModel) {
+      const isLarge = computeOwnShare(fields, measure, totals) >= LARGE_SHARE;
+      if (isLarge) findings.push({ measure, model });
+    }
+  }
+  return findings;
+}
+
+/** Returns the node's share of the values from which the decoder estimates a measure, or 0 if it withholds them. */
+function computeOwnShare(fields: readonly FieldSpec[], measure: Measure, { own, all, noiseVariance }: Totals): number {
+  const noiseDeviation = Math.sqrt(noiseVariance);
+  const histogram = findHistogram(fields, measure);
+  if (histogram) {
+    // The decoder uses only the knots whose counts stand out from the noise.
+    const allCounts = readKnotCounts(histogram, all, 0);
+    const isSelected = selectKnots(allCounts, noiseDeviation / histogram.scale);
+    if (!isSelected.includes(true)) return 0;
+    const ownCounts = readKnotCounts(histogram, own, 0);
+    return sumSelected(ownCounts, isSelected) / sumSelected(allCounts, isSelected);
+  }
+  // Speed exists only as a histogram. Any other measure can be a sum that is divided by a count.
+  if (measure === 'speed' || !fields.some(({ name }) => name === measure)) return 0;
+  const countName = getDenominator(measure, fields);
+  const countField = fields.findIndex(({ name }) => name === countName);
+  const halfRequest = fields[countField].scale / 2;
+  const isPublished = all[countField] >= Math.max(halfRequest, DEFAULT_WITHHOLD_BELOW * noiseDeviation);
+  return isPublished ? own[countField] / all[countField] : 0;
+}
+
+const sumSelected = (counts: readonly number[], isSelected: readonly boolean[]): number =>
+  counts.filter((_, knot) => isSelected[knot]).reduce((sum, count) => sum + count, 0);
+
+/** Lists the measures by pair. It names a whole model only for the measures that none of its pairs explains. */
 function groupFindings(findings: readonly Finding[]): DominatedMeasures[] {
-  const explained = new Set(findings.flatMap(({ measure, model, key }) => (key ? `${measure} ${model}` : [])));
+  const pairFindings = findings.filter(({ key }) => key);
+  const explained = new Set(pairFindings.map(({ measure, model }) => `${measure} ${model}`));
   const measuresByName = new Map<string, Set<Measure>>();
   for (const { measure, model, key } of findings) {
     if (!key && explained.has(`${measure} ${model}`)) continue;
     const name = key ?? model;
-    measuresByName.set(name, (measuresByName.get(name) ?? new Set<Measure>()).add(measure));
+    const measures = measuresByName.get(name) ?? new Set<Measure>();
+    measures.add(measure);
+    measuresByName.set(name, measures);
   }
-  // An owner expects to dominate a pair that it uses heavily, so a lone measure comes first.
+  // Every request has an outcome, so a large share of `successes` means that the node uses the pair heavily. Its owner
+  // expects to dominate such a pair, so these names come last.
   const sorted = [...measuresByName].sort(([, a], [, b]) => Number(a.has('successes')) - Number(b.has('successes')));
   return sorted.map(([name, measures]) => ({
     name,
     nouns: MEASURES.filter((measure) => measures.has(measure)).map((measure) => NOUNS[measure]),
   }));
-}
-
-/** Returns the node's share of the values from which the decoder estimates a measure, or 0 if it withholds them. */
-function measureShare(fields: readonly FieldSpec[], measure: Measure, { own, all, noiseVariance }: Totals): number {
-  const noise = Math.sqrt(noiseVariance);
-  const histogram = findHistogram(fields, measure);
-  if (histogram) {
-    const counts = readKnotCounts(histogram, all, 0);
-    const selected = selectKnots(counts, noise / histogram.scale);
-    const add = (values: readonly number[]): number => values.reduce((sum, n, i) => (selected[i] ? sum + n : sum), 0);
-    return selected.includes(true) ? add(readKnotCounts(histogram, own, 0)) / add(counts) : 0;
-  }
-  if (measure === 'speed' || !fields.some(({ name }) => name === measure)) return 0;
-  const at = fields.findIndex(({ name }) => name === getDenominator(measure, fields));
-  const isPublished = all[at] >= Math.max(fields[at].scale / 2, DEFAULT_WITHHOLD_BELOW * noise);
-  return isPublished ? own[at] / all[at] : 0;
 }

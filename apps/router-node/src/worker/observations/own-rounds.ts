@@ -36,6 +36,15 @@ export class OwnRounds {
   }
 }
 
+/** This node's requests of one pair in a round. */
+interface OwnPair {
+  readonly key: string;
+  readonly model: string;
+  readonly requests: number;
+  /** False if the pair remained encrypted, because too few routers had requests for it. */
+  readonly isOpen: boolean;
+}
+
 /** Reports the requests that remained encrypted in the latest round that included this node. */
 export function checkClosedPairs(
   rounds: readonly KnownRound[],
@@ -43,23 +52,43 @@ export function checkClosedPairs(
   minimum: PairMinimum | undefined,
 ): Condition[] {
   const latest = rounds.find(({ isOurs }) => isOurs);
-  if (latest?.source.kind !== 'sums') return [];
-  const { cluster, round, layout, source } = latest;
-  const pairs = (contributed.get(roundKey(cluster, round)) ?? []).flatMap(({ index, units }) => {
+  if (!latest) return [];
+  const pairs = listOwnPairs(latest, contributed);
+  const lost = countRequests(pairs.filter(({ isOpen }) => !isOpen));
+  if (lost === 0) return [];
+  const names = listClosedNames(pairs);
+  return [requestsEncrypted({ round: latest.round, names, lost, total: countRequests(pairs), minimum })];
+}
+
+/** Omits shared comparisons. The list is empty if the round has no plain sum. */
+function listOwnPairs(
+  { cluster, round, layout, source }: KnownRound,
+  contributed: Pick<ContributedPairs, 'get'>,
+): OwnPair[] {
+  if (source.kind !== 'sums') return [];
+  const pairs: OwnPair[] = [];
+  for (const { index, units } of contributed.get(roundKey(cluster, round)) ?? []) {
     const key = layout.keys[index];
-    if (isWatchKey(key)) return [];
-    const { model } = splitSignalKey(key);
-    return { key, model, requests: units[0] / layout.fields[0].scale, isOpen: !isClosed(layout, source.sums, index) };
-  });
+    if (isWatchKey(key)) continue;
+    // The first field of a pair is `samples`, which counts its requests.
+    const requests = units[0] / layout.fields[0].scale;
+    const isOpen = !isClosed(layout, source.sums, index);
+    pairs.push({ key, model: splitSignalKey(key).model, requests, isOpen });
+  }
+  return pairs;
+}
+
+/** Names the closed pairs, with the most requests first. If none of a model's pairs is open, it names the model. */
+function listClosedNames(pairs: readonly OwnPair[]): string[] {
   const openModels = new Set(pairs.filter(({ isOpen }) => isOpen).map(({ model }) => model));
-  const closed = pairs.filter(({ isOpen }) => !isOpen);
   const requestsByName = new Map<string, number>();
-  for (const { key, model, requests } of closed) {
+  for (const { key, model, requests, isOpen } of pairs) {
+    if (isOpen) continue;
     const name = openModels.has(model) ? key : model;
     requestsByName.set(name, (requestsByName.get(name) ?? 0) + requests);
   }
-  const count = (some: typeof pairs): number => Math.round(some.reduce((sum, { requests }) => sum + requests, 0));
-  if (count(closed) === 0) return [];
-  const names = [...requestsByName].sort(([, a], [, b]) => b - a).map(([name]) => name);
-  return [requestsEncrypted({ round, names, lost: count(closed), total: count(pairs), minimum })];
+  return [...requestsByName].sort(([, a], [, b]) => b - a).map(([name]) => name);
 }
+
+const countRequests = (pairs: readonly OwnPair[]): number =>
+  Math.round(pairs.reduce((sum, { requests }) => sum + requests, 0));

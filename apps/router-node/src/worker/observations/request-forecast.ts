@@ -1,4 +1,8 @@
-/** Predicts how many of the reported requests the next round will count. It never writes, and never reads a value. */
+/**
+ * Predicts how many of the reported requests the next round will count, for the node's status. It applies the limits of
+ * a round's selection (choose-data.ts) to the numbers of waiting rows, in this order: the period, the catalogue, the
+ * limit per requester, the limit per pair and the node's own limit. It never writes, and never reads a row's values.
+ */
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
@@ -6,7 +10,7 @@ import { type RowAdder } from './row-adder';
 import { type RowLimits } from './sample-pairs';
 import { type WaitingNames } from './waiting-names';
 
-/** The requests that left no row in the store. */
+/** The numbers of requests that left no row in the store, by reason. */
 type Discarded = Record<'unlisted' | 'stale' | 'later_attempt' | 'unverified_mark', number>;
 
 export interface Forecast {
@@ -14,19 +18,25 @@ export interface Forecast {
   readonly startMs: number | undefined;
   /** True if the fleet's period began before the earliest start that this node accepts. */
   readonly isPartial: boolean;
+  /** The number of requests that the next round would count. */
   readonly counted: number;
   /** The part of `counted` whose pairs remained encrypted in the fleet's latest round. */
   readonly closed: number;
+  /** The requests that it would not count, by reason. `unsampled` are those that exceed one of the limits. */
   readonly omitted: Discarded & Record<'unsampled', number>;
 }
 
-function listClosedKeys(round: KnownRound | undefined): string[] {
-  if (round?.source.kind !== 'sums') return [];
-  const { layout, source } = round;
-  return layout.keys.filter((_, k) => isClosed(layout, source.sums, k));
+type KeyCount = readonly [key: string, requests: number];
+
+/** The waiting requests of the period. */
+interface WaitingRequests {
+  /** The requests within the limit per requester. A key can occur more than once. */
+  readonly byKey: readonly KeyCount[];
+  readonly overRequesterLimit: number;
 }
 
 export class RequestForecast {
+  /** The totals of discarded requests when the node last prepared a round, or when it started. */
   private baseline: Discarded;
 
   constructor(
@@ -49,55 +59,87 @@ export class RequestForecast {
    * @param announcedMs when that round was announced, if the node has stored this
    */
   describe(markMs: number | undefined, latest: KnownRound | undefined, announcedMs?: number): Forecast {
-    const { buckets, reservoir, periods } = this.tables;
-    // The next period starts at the announcement, but `timeMs` is the deadline.
-    const publishedMs = latest?.isOurs ? periods.publishedMs : (announcedMs ?? latest?.timeMs);
-    const startMs = markMs === undefined ? undefined : Math.max(markMs, publishedMs ?? 0);
-    const omitted = { ...this.countDiscarded(), unsampled: reservoir.omitted };
-    for (const [reason, before] of Object.entries(this.baseline)) omitted[reason as keyof Discarded] -= before;
-    const pairs = new Map<string, number>();
-    for (const [key, requests] of this.countByKey(startMs, omitted)) {
-      const pair = buckets.getBucket(key);
-      if (this.isListed(key)) pairs.set(pair, (pairs.get(pair) ?? 0) + requests);
-      else omitted.unlisted += requests;
-    }
-    // Without signed pairs, all rows share one bucket.
-    const limit = buckets.signed?.max_requests ?? reservoir.roundLimit;
-    const allowed = [...pairs.values()].reduce((sum, requests) => sum + Math.min(requests, limit), 0);
+    const { buckets, reservoir } = this.tables;
+    const fleetStartMs = this.findFleetPeriodStart(latest, announcedMs);
+    const startMs = markMs === undefined ? undefined : Math.max(markMs, fleetStartMs ?? 0);
+    const isPartial = markMs !== undefined && fleetStartMs !== undefined && markMs > fleetStartMs;
+
+    const { byKey, overRequesterLimit } = this.countWaiting(startMs);
+    const { byBucket, unlisted } = this.groupByBucket(byKey);
+    // With signed pairs, each pair is a bucket. Otherwise, all rows share one bucket, and the round's limit applies.
+    const bucketLimit = buckets.signed?.max_requests ?? reservoir.roundLimit;
+    const countAllowed = (bucket: string): number => Math.min(byBucket.get(bucket) ?? 0, bucketLimit);
+    const allowed = sum([...byBucket.keys()].map(countAllowed));
     const counted = Math.min(allowed, this.limits.maxRequests);
-    omitted.unsampled += [...pairs.values()].reduce((sum, requests) => sum + requests, 0) - counted;
-    const allowedClosed = listClosedKeys(latest).reduce((sum, key) => sum + Math.min(pairs.get(key) ?? 0, limit), 0);
-    const closed = Math.min(allowedClosed, counted);
-    return { startMs, isPartial: (markMs ?? 0) > (publishedMs ?? Infinity), counted, closed, omitted };
+    const closed = Math.min(sum(listClosedKeys(latest).map(countAllowed)), counted);
+
+    const overOtherLimits = sum([...byBucket.values()]) - counted;
+    const discarded = this.countDiscardedSinceBaseline();
+    const omitted = {
+      ...discarded,
+      unlisted: discarded.unlisted + unlisted,
+      unsampled: reservoir.omitted + overRequesterLimit + overOtherLimits,
+    };
+    return { startMs, isPartial, counted, closed, omitted };
   }
 
-  /** Counts the period's requests, and adds those above the requester limit to `omitted`. */
-  private countByKey(startMs: number | undefined, omitted: { unsampled: number }): [key: string, requests: number][] {
-    const { observations, claims } = this.tables;
+  /** Returns when the fleet's latest published round was announced, because the next period starts at that time. */
+  private findFleetPeriodStart(latest: KnownRound | undefined, announcedMs: number | undefined): number | undefined {
+    if (latest?.isOurs) return this.tables.periods.publishedMs;
+    // `timeMs` is the round's deadline, so it is only an approximation.
+    return announcedMs ?? latest?.timeMs;
+  }
+
+  /** Counts the unclaimed rows that arrived since `startMs`, except those of shared comparisons. */
+  private countWaiting(startMs: number | undefined): WaitingRequests {
+    const { observations, buckets, claims } = this.tables;
     const { requestsPerRequester } = this.limits;
-    const { after } = claims.findUnclaimedRange();
-    const earlier = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(after, startMs));
-    // The dashboard polls the status, so read individual rows only if the totals are not enough.
-    if (after === 0 && earlier.size === 0 && requestsPerRequester === Infinity)
-      return observations.served
-        .countWaiting()
-        .filter(({ key }) => !isWatchKey(key))
-        .map(({ key, servedKey, waiting }) => [this.tables.buckets.signed ? servedKey : key, waiting]);
+    const hasRequesterLimit = requestsPerRequester < Infinity;
+    const hasSignedPairs = buckets.signed !== undefined;
+    const { after: lastClaimedId } = claims.findUnclaimedRange();
+    const earlierIds = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(lastClaimedId, startMs));
+    // The dashboard polls the status, so read individual rows only if the stored totals are not enough.
+    if (lastClaimedId === 0 && earlierIds.size === 0 && !hasRequesterLimit) {
+      const totals = observations.served.countWaiting().filter(({ key }) => !isWatchKey(key));
+      const byKey = totals.map(({ key, servedKey, waiting }): KeyCount => [hasSignedPairs ? servedKey : key, waiting]);
+      return { byKey, overRequesterLimit: 0 };
+    }
+
     const rows = observations.waiting
-      .listDraws(after, requestsPerRequester < Infinity, this.tables.buckets.signed !== undefined)
-      .filter(({ id, key }) => !earlier.has(id) && !isWatchKey(key));
+      .listDraws(lastClaimedId, hasRequesterLimit, hasSignedPairs)
+      .filter(({ id, key }) => !earlierIds.has(id) && !isWatchKey(key));
     const listed = rows.filter(({ key }) => this.isListed(key));
-    const { selected } = selectRows({ max_requests_per_router: Infinity }, listed, {
-      maxRequests: Infinity,
-      requestsPerRequester,
-    });
-    omitted.unsampled += listed.length - selected.length;
-    return [...selected, ...rows.filter(({ key }) => !this.isListed(key))].map(({ key }) => [key, 1]);
+    const unlisted = rows.filter(({ key }) => !this.isListed(key));
+    const onlyRequesterLimit = { maxRequests: Infinity, requestsPerRequester };
+    const { selected } = selectRows({ max_requests_per_router: Infinity }, listed, onlyRequesterLimit);
+    const byKey = [...selected, ...unlisted].map(({ key }): KeyCount => [key, 1]);
+    return { byKey, overRequesterLimit: listed.length - selected.length };
+  }
+
+  /** Adds up the requests of listed keys by their bucket, and those of all other keys in `unlisted`. */
+  private groupByBucket(byKey: readonly KeyCount[]): { byBucket: Map<string, number>; unlisted: number } {
+    const byBucket = new Map<string, number>();
+    let unlisted = 0;
+    for (const [key, requests] of byKey) {
+      if (this.isListed(key)) {
+        const bucket = this.tables.buckets.getBucket(key);
+        byBucket.set(bucket, (byBucket.get(bucket) ?? 0) + requests);
+      } else {
+        unlisted += requests;
+      }
+    }
+    return { byBucket, unlisted };
   }
 
   private isListed(key: string): boolean {
     const { buckets } = this.tables;
     return buckets.signed ? !buckets.isUnlisted(key) : this.names.isListed(key);
+  }
+
+  private countDiscardedSinceBaseline(): Discarded {
+    const counts = this.countDiscarded();
+    for (const reason of Object.keys(counts) as (keyof Discarded)[]) counts[reason] -= this.baseline[reason];
+    return counts;
   }
 
   private countDiscarded(): Discarded {
@@ -108,4 +150,13 @@ export class RequestForecast {
       unverified_mark: this.rows.counts.unverifiedTags,
     };
   }
+}
+
+const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+
+/** Lists the pairs that remained encrypted in a round, because too few routers had requests for them. */
+function listClosedKeys(round: KnownRound | undefined): string[] {
+  if (round?.source.kind !== 'sums') return [];
+  const { layout, source } = round;
+  return layout.keys.filter((_, pairIndex) => isClosed(layout, source.sums, pairIndex));
 }

@@ -1,5 +1,7 @@
 const [QUOTE, BACKSLASH, NEWLINE, MINUS, UPPER_I, UPPER_N] = Buffer.from('"\\\n-IN');
-const [NAN, INFINITY, MINUS_INFINITY] = ['NaN', 'Infinity', '-Infinity'].map((word) => Buffer.from(word));
+const NAN = Buffer.from('NaN');
+const INFINITY = Buffer.from('Infinity');
+const MINUS_INFINITY = Buffer.from('-Infinity');
 const NO_BYTES = Buffer.alloc(0);
 
 /** Puts quotes around `NaN`, `Infinity` and `-Infinity`, which Python emits although they are not valid JSON. */
