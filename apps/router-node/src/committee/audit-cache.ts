@@ -1,9 +1,10 @@
 import { type VerifiedRound } from '@secagg/protocol';
 import { SecaggError, type Transcript } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 
 const MAX_CACHED_AUDITS = 100;
 /** The delay before fetching a transcript that has failed verification twice. It doubles with each further failure. */
-const REFETCH_DELAY_MS = 60_000;
+const REFETCH_DELAY_MS = MINUTE_MS;
 
 /** A transcript that failed verification. It is not signed as a whole, so it may have been corrupted in transit. */
 interface FailedAudit {

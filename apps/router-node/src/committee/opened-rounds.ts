@@ -33,12 +33,13 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { pause } from '@secagg/client';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { getEpochSecrets } from './epochs';
 import { type Member, memberState } from './member';
 import { getStepMs, WorkPollTiming } from '../connection/step-deadlines';
 
 /** A round that is unused for this long is wiped. It is reopened if it is needed again. */
-const IDLE_MS = 60_000;
+const IDLE_MS = MINUTE_MS;
 
 /** An unverified round, as received from the coordinator. */
 export interface UnverifiedRound {
@@ -222,7 +223,7 @@ function findCertificate({ epoch, epoch_hash, round }: RoundConfig, certificates
 
 const POLL_INTERVAL_MS = 500;
 /** How long the results of early checks are retained after a round's deadline. */
-const RETENTION_MS = 60_000;
+const RETENTION_MS = MINUTE_MS;
 /** The maximum number of rounds that are checked concurrently, however many the coordinator announces. */
 const MAX_FOLLOWED = 32;
 

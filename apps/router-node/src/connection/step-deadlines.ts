@@ -3,6 +3,7 @@
  * decide within another round length, or within the coordinator's default `proposalTimeoutMs` if that is shorter.
  */
 import { type RoundConfig } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 
 type RoundTimes = Pick<RoundConfig, 'round_time_ms' | 'deadline_ms'>;
 
@@ -11,7 +12,7 @@ const MIN_POLL_MS = 2000;
 /** Half of the coordinator's default `epochSetupTimeoutMs`, because the setup has two steps. */
 export const EPOCH_STEP_MS = 7500;
 /** An answer follows the decision, when the round can no longer be aborted, and can be many megabytes long. */
-export const ANSWER_STEP_MS = 60_000;
+export const ANSWER_STEP_MS = MINUTE_MS;
 
 /** Returns the time for one request. It leaves room for the round's other steps. */
 export const getStepMs = ({ round_time_ms, deadline_ms }: RoundTimes): number =>

@@ -5,12 +5,12 @@ import { identityPublicKey } from '@secagg/crypto';
 import { JOINING_MS } from '@secagg/host';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
 import { type EnrolmentRequest, enrolmentRequestMessage, type NotReady } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { describe } from '../connection/fleet-tracker';
 
-const CHECK_INTERVAL_MS = 60_000;
+const CHECK_INTERVAL_MS = MINUTE_MS;
 const RESEND_INTERVAL_MS = HOUR_MS;
 type Parts = Pick<Node, 'config' | 'identity' | 'client' | 'contact' | 'fleet' | 'log' | 'now'>;
 
@@ -93,7 +93,7 @@ export class Enrolment {
 export const isAwaitingApproval = (config: Node['config'], { reason }: NotReady): boolean =>
   reason === 'not_on_roster' && config.enrolmentFile !== undefined;
 
-const MAX_PAUSE_MS = 60_000;
+const MAX_PAUSE_MS = MINUTE_MS;
 /** The number of initial polls that use a short interval, because a new node is often approved within minutes. */
 const FAST_POLLS = 120;
 

@@ -2,7 +2,7 @@
 import { pause } from '@secagg/client';
 import { FreshnessLog } from '@secagg/host';
 import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
-import { clamp, HOUR_MS } from '@secagg/schema/internal';
+import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type DocumentsDirectory } from './documents-directory';
 
@@ -10,8 +10,8 @@ const CHECK_INTERVAL_MS = 1000;
 /** How many times the node polls the coordinator within the maximum age that the policy allows. */
 const POLLS_WHEN_FRESH = 8;
 const POLLS_WHEN_DUE = 64;
-const MAX_WAIT_FRESH_MS = 900_000;
-const MAX_WAIT_DUE_MS = 60_000;
+const MAX_WAIT_FRESH_MS = 15 * MINUTE_MS;
+const MAX_WAIT_DUE_MS = MINUTE_MS;
 /** The polling interval if the policy requires no statement. A statement still reveals newer documents. */
 const WAIT_WITHOUT_POLICY_MS = HOUR_MS;
 

@@ -9,6 +9,7 @@ import { pause } from '@secagg/client';
 import { failureFields } from '@secagg/host';
 import { receiveQuarantine, receiveReceipt } from '@secagg/protocol';
 import { roundConfigMessage, type SecaggError } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { getRejectionDelayMs, isRejectionFinal } from '../fleet/unsigned-responses';
 import { getRouterState, type RouterParts } from './router-parts';
@@ -16,7 +17,7 @@ import { type Slot, untilSlot } from './slot';
 
 const UPLOAD_TIMEOUT_MS = 30_000;
 /** How long to retry after the deadline, because a coordinator that was down may have kept the round open. */
-const RETRY_AFTER_DEADLINE_MS = 60_000;
+const RETRY_AFTER_DEADLINE_MS = MINUTE_MS;
 /** The rejections that suggest that this node has an outdated roster. */
 const ROSTER_ERROR_CODES: readonly string[] = ['revoked', 'unknown_party', 'expired', 'wrong_role'];
 

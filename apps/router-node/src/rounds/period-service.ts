@@ -3,7 +3,7 @@ import { type RouterNodeStatus } from '@secagg/client';
 import { ensure } from '@secagg/protocol';
 import { checkMark, findMark } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type RoundConfig, roundConfigMessage } from '@secagg/schema';
-import { type SignedPairs } from '@secagg/schema/internal';
+import { MINUTE_MS, type SignedPairs } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { HOUR_MS } from '../store/retention-limits';
@@ -11,7 +11,7 @@ import { type Expiry, haveSameTasks, type PeriodTerms, type StoreAge } from '../
 import { type RouterStore } from '../store/router/router-store';
 
 /** A polled mark must remain acceptable for this long, although the retention limit advances with the clock. */
-const MARK_LIFETIME_MS = 300_000;
+const MARK_LIFETIME_MS = 5 * MINUTE_MS;
 /**
  * The most rounds that a node prepares within the length of one period. Each claim loses the trial reports, scores and
  * verdicts that are in progress, and an abort costs no budget, so unlimited aborts could suppress all of them.

@@ -13,7 +13,7 @@ import {
 } from '@secagg/protocol';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { certificateMessage, type DecisionProof, rosterMessage, roundConfigMessage, type Signed } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
@@ -25,7 +25,7 @@ import { type RouterParts, getRouterState } from './router-parts';
 const MAX_FOLLOWED_ROUNDS = 8;
 /** How long to follow a round without a result. After that, only the poll for the latest round can pick it up. */
 const FOLLOW_DURATION_MS = HOUR_MS;
-const POLL_INTERVAL_MS = 60_000;
+const POLL_INTERVAL_MS = MINUTE_MS;
 /** The maximum number of missed vector rounds to fetch after downtime, because their transcripts can be large. */
 const MAX_MISSED_VECTORS = 32;
 /** With exponential backoff, the last attempt happens after about eight hours. */

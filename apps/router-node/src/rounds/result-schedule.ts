@@ -5,7 +5,7 @@
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
-import { SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
+import { MINUTE_MS, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type PeriodService } from './period-service';
 import { type RouterStore } from '../store/router/router-store';
@@ -16,7 +16,7 @@ import { resultOverdue } from '../warnings/round-conditions';
 /** By default, a coordinator waits up to four periods after a failed round. The fifth allows the round to finish. */
 const MAX_WAIT_PERIODS = 4;
 /** A round can last longer than a short period. */
-const MIN_ROUND_ALLOWANCE_MS = 30 * 60_000;
+const MIN_ROUND_ALLOWANCE_MS = 30 * MINUTE_MS;
 /** Limits how long a coordinator can postpone the alert by claiming a deferral. */
 const MAX_DEFERRAL_MS = 30 * DAY_MS;
 const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
@@ -131,7 +131,7 @@ export class ResultSchedule {
     if (nextAtMs === undefined) return [];
     const purpose = this.deferral?.untilMs === nextAtMs ? this.deferral.purpose : undefined;
     const cause = purpose ? `, because the fleet waits ${purpose}` : '';
-    return [`The next round ${nextAtMs < nowMs - 60_000 ? 'was' : 'is'} due at ${formatMinute(nextAtMs)}${cause}.`];
+    return [`The next round ${nextAtMs < nowMs - MINUTE_MS ? 'was' : 'is'} due at ${formatMinute(nextAtMs)}${cause}.`];
   }
 }
 
@@ -150,7 +150,7 @@ function describeLast({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts): strin
 const formatMinute = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 function formatAge(ms: number): string {
-  if (ms < 2 * HOUR_MS) return `${Math.max(0, Math.floor(ms / 60_000))} min`;
+  if (ms < 2 * HOUR_MS) return `${Math.max(0, Math.floor(ms / MINUTE_MS))} min`;
   return ms < 3 * DAY_MS ? `${Math.floor(ms / HOUR_MS)} hours` : `${Math.floor(ms / DAY_MS)} days`;
 }
 

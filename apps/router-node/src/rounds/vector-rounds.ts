@@ -2,11 +2,12 @@
 import { pause } from '@secagg/client';
 import { decodeVectorSum, type OpenedResult, type OpenedSums } from '@secagg/protocol';
 import { roundConfigMessage } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
 import { type StoredVectorResult } from '../store/router/vector-results';
 import { getRouterState, type RouterParts } from './router-parts';
 
 /** How long after its deadline an unsettled round is still expected to produce a result. */
-const SETTLED_WITHIN_MS = 300_000;
+const SETTLED_WITHIN_MS = 5 * MINUTE_MS;
 const RECHECK_MS = 20;
 
 /** Returns the latest round that this node joined and still expects to settle, or 0 if there is none. */

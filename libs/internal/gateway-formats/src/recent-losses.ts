@@ -1,5 +1,5 @@
 /** Detects that a node loses a large share of its recent reports. */
-import { DAY_MS } from '@secagg/schema/internal';
+import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
 
 /** Reports by cause, such as `invalid: success`. */
 type Causes = ReadonlyMap<string, number>;
@@ -26,7 +26,7 @@ export const MIN_REPORTS = 20;
 const WINDOW_REPORTS = 100;
 const MAX_AGE_MS = DAY_MS;
 /** Senders flush their batches every few seconds. */
-const RECURRENCE_MS = 60_000;
+const RECURRENCE_MS = MINUTE_MS;
 const MAX_BATCHES = 1000;
 
 export class RecentLosses {
