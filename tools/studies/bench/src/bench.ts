@@ -2,7 +2,7 @@
 import { type RoundConfig } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { measureVerifyMs } from '@secagg/testbed/pace';
-import { type RecordMetric } from './benchmark';
+import { type RecordMetric } from './targets';
 import { BenchFleet, type FleetOptions, type Scripts } from './fleet';
 import { startBasicFleet } from './http/basic-fleet';
 import { runHttpRound } from './http/rounds';

@@ -3,9 +3,6 @@ import { type Bench } from './bench';
 import { type SimulatorFigures } from './subprocess';
 import { type Floor, getUnit, type Targets } from './targets';
 
-/** Records a metric that has no target. */
-export type RecordMetric = (name: string, value: number) => void;
-
 export type Benchmark = Targets & {
   /** Ends with the unit, except for ratios. */
   readonly name: string;

@@ -1,6 +1,9 @@
 /** Turns a measurement into a result with the targets that apply on this machine, and judges the result. */
 import { type Floors } from './floors';
 
+/** Records a metric that has no target. */
+export type RecordMetric = (name: string, value: number) => void;
+
 /** The result that the unavoidable operations alone would have, in the benchmark's unit. */
 export type Floor = (floors: Floors) => number;
 

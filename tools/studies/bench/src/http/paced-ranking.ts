@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { median } from '@secagg/testbed/measure';
-import { type RecordMetric } from '../benchmark';
+import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
 import { startRouter } from './basic-fleet';
 import { models, postJson, reportModels, tasks } from './ranking';

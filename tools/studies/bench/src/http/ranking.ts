@@ -3,7 +3,7 @@ import { type RouterNodeClient } from '@secagg/client';
 import { median, quantile } from '@secagg/testbed/measure';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
-import { type RecordMetric } from '../benchmark';
+import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
 import { startRouter } from './basic-fleet';
 

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { quantile } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
-import { type RecordMetric } from '../benchmark';
+import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
 import { startRouter } from './basic-fleet';
 import { postJson, rankOnce, reportModels } from './ranking';

@@ -21,7 +21,7 @@ export interface Cost extends Usage {
   readonly storeMb: number;
 }
 
-/** Fills the nodes, and then sends them bursts of reports alternately, so that changes in the machine's speed affect all of them. */
+/** Fills the nodes, and sends each a burst of reports alternately, so that changes in speed affect all of them. */
 export async function measureInterleaved(nodes: readonly BusyNode[]): Promise<Cost[]> {
   // Wait for every node, so that none starts a process after a failure has stopped the fleets.
   for (const outcome of await Promise.allSettled(nodes.map((node) => node.fill())))

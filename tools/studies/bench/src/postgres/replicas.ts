@@ -8,7 +8,7 @@ import { median } from '@secagg/testbed/measure';
 import { type TestPostgres } from '@secagg/testbed/postgres';
 import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import pg from 'pg';
-import { type RecordMetric } from '../benchmark';
+import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
 import { startReplica } from '../http/basic-fleet';
 import { type HttpRound, runHttpRound } from '../http/rounds';

@@ -4,7 +4,7 @@ import { decodeVector, MAX_VECTOR_LENGTH } from '@secagg/schema';
 import { median } from '@secagg/testbed/measure';
 import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { request } from 'undici';
-import { type RecordMetric } from '../benchmark';
+import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
 import { NODES } from './fleet';
 import { checkNoisySum } from './noisy-sum';
