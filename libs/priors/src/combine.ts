@@ -191,7 +191,9 @@ function hasUsefulEvidence(cells: readonly WeightedCell[], options: PriorOptions
 const getMass = ({ alpha, beta }: Beta, { prior_alpha, prior_beta }: PriorOptions): number =>
   alpha + beta - prior_alpha - prior_beta;
 
-/** Returns a pair's cells from all rounds, and the ones to use. Old rounds are used only if no recent round is useful. */
+/**
+ * Returns a pair's cells from all rounds, and the ones to use. Old rounds are used only if no recent round is useful.
+ */
 export function selectCells(
   key: string,
   evidence: KeyEvidence,

@@ -26,7 +26,9 @@ import { type Moments } from './special';
 
 /** The standard deviation of the difference between the router's judge and the fleet's, before any evidence. */
 const JUDGE_OFFSET_SD = 0.1;
-/** The odds that the fleet describes this router's traffic, before any own scores. The same factor decides a verdict. */
+/**
+ * The odds that the fleet describes this router's traffic, before any own scores. The same factor decides a verdict.
+ */
 const PRIOR_ODDS = 20;
 
 /** How well the fleet's scores predict the router's own. */

@@ -7,7 +7,9 @@ import { type Measure, MEASURES } from './evidence';
 import { getMinEstimate } from './posteriors';
 import { type Estimates, type Prior, selectEstimates } from './prior';
 
-/** A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates. */
+/**
+ * A pair needs this many own scores to confirm the fleet's proposal, and this many own requests to replace its rates.
+ */
 export const MIN_OWN_EVIDENCE = 10;
 /** Estimates contradict each other if they differ by this many standard deviations. */
 const CONTRADICTION_DEVIATIONS = 3;
@@ -42,7 +44,9 @@ export function contradicts(first: Estimates, second: Estimates, measure: Measur
   );
 }
 
-/** Counts the values behind an own estimate. Unlike `own_requests`, it ignores expired requests if there are newer ones. */
+/**
+ * Counts the values behind an own estimate. Unlike `own_requests`, it ignores expired requests if there are newer ones.
+ */
 function countOwnValues(prior: Prior, own: Estimates, measure: Measure): number {
   if (measure === 'quality') return own.scores ?? 0;
   // The model may have changed since the gateway last used it.
@@ -60,7 +64,8 @@ function isOwnBetter(prior: Prior, own: Estimates, measure: Measure): boolean {
   if (!isRate && Math.max(pooled.mean, alone.mean) < MIN_ESTIMATE_FACTOR * getMinEstimate(measure)) return false;
   if (contradicts(prior, own, measure)) return true;
   const isAmple = count >= AMPLE_OWN_EVIDENCE && (isRate || alone.standard_deviation <= MAX_AMPLE_ERROR * alone.mean);
-  // A uniform prior moves an estimated rate by up to 1 / count from the observed one, which the interval must also cover.
+  // A uniform prior moves an estimated rate by up to 1 / count from the observed one, which the interval must also
+  // cover.
   const shift = measure === 'success' ? 1 / count : 0;
   return isAmple && Math.abs(alone.mean - pooled.mean) + shift > 1.96 * pooled.standard_deviation;
 }

@@ -2,8 +2,8 @@
  * Computes the posterior of one model–task pair's mean, from exact observations and noisy sums.
  *
  * The density is the product of the exact evidence and the likelihood of `likelihood.ts`, and is integrated on a grid.
- * Adding noisy counts to a Beta distribution would ignore the noise, the delta method fails for small counts, and Markov
- * chain Monte Carlo is slow and non-deterministic.
+ * Adding noisy counts to a Beta distribution would ignore the noise, the delta method fails for small counts, and
+ * Markov chain Monte Carlo is slow and non-deterministic.
  */
 import { findHistogram, findMeasureBound, type HistogramMeasureName, KNOTS } from '@secagg/schema/internal';
 import { fitBeta } from './beta';

@@ -73,7 +73,8 @@ export function poolQuality(
     const mass = Math.max(2, computeBetaMass(mean, predictions.variance[i]));
     pooled[index] = {
       exact: scores.exact,
-      // A count within its noise has an almost flat likelihood. Dropping it saves most of the time in a large catalogue.
+      // A count within its noise has an almost flat likelihood. Dropping it saves most of the time in a large
+      // catalogue.
       noisy: exceeds(scores.noisy, 1) ? scores.noisy : undefined,
       cohorts: scores.cohorts,
       predicted: createBeta(mean, mass),

@@ -73,7 +73,9 @@ function getReaders(round: SummedRound): MeasureReaders {
   return readers;
 }
 
-/** Extracts one model–task pair from a round's sums. Returns undefined if the pair is closed or not in the catalogue. */
+/**
+ * Extracts one model–task pair from a round's sums. Returns undefined if the pair is closed or not in the catalogue.
+ */
 export function readCellFromSums(round: SummedRound, key: string): MeasuredCell | undefined {
   const { layout, sums } = round;
   const index = keyIndex(layout as RoundLayout, key);

@@ -60,7 +60,9 @@ export interface FeatureHost<Settings, Jobs> {
   readonly drawUniform: () => number;
   /** Returns the keyed hash under which the store knows a caller. */
   readonly hashCaller: (caller: string) => string;
-  /** Returns a fresh call tag for a call that the feature makes through the gateway. The core skips the call's reports. */
+  /**
+   * Returns a fresh call tag for a call that the feature makes through the gateway. The core skips the call's reports.
+   */
   readonly createCallTag: () => string;
   /** Returns the fleet's id, or undefined until the fleet documents are known. */
   readonly getFleet: () => string | undefined;

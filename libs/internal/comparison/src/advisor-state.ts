@@ -1,6 +1,6 @@
 /**
- * The stored state of a node's comparisons, which contains no prompts or answers. The names of its fields are part of the
- * stored format.
+ * The stored state of a node's comparisons, which contains no prompts or answers. The names of its fields are part of
+ * the stored format.
  */
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { createLedger, type SpendingLedger } from './budget';

@@ -1,5 +1,6 @@
 /**
- * Maintains an evaluation for each model in a gateway's traffic, and plans the tests. The node and the study both use it.
+ * Maintains an evaluation for each model in a gateway's traffic, and plans the tests. The node and the study both use
+ * it.
  *
  * Tests have three sources, in order of priority: monitoring of a recommended model, a notice of a fleet's alarm
  * (`notice.ts`), and the search for a better model (`search.ts`). If traffic moves to a recommended model, it stays in

@@ -80,7 +80,9 @@ export class TestBudget {
     ledger.peakDailyUsd = Math.max(ledger.peakDailyUsd, ledger.loggedUsd / this.days);
   }
 
-  /** Returns what all tests may have cost by now. The search may not use monitoring's part of the advance or the cap. */
+  /**
+   * Returns what all tests may have cost by now. The search may not use monitoring's part of the advance or the cap.
+   */
   getAllowance(purpose: Purpose): number {
     const { days, limits } = this;
     const dailyUsd = limits.budgetShare * this.dailyBillUsd;

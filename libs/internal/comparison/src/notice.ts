@@ -24,7 +24,8 @@ export interface Notice {
  * Returns the notice for an alarm, or undefined if no test could change the evaluation's recommendation.
  *
  * The existing comparisons mostly predate the regression. The notice therefore plans as many new tests as the
- * challenger's estimate already contains, including its imaginary comparisons, so that old and new evidence weigh the same.
+ * challenger's estimate already contains, including its imaginary comparisons, so that old and new evidence weigh the
+ * same.
  * @param regressedModel The model that the alarm names.
  */
 export function planNotice(

@@ -18,7 +18,10 @@ export type Prices = ReadonlyMap<string, Price>;
 const HIDDEN_INPUT_TOKENS = 1000;
 /** Anthropic charges this multiple of the input price to cache a prompt for an hour. */
 const HOUR_CACHE_FACTOR = 2;
-/** The fields that request caching, as they appear in a serialised request. The text of a prompt cannot match, because its quotes are escaped. */
+/**
+ * The fields that request caching, as they appear in a serialised request. The text of a prompt cannot match, because
+ * its quotes are escaped.
+ */
 const CACHE_CONTROL_JSON = '"cache_control":{"type":"ephemeral"';
 const CACHE_WRITE_JSON = [CACHE_CONTROL_JSON, '"prompt_cache_options":{', '"prompt_cache_breakpoint":{'];
 const HOUR_CACHE_JSON = `${CACHE_CONTROL_JSON},"ttl":"1h"`;

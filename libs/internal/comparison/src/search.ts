@@ -15,9 +15,13 @@ import { createTally, estimateLead, type LeadEstimate, PRIOR_COMPARISONS, PROOF_
 const LEAD_WORTH = 10;
 /** List prices weigh as much as this many billed requests, so that one long answer does not exclude a model. */
 const LIST_PRICE_WEIGHT = 5;
-/** An untested model may be more concise than the baseline. Only a test can reveal that it is cheaper for this reason. */
+/**
+ * An untested model may be more concise than the baseline. Only a test can reveal that it is cheaper for this reason.
+ */
 const HOPED_OUTPUT_SHARE = 2 / 3;
-/** The search ignores a negative lead until this many comparisons, so that a few early losses do not exclude a model. */
+/**
+ * The search ignores a negative lead until this many comparisons, so that a few early losses do not exclude a model.
+ */
 const MIN_COMPARISONS = PRIOR_COMPARISONS / 2;
 const UNTESTED = createTally();
 
@@ -97,7 +101,9 @@ export function listProspects(evaluation: Evaluation, rules: Rules, prices: Pric
   return prospects.sort((a, b) => a.paybackRequests - b.paybackRequests);
 }
 
-/** A margin is a lead plus the tolerance. Only the goal `quality` requires a challenger to beat the recommended model's. */
+/**
+ * A margin is a lead plus the tolerance. Only the goal `quality` requires a challenger to beat the recommended model's.
+ */
 function getMarginToBeat({ recommended, tallies }: Evaluation, rules: Rules): number {
   if (rules.goal === 'cost' || recommended === undefined) return 0;
   return estimateLead(tallies.get(recommended)!).lead + rules.tolerance;

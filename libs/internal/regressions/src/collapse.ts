@@ -2,7 +2,8 @@
  * Finds models whose traffic has collapsed. If routers fail over during an outage, too few requests remain to measure
  * the success rate, so the missing traffic is the only sign of it.
  *
- * The usual traffic is that of a quiet round in the baseline. Traffic has collapsed in a window if both conditions hold:
+ * The usual traffic is that of a quiet round in the baseline. Traffic has collapsed in a window if both conditions
+ * hold:
  *
  * - No round of the window has more than half of the usual requests.
  * - Even allowing for noise, the window has less than a fifth of the usual requests per round.
@@ -29,8 +30,8 @@ export function findCollapse(model: string, table: Table, points: readonly Total
   for (let from = earliestFrom; from < points.length; from++) {
     const apparent = measureCollapse(points, from);
     if (!apparent) continue;
-    // In plain sums, a pair without a value was closed, so its requests are unknown and must not count as lost. A robust
-    // round instead withholds a pair because it has few requests, which is evidence of a collapse.
+    // In plain sums, a pair without a value was closed, so its requests are unknown and must not count as lost. A
+    // robust round instead withholds a pair because it has few requests, which is evidence of a collapse.
     const size = table.source === 'sums' ? measureCollapseOfOpenPairs(model, table, from) : apparent;
     if (size) return { model, start: formatRound(table.rounds[from]), ...size };
   }

@@ -1,7 +1,8 @@
 /**
  * Estimates the means that the report displays. The rule that raises alarms does not use them.
  *
- * One task in one round is often mostly noise, so tasks are added up, and then as many rounds as a useful interval needs.
+ * One task in one round is often mostly noise, so tasks are added up, and then as many rounds as a useful interval
+ * needs.
  */
 import { clamp, type RegressionReport } from '@secagg/schema/internal';
 import { type Table } from './series';

@@ -2,7 +2,8 @@
  * Converts one pair's latency histograms into a time series (docs/reference/measures.md, "Histograms").
  *
  * A histogram counts the requests at fixed latencies, called knots. Only the knots that stand out from the noise enter
- * the mean. Every round is read at the same knots, because a change in the selection would look like a change in latency.
+ * the mean. Every round is read at the same knots, because a change in the selection would look like a change in
+ * latency.
  */
 import { KNOTS, selectKnots, sumKnots } from '@secagg/schema/internal';
 import { type KnotColumn } from './summary';

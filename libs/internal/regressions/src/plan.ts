@@ -52,8 +52,8 @@ function findMedianInterval(rounds: readonly RoundTime[]): number {
 
 /**
  * Predicts the standard error of a fall in a window whose rounds resemble those of the baseline. If the baseline's sum
- * over R rounds and N requests has the variance V, the mean of one round has the variance V R / N². The mean of k rounds
- * has min(1, inflation / k) times that variance, and the variances of the window and the baseline add up.
+ * over R rounds and N requests has the variance V, the mean of one round has the variance V R / N². The mean of k
+ * rounds has min(1, inflation / k) times that variance, and the variances of the window and the baseline add up.
  */
 function predictFallError(measure: Measure, baseline: Baseline, window: number): number {
   const { strata, rounds, extra, inflation } = baseline;

@@ -62,7 +62,8 @@ export const getNoiseVariance = (totals: Totals, mean: number): number =>
  * - A rate or a score has m (1 - m), the largest variance that its mean allows.
  * - A latency has m², so that its standard deviation equals its mean, but at most m (1 - m).
  *
- * @param otherMean The result is the maximum for any m between the two means, so that a few rare failures raise no alarm.
+ * @param otherMean The result is the maximum for any m between the two means, so that a few rare failures raise no
+ * alarm.
  */
 export function getRequestVariance(measure: Measure, mean: number, otherMean = mean): number {
   if (measure === 'comparison') return 1 / 6;

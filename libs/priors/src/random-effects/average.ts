@@ -1,6 +1,7 @@
 /**
  * Averages the random-effects model over its unknown standard deviations (Bayesian model averaging). Each combination
- * of σa, σb and σc counts in proportion to its prior weight times its marginal likelihood. `model.ts` defines the model.
+ * of σa, σb and σc counts in proportion to its prior weight times its marginal likelihood. `model.ts` defines the
+ * model.
  */
 import { sum } from '../helpers';
 import { type Fit, fitAll } from './fit';

@@ -31,7 +31,8 @@ export function factorise(matrix: Float64Array, size: number): number {
 }
 
 /**
- * Overwrites the right-hand side b with the solution of A x = b. It solves L z = b forwards, and then L' x = z backwards.
+ * Overwrites the right-hand side b with the solution of A x = b. It solves L z = b forwards, and then L' x = z
+ * backwards.
  * @param from The entries of b before this index must be zero, and their solution is not computed.
  */
 export function solveFactorised(factor: Float64Array, rightSide: Float64Array, size: number, from = 0): void {

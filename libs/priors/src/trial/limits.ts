@@ -4,7 +4,9 @@
  */
 import { type CostRequest, estimateListCosts } from './list-costs';
 
-/** The largest shares of the headroom, which is the ceiling minus the cheapest candidate, for the trial and the judge. */
+/**
+ * The largest shares of the headroom, which is the ceiling minus the cheapest candidate, for the trial and the judge.
+ */
 const TRIAL_SHARE = 0.35;
 const JUDGE_SHARE = 0.25;
 /**

@@ -146,7 +146,9 @@ export class BillLedger {
     };
   }
 
-  /** Learns from a call, and returns its bill. Returns undefined if the call has no bill, or has been counted already. */
+  /**
+   * Learns from a call, and returns its bill. Returns undefined if the call has no bill, or has been counted already.
+   */
   settle(call: BilledCall, nowMs: number): Bill | undefined {
     const { rankingId, model, kind } = call;
     const ranked = this.rankings.get(rankingId);

@@ -17,7 +17,10 @@ export const INITIAL_MAX_COST_RATIO = 2;
 const TARGET_SHARE = 0.95;
 /** The cap is what this many typical requests may cost, which is 5% of a day with 1,000 requests. */
 const CREDIT_REQUESTS = 50;
-/** The typical cost is the lower of two geometric means, so it falls quickly and a burst of large requests cannot lift it. */
+/**
+ * The typical cost is the lower of two geometric means, so it falls quickly and a burst of large requests cannot lift
+ * it.
+ */
 const AVERAGED_REQUESTS = [30, 1000];
 /** The typical cost is also at most the highest of this many requests, so it follows a sudden drop immediately. */
 const RECENT_REQUESTS = 5;

@@ -54,7 +54,9 @@ const MAX_CELLS = 2000;
 const MAX_SURPRISE = 4;
 /** The first calls may count as this multiple of the assumed value, because images and fees can multiply a bill. */
 const MAX_FIRST_SURPRISE = 50;
-/** Pooling takes time in proportion to the number of cells. For each cell, it waits this long or for this many calls. */
+/**
+ * Pooling takes time in proportion to the number of cells. For each cell, it waits this long or for this many calls.
+ */
 const POOL_AFTER = { ms: 50, calls: 20 };
 /** One request pools about this many values, or one quantity, so that no ranking waits for long. */
 const CELLS_PER_REFRESH = 1000;

@@ -72,7 +72,8 @@ export class AnswerTimes {
 
   /**
    * Estimates the share of calls that are normally abandoned after such a wait. The answers' times cannot show it if
-   * all callers have the same timeout. A series of abandoned calls counts once, so that an outage does not become normal.
+   * all callers have the same timeout. A series of abandoned calls counts once, so that an outage does not become
+   * normal.
    */
   private estimateAbandonedShare(call: Call, waitedMs: number): number {
     const samples = this.findSimilar(call, RELIABLE_SAMPLES);

@@ -9,7 +9,9 @@ const COMPARED_CALLS = 10;
 /** The interval between probes doubles from the first value to the second. */
 export const FIRST_PROBE_MS = 5_000;
 const MAX_PROBE_INTERVAL_MS = 20_000;
-/** Requests that avoid a failing model between two probes. Without this, a quiet gateway would probe on every request. */
+/**
+ * Requests that avoid a failing model between two probes. Without this, a quiet gateway would probe on every request.
+ */
 export const MIN_REQUESTS_BETWEEN_PROBES = 3;
 /** The interval between probes while they succeed. */
 const RECOVERY_PROBE_INTERVAL_MS = 1_000;

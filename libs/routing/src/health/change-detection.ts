@@ -11,8 +11,8 @@ import { type CallOutcome } from './outcomes';
 /** A call as a breaker sees it. */
 export interface Call extends Pick<CallOutcome, 'task' | 'failure' | 'latencyMs' | 'firstContentMs' | 'callerKey'> {
   /**
-   * True if the call is in the local statistics and no `OutageLedger` has recorded it yet. Two breakers can hold the same
-   * call, and this flag prevents it from being subtracted twice.
+   * True if the call is in the local statistics and no `OutageLedger` has recorded it yet. Two breakers can hold the
+   * same call, and this flag prevents it from being subtracted twice.
    */
   isInPriors: boolean;
   /** The keyed hash of the caller id. */
@@ -21,7 +21,9 @@ export interface Call extends Pick<CallOutcome, 'task' | 'failure' | 'latencyMs'
   readonly reportedAtMs: number;
   /** The probability that such a call fails when there is no incident. */
   readonly normalRate: number;
-  /** A later answer that takes this long shows that the model was slow and not silent. The failure is then retracted. */
+  /**
+   * A later answer that takes this long shows that the model was slow and not silent. The failure is then retracted.
+   */
   readonly excusedByMs?: number | undefined;
   /** True if `excusedByMs` applies to the time until the first content, and not to the duration of a call. */
   readonly isStream?: boolean;

@@ -13,7 +13,9 @@ import { type Contrast, type GainTotals, type Policy, type Side } from './gain-t
 import { type UsageReport } from './usage-schemas';
 import { type UsageTotals } from './usage-totals';
 
-/** The default model and the other models each need this many scores, because the interval is a normal approximation. */
+/**
+ * The default model and the other models each need this many scores, because the interval is a normal approximation.
+ */
 const MIN_SCORES = 20;
 /** In simulations without a ceiling, errors were up to this much larger than the normal approximation predicts. */
 const SD_ALLOWANCE = 1.1;
@@ -95,7 +97,9 @@ function estimateQuality(totals: GainTotals, contrast: Contrast, believedDefault
   return { ...common, ...estimate, measured: true, scores_needed: countNeededScores(scores, { gain, sd }) };
 }
 
-/** Returns the further scores after which the gain would be two standard deviations, which fall with 1 / sqrt(scores). */
+/**
+ * Returns the further scores after which the gain would be two standard deviations, which fall with 1 / sqrt(scores).
+ */
 function countNeededScores(scores: number, { gain, sd }: Gain): number {
   const growthFactor = ((2 * sd) / Math.max(Math.abs(gain), SMALLEST_USEFUL_GAIN)) ** 2;
   return Math.max(0, Math.ceil(scores * (growthFactor - 1)));

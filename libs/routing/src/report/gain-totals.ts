@@ -46,8 +46,8 @@ const createSide = () => ({ scores: 0, weight: 0, error: 0, squaredError: 0 });
 export type Side = ReturnType<typeof createSide>;
 
 /**
- * How a way of choosing models differs from the default model, according to the node's beliefs. `moved` is the number of
- * requests that it gives to other models.
+ * How a way of choosing models differs from the default model, according to the node's beliefs. `moved` is the number
+ * of requests that it gives to other models.
  */
 const createPolicy = () => ({ believedGain: 0, moved: 0, extraUsd: 0 });
 export type Policy = ReturnType<typeof createPolicy>;

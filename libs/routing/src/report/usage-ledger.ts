@@ -200,8 +200,8 @@ export class UsageLedger {
 }
 
 /**
- * Returns the spending ceiling's debt at the end of the stored hours, which must be sorted by time. Only debt from their
- * last 24 hours counts, because otherwise regular restarts would renew it forever.
+ * Returns the spending ceiling's debt at the end of the stored hours, which must be sorted by time. Only debt from
+ * their last 24 hours counts, because otherwise regular restarts would renew it forever.
  */
 export function findStoredDebt(stored: readonly StoredUsage[]): { usd: number; atMs: number } | undefined {
   const last = stored.at(-1);

@@ -62,7 +62,9 @@ export function describeRound({ layout, privacy }: RoundConfig, usesSignals: boo
   return { ...parseWatchKeys(layout.keys), atMs, obstacle };
 }
 
-/** Resets the daily count if the UTC day has changed. A clock that steps back over midnight does not renew the limit. */
+/**
+ * Resets the daily count if the UTC day has changed. A clock that steps back over midnight does not renew the limit.
+ */
 export function startDay(ledger: DrawLedger, nowMs: number): DrawLedger {
   const day = Math.floor(nowMs / DAY_MS);
   if (day === ledger.day || day === ledger.day - 1) return ledger;

@@ -75,7 +75,7 @@ function computeWeight(own: Summary, others: Summary, scale: Scale): number {
   return maxCount < MIN_COUNT ? 0 : maxCount / own.count;
 }
 
-/** What the other callers reported, together with the imaginary observations. */
+/** The other callers' observations, together with the imaginary observations. */
 interface Reference {
   readonly count: number;
   readonly mean: number;

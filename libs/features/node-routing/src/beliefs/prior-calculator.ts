@@ -72,6 +72,19 @@ export interface HistoryRequest {
 const KEYS_PER_PART = 5;
 const KEYS_PER_SURVEY_PART = 25;
 
+/** The node's own statistics, as one computation has read them. */
+interface OwnEvidence {
+  readonly bounded: BoundedStatistics;
+  /** Each key's buckets, in which every caller has its full weight. */
+  readonly full: ReadonlyMap<string, readonly OwnBucket[]>;
+  /** The buckets with bounded weights, for the keys in which the bound changes anything. */
+  readonly shared: ReadonlyMap<string, readonly OwnBucket[]>;
+  readonly totals: OwnTotals;
+}
+
+/** Yielding a part without results lets other calls run. */
+const EMPTY_PART: PriorsPart = { published: [], private: [] };
+
 export class PriorCalculator {
   private computation: Iterator<PriorsPart, PriorsPart> | undefined;
 
@@ -82,7 +95,7 @@ export class PriorCalculator {
 
   /** Returns the next batch of priors. Passing a request abandons any computation in progress and starts a new one. */
   part(request?: PriorsRequest): PriorsPart {
-    if (request) this.computation = this.parts(request);
+    if (request) this.computation = this.computeParts(request);
     if (!this.computation) throw new Error('no prior computation is in progress; pass a request to start one');
     const { value, done } = this.computation.next();
     if (done) this.computation = undefined;
@@ -111,74 +124,84 @@ export class PriorCalculator {
       .map((round) => ({ ...toRoundSource(round), ...describeCell(round, key) }));
   }
 
-  private *parts({ nowMs, options, exploration, hasViews = true }: PriorsRequest): Generator<PriorsPart, PriorsPart> {
+  /**
+   * Computes the published priors, the private priors, the priors with bounded callers and a summary, in that order.
+   */
+  private *computeParts(request: PriorsRequest): Generator<PriorsPart, PriorsPart> {
+    const { nowMs, options, exploration, hasViews = true } = request;
     const { rounds, totals } = this.listRounds();
-    const all = this.listEvidence();
+    const privateRounds = this.listEvidence();
     const listed = new Set(rounds[0]?.layout.keys ?? []);
-    const inRounds = new Set(rounds.flatMap(({ layout }) => layout.keys));
-    for (const key of inRounds) if (isWatchKey(key)) inRounds.delete(key);
-    const buckets = new Map<string, readonly OwnBucket[]>();
-    const sharedBuckets = new Map<string, readonly OwnBucket[]>();
-    const ownKeys = this.own.keys().filter((key) => signalKeySchema.safeParse(key).success);
-    const bounded = new BoundedStatistics(this.own, nowMs, options, usesSuccessLatency(rounds));
-    for (const [index, key] of ownKeys.entries()) {
-      bounded.survey(key);
-      if (index % KEYS_PER_SURVEY_PART === 0) yield { published: [], private: [] };
-    }
-    const ownTotals = new OwnTotals(nowMs, options.age_limit_hours);
-    for (const key of ownKeys) {
-      const { full, shared } = bounded.readShared(key);
-      buckets.set(key, full);
-      ownTotals.add(key, full);
-      if (shared !== full) sharedBuckets.set(key, shared);
-      if (buckets.size % KEYS_PER_PART === 0) yield { published: [], private: [] };
-    }
-    const own = (key: string): readonly OwnBucket[] => buckets.get(key) ?? [];
+    const publishedKeys = new Set(rounds.flatMap(({ layout }) => layout.keys).filter((key) => !isWatchKey(key)));
+    const ownEvidence = yield* this.readOwnEvidence(request, usesSuccessLatency(rounds));
+    const own = (key: string): readonly OwnBucket[] => ownEvidence.full.get(key) ?? [];
     // Ignore keys that appear only in other cohorts, because their catalogues can be arbitrarily long.
-    const keys = [...new Set([...inRounds, ...buckets.keys()])].sort();
-    const published = catalogueOf([...inRounds].sort(), { rounds, nowMs }, options);
-    yield { published: [], private: [] };
-    const catalogue = catalogueOf(keys, { rounds: all, own, nowMs }, options);
-    yield { published: [], private: [] };
-    const used = new Set([...buckets.keys()].map(getModel));
-    const priors: Prior[] = [];
-    const counts = { requests: 0, unlisted: 0 };
-    const part = (some: readonly string[]): PriorsPart => {
-      const result = { published: [] as Prior[], private: [] as Prior[] };
-      for (const key of some) {
-        const isListed = listed.has(key);
-        const requests = own(key).reduce((sum, { statistics }) => sum + statistics.count, 0);
-        counts.requests += requests;
-        if (!isListed) counts.unlisted += requests;
-        if (inRounds.has(key))
-          result.published.push(priorOf(key, { rounds, nowMs, isListed, catalogue: published }, options));
-        const evidence = { rounds: all, own: own(key), nowMs, isListed, catalogue, exploration };
-        result.private.push(priorOf(key, evidence, options));
-      }
-      priors.push(...result.private);
-      return result;
+    const keys = [...new Set([...publishedKeys, ...ownEvidence.full.keys()])].sort();
+
+    const publishedCatalogue = catalogueOf([...publishedKeys].sort(), { rounds, nowMs }, options);
+    yield EMPTY_PART;
+    const catalogue = catalogueOf(keys, { rounds: privateRounds, own, nowMs }, options);
+    yield EMPTY_PART;
+
+    const computePublished = (key: string): Prior =>
+      priorOf(key, { rounds, nowMs, isListed: listed.has(key), catalogue: publishedCatalogue }, options);
+    const computePrivate = (key: string): Prior => {
+      const isListed = listed.has(key);
+      return priorOf(key, { rounds: privateRounds, own: own(key), nowMs, isListed, catalogue, exploration }, options);
     };
-    let at = 0;
-    for (; at + KEYS_PER_PART < keys.length; at += KEYS_PER_PART) yield part(keys.slice(at, at + KEYS_PER_PART));
-    yield part(keys.slice(at));
-    if (sharedBuckets.size > 0) {
-      const shared = (key: string): readonly OwnBucket[] => sharedBuckets.get(key) ?? own(key);
-      const evidence = { keys, listed, own: shared, rounds: all, nowMs, exploration };
-      for (const some of computeInSteps(keys, evidence, options)) yield { published: [], private: [], bounded: some };
-      for (const view of hasViews ? computeCallerViews(bounded, evidence, options) : [])
-        yield { published: [], private: [], view };
+    const privatePriors: Prior[] = [];
+    for (let from = 0; from < keys.length; from += KEYS_PER_PART) {
+      const batch = keys.slice(from, from + KEYS_PER_PART);
+      const published = batch.filter((key) => publishedKeys.has(key)).map(computePublished);
+      const priors = batch.map(computePrivate);
+      privatePriors.push(...priors);
+      yield { published, private: priors };
     }
-    const alone = priors.filter(({ model }) => used.has(model)).map((prior) => ({ ...prior, ...prior.own }));
-    const sources = { rounds: rounds.map(toRoundSource), totals: totals.map(toRoundSource) };
+    // An empty catalogue has one empty batch.
+    if (keys.length === 0) yield EMPTY_PART;
+
+    if (ownEvidence.shared.size > 0) {
+      const shared = (key: string): readonly OwnBucket[] => ownEvidence.shared.get(key) ?? own(key);
+      const evidence = { keys, listed, own: shared, rounds: privateRounds, nowMs, exploration };
+      for (const bounded of computeInSteps(keys, evidence, options)) yield { ...EMPTY_PART, bounded };
+      if (hasViews)
+        for (const view of computeCallerViews(ownEvidence.bounded, evidence, options)) yield { ...EMPTY_PART, view };
+    }
+
     const end = {
-      own: counts,
-      ownValues: ownTotals.describe(),
-      reporters: [...bounded.reporters],
-      ...sources,
-      choices: choicesOf(priors, alone),
+      own: countOwnRequests(keys, own, listed),
+      ownValues: ownEvidence.totals.describe(),
+      reporters: [...ownEvidence.bounded.reporters],
+      rounds: rounds.map(toRoundSource),
+      totals: totals.map(toRoundSource),
+      choices: choicesOf(privatePriors, listPriorsWithoutFleet(privatePriors, ownEvidence)),
       agreement: catalogue.agreement,
     };
-    return { published: [], private: [], end };
+    return { ...EMPTY_PART, end };
+  }
+
+  /** Reads the store in two passes, because the bound on a caller depends on the callers of every key. */
+  private *readOwnEvidence(
+    { nowMs, options }: PriorsRequest,
+    isSuccessLatency: boolean,
+  ): Generator<PriorsPart, OwnEvidence> {
+    const keys = this.own.keys().filter((key) => signalKeySchema.safeParse(key).success);
+    const bounded = new BoundedStatistics(this.own, nowMs, options, isSuccessLatency);
+    for (const [index, key] of keys.entries()) {
+      bounded.survey(key);
+      if (index % KEYS_PER_SURVEY_PART === 0) yield EMPTY_PART;
+    }
+    const full = new Map<string, readonly OwnBucket[]>();
+    const shared = new Map<string, readonly OwnBucket[]>();
+    const totals = new OwnTotals(nowMs, options.age_limit_hours);
+    for (const key of keys) {
+      const buckets = bounded.readShared(key);
+      full.set(key, buckets.full);
+      totals.add(key, buckets.full);
+      if (buckets.shared !== buckets.full) shared.set(key, buckets.shared);
+      if (full.size % KEYS_PER_PART === 0) yield EMPTY_PART;
+    }
+    return { bounded, full, shared, totals };
   }
 
   /** Lists the rounds without this node's own part, followed by the totals of other cohorts. */
@@ -195,7 +218,25 @@ export class PriorCalculator {
   }
 }
 
-const getModel = (key: string): string => splitSignalKey(key).model;
+function countOwnRequests(
+  keys: readonly string[],
+  own: (key: string) => readonly OwnBucket[],
+  listed: ReadonlySet<string>,
+): OwnCounts {
+  const counts = { requests: 0, unlisted: 0 };
+  for (const key of keys) {
+    const requests = own(key).reduce((sum, { statistics }) => sum + statistics.count, 0);
+    counts.requests += requests;
+    if (!listed.has(key)) counts.unlisted += requests;
+  }
+  return counts;
+}
+
+/** Returns the priors that the node would have without the fleet, which cover only the models that it has used. */
+function listPriorsWithoutFleet(priors: readonly Prior[], { full }: OwnEvidence): Prior[] {
+  const usedModels = new Set([...full.keys()].map((key) => splitSignalKey(key).model));
+  return priors.filter(({ model }) => usedModels.has(model)).map((prior) => ({ ...prior, ...prior.own }));
+}
 
 const toRoundSource = ({ round, timeMs, participants, epsilon, drawnEpsilon, isOfUse }: KnownRound): RoundSource => ({
   round,
