@@ -45,7 +45,7 @@ type Inclusion = VerifiedInclusion | 'no-receipt';
 export class RoundFollower {
   private readonly backoff = new ElapsedBackoff();
   private invalidOutcomes = 0;
-  /** What the round's inclusion proof shows about this node's contribution. Undefined until a proof is valid. */
+  /** The verified inclusion proof of this node's contribution. It is undefined until a proof is valid. */
   private inclusion: Inclusion | undefined;
   private hasTriedAttestedOutcome = false;
   private isUndecidedLogged = false;
@@ -185,8 +185,8 @@ async function checkInclusion(router: RouterParts, key: string, signal: AbortSig
 }
 
 /**
- * Verifies an inclusion proof, and stores the decision that it contains. If the proof shows that the coordinator did not
- * honour its receipt, it also stores the evidence.
+ * Verifies an inclusion proof, and stores the decision that it contains. If the proof shows that the coordinator did
+ * not honour its receipt, it also stores the evidence.
  * @param participation the state at the time of the request, because the round may have been settled and pruned since
  */
 function storeInclusion(

@@ -180,7 +180,7 @@ export class Participant {
     }
   }
 
-  /** @throws SecaggError if the round is for another cluster, or has a period that may overlap a round in preparation */
+  /** @throws SecaggError if the round is for another cluster, or its period may overlap a round in preparation */
   private checkJoinable({ cluster, round, start_ms: startMs }: RoundConfig): void {
     if (cluster !== this.router.config.cluster)
       throw new SecaggError('wrong_config', 'the round belongs to another cluster', { round });

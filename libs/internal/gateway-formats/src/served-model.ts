@@ -41,7 +41,7 @@ export function readSpanModels(
 const lacksOllamaTag = (model: string, provider: unknown, aliases: Aliases): boolean =>
   /^ollama/i.test(asText(provider) ?? '') && !model.includes(':') && !aliases.hasModel(model);
 
-/** Applies the aliases. An Ollama model without a tag or an alias gets a prefix, which shows that its name is ambiguous. */
+/** Applies the aliases. An Ollama model without a tag or an alias gets a prefix, because its name is ambiguous. */
 function nameModel(model: string, provider: unknown, aliases: Aliases): string {
   const needsPrefix = lacksOllamaTag(model, provider, aliases) && !isAmbiguousModel(model);
   return aliases.model(needsPrefix ? `ollama/${model}` : model);

@@ -1,5 +1,5 @@
 /**
- * Tells the observation store how rounds have ended, so that it deletes or requeues the data that they claimed. The two
+ * Notifies the observation store of ended rounds, so that it deletes or requeues the data that they claimed. The two
  * databases cannot share a transaction. Each outcome is therefore stored in `router.db` first, and is removed only
  * after the observation store has settled the claim.
  */

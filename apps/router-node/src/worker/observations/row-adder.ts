@@ -76,7 +76,7 @@ export class RowAdder {
   }
 
   /**
-   * Forgets what was derived from the waiting rows: their cached counts, the highest draws that a full store admits,
+   * Discards the state derived from the waiting rows: their cached counts, the highest draws that a full store admits,
    * and an eviction in progress. Call this after a rollback, or if the waiting rows or the catalogue change otherwise.
    */
   resetSample(): void {
