@@ -18,7 +18,7 @@ import {
 import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { listSignedKeys } from '@secagg/schema/internal';
 
-/** Where a coordinator stores its data: in a SQLite file, or in a new database of this PostgreSQL server. */
+/** A coordinator's store: a SQLite file, or a new database on this PostgreSQL server. */
 export type Store = 'sqlite' | { createDatabase(): string };
 
 export interface CoordinatorFleetOptions extends PresetOptions {

@@ -23,6 +23,6 @@ it('does not return a port whose service has yet to start', async () => {
   }
 });
 
-it('claims a URL that refuses connections', async () => {
+it('claims a URL that rejects connections', async () => {
   await expect(fetch(await claimUnreachableUrl())).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
 });

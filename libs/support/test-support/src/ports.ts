@@ -29,7 +29,7 @@ export const freePort = (): Promise<number> => findFreePorts(1);
 /**
  * Claims a free port on which no other fixture of this Jest run will listen, for a test that needs an unreachable
  * service. A fixed port is not safe, because another program on the machine may listen there.
- * @returns a loopback origin that refuses connections
+ * @returns a loopback origin that rejects connections
  */
 export async function claimUnreachableUrl(): Promise<string> {
   return `http://127.0.0.1:${await freePort()}`;

@@ -31,7 +31,7 @@ interface TokenCounts {
   readonly cache?: { readonly read: number; readonly written: number };
 }
 
-/** What a model generates, in any API. */
+/** A model's output, independent of the API. */
 export interface Answer {
   readonly text: string;
   /** Replaces the text. The arguments are JSON. */
