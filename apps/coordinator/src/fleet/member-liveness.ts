@@ -112,7 +112,7 @@ export class MemberLiveness {
    * Finds idle members from the rounds that are waiting for reports. Unlike polls, reports are signed and reliable.
    *
    * A member that polls while a round waits for its report is first only suspected. The suspicion becomes certain if
-   * the same round is still waiting after `IDLE_MS`. Only a report clears a certain suspicion.
+   * the same round is still waiting after `IDLE_MS`. Within an epoch, only a report clears a certain suspicion.
    */
   private detectIdleMembers(state: CoordinatorState, epoch: number, nowMs: number): void {
     const awaitedReports = listAwaitedReports(state, epoch);

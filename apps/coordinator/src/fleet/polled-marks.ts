@@ -19,11 +19,13 @@ export interface PolledMark {
 const MARK_HOLD_MS = MINUTE_MS;
 
 /**
- * Returns the mark to store after a poll. An earlier or equal mark always replaces the stored one. A later mark, which
- * can postpone rounds, replaces it only if no poll has confirmed it for `MARK_HOLD_MS`.
+ * Returns the mark to store after a poll. An earlier or equal mark always replaces the stored mark. A later mark can
+ * postpone rounds, so it is accepted only if no poll has confirmed the stored mark for `MARK_HOLD_MS`.
  *
- * An attacker can forge an unsigned poll with a late mark. That mark is ignored for as long as the real node continues
- * to poll, because each of the node's polls restarts the hold.
+ * An attacker can forge an unsigned poll with a late mark. That mark is ignored for as long as the real node's polls
+ * confirm the stored mark less than `MARK_HOLD_MS` apart. Repeated forged polls with an early mark do displace the real
+ * mark, so the coordinator may choose a period that the node declines. Only signed polls prevent that
+ * (router-activity.ts).
  */
 export function selectMark(stored: PolledMark | undefined, polled: PolledMark): PolledMark {
   if (!stored) return polled;

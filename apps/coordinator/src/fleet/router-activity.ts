@@ -26,12 +26,12 @@ interface Activity {
   readonly version?: string;
   /** The highest round version that the node supports. Nodes that predate version 4 do not report it. */
   readonly roundVersion?: number | undefined;
-  /** The name of the local limit check that made the node decline the last round. */
+  /** The local limit check that made the node decline the last round. A node that declines sends no contribution. */
   readonly declines?: string | undefined;
   /** The earliest start of a period that the node accepts (polled-marks.ts). */
   readonly mark?: PolledMark | undefined;
   readonly markSeries?: MarkSeries;
-  /** The number of rejected contributions. */
+  /** The number of contributions that the coordinator rejected. `lastRejection` describes the latest of them. */
   readonly refusals: number;
   readonly lastRejection?: { readonly code: string; readonly detail: string; readonly atMs: number };
 }
@@ -71,7 +71,8 @@ export class RouterActivity {
 
   /**
    * Records that a router signed a poll. If the router was not signing until now, its stored mark and poll time may be
-   * forged, so they are discarded. Call this before recording the poll itself.
+   * forged, so they are discarded. `markSeries` is retained, because it affects only a report, and a mark with a
+   * different lag restarts it. Call this before recording the poll itself.
    */
   recordSignature(router: string, nowMs: number): void {
     if (this.isSigning(router, nowMs)) this.update(router, { signedMs: nowMs });

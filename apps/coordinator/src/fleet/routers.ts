@@ -20,7 +20,10 @@ export const listRosterRouters = ({ certificates, revoked }: FleetView): PartyId
     .filter(({ roles, serial }) => roles.includes('router') && !revoked.has(serial))
     .map(({ id }) => id);
 
-/** Returns the routers that may join a cluster's rounds: its listed members, or the whole roster if it lists none. */
+/**
+ * Returns the routers that may join a cluster's rounds: its listed members, or the whole roster if it lists none. A
+ * cluster that is not in the policy also yields the whole roster, so use `requireCluster` to reject such a cluster.
+ */
 export function eligibleRouters(view: FleetView, cluster: string): PartyId[] {
   const policy = findCluster(view, cluster) ?? { members: [] };
   return listRosterRouters(view).filter((id) => isClusterMember(policy, id));

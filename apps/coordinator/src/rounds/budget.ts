@@ -100,6 +100,10 @@ export function buildBudgetReport(
   };
 }
 
+/**
+ * Converts the account's amounts from budget units. `open` is the part of `spent` that is charged at the worst case and
+ * awaits an outcome. `request` is the highest total charged to a single request.
+ */
 function convertAmounts({ budget, balance }: Account, convert: (units: number) => number): ClusterBudget['rho'] {
   return {
     budget: convert(budget.units),
@@ -124,7 +128,8 @@ function predictOutlook(
   const chargeUnits = nextCost?.chargeUnits ?? 0;
   const outlook = computeBudgetOutlook(ledger, budget, chargeUnits, nowMs, pastRounds(state, plan.cluster), schedule);
   if (!outlook || plan.maxRounds === undefined) return outlook;
-  // The projection assumes that rounds continue indefinitely, so end it today for a schedule that stops.
+  // The projection assumes that rounds continue indefinitely, so end it today for a schedule that stops. Today is the
+  // last point of `past`, and also the first point of every projection.
   return { ...outlook, ahead: outlook.past.slice(-1), runs_out: null };
 }
 
@@ -165,6 +170,7 @@ export function computeBudgetMetrics(
       spent: noiselessRound ? Infinity : windowEpsilon(balance.spentUnits, delta, sampledRounds),
       remaining: unitsToEpsilon(balance.remainingUnits, delta),
       request: noiselessRound ? Infinity : unitsToEpsilon(balance.requestUnits, delta),
+      // This is the highest cost of a sampled round for a request that is known to be in the sample.
       drawn: sampledRounds && unitsToEpsilon(sampledRounds.drawnUnits, delta),
       usedRatio: balance.spentUnits / budget.units,
       protects: balance.protects,

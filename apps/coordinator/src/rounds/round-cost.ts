@@ -34,8 +34,8 @@ import { type ClusterPlan } from '../cluster-config';
 import { getSamplingPpm, withActiveFields } from './sampling';
 
 /**
- * Returns a plan's fixed target. Returns undefined if there is no noise, or if the target is allocated from the ledger,
- * in which case it never exceeds the policy's limit.
+ * Returns a plan's fixed target, which is a number or an allocation of the kind `fixed`. Returns undefined if there is
+ * no noise, or if the target depends on the remaining budget, in which case it never exceeds the policy's limit.
  */
 export function getTargetUnits({ rho }: ClusterPlan['privacy']): number | undefined {
   if (rho === 'unsafe-none') return undefined;
@@ -55,7 +55,8 @@ export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number 
 export function withTargetCost(state: CoordinatorState, plan: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
   const { rho: target, expectedParticipants, ...otherSettings } = plan.privacy;
   const privacy = { ...otherSettings, samplingPpm: getSamplingPpm(state.view, plan) };
-  // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target.
+  // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target. Even the rule
+  // `fixed` goes through `allocatedRho`, which checks the remaining budget and applies the policy's limit.
   if (typeof target !== 'object') return { ...plan, privacy: { ...privacy, rho: target } };
 
   const policy = clusterPolicy(state.view, plan.cluster);

@@ -5,6 +5,9 @@
  * on, for example because its deadline has passed. The driver calls it after each of the round's events, and on a timer
  * for deadlines, grace periods and timeouts. Once all pieces have arrived, the driver also publishes the round.
  *
+ * A piece is one of the replicated secret shares that together decrypt the round's sum. Several committee members hold
+ * each piece, and one of them must supply it.
+ *
  * round-finisher.ts stores the outcome afterwards.
  */
 import { type CiphertextSum } from '@secagg/crypto';

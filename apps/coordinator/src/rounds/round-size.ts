@@ -30,7 +30,9 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
   const fleetPolicy = view.policy;
   const policy = clusterPolicy(view, requested.cluster);
 
-  // If the policy requires proofs, they can change the plan's fields, limits and suite.
+  // `withActiveFields` returns a copy of the plan with the policy's signed layout, if there is one. `planInputs` needs
+  // that copy, and returns the changes that proofs make to the fields, limits and suite. The second call builds the
+  // final plan from those changes.
   const verifiedInputs = planInputs(fleetPolicy, policy, withActiveFields(view, requested));
   const plan = withActiveFields(view, { ...requested, ...verifiedInputs?.changes });
 
@@ -46,6 +48,8 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
   // The result is not needed, but the call throws if the round cannot have proofs with this noise and committee.
   verifiedInputs?.wordBits(variance, committee);
 
+  // `fitParticipants` returns the plan's limit, or a lower one if a transcript cannot store that many proofs. The words
+  // remain sized for the plan's limit, as they do in the announcement.
   let { maxParticipants } = plan;
   if (policy.layout?.pairs?.proofs) {
     const provenTerms = { layout: shape, maxScored: plan.maxRequestsPerRouter, variance };
@@ -67,7 +71,7 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
 
 /**
  * Returns undefined if the plan has no noise, or if its cost depends on the remaining budget. Both are sized as rounds
- * without noise.
+ * without noise, because an allocated target is unknown until the round starts. The real round may need wider words.
  * @param clipNorm Replaces the sensitivity that follows from the plan's layout.
  */
 function predictNoise(view: FleetView, plan: ClusterPlan, clipNorm: number | undefined): RoundNoise | undefined {

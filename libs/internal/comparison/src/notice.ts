@@ -3,6 +3,9 @@
  *
  * One member can fake an alarm, so an alarm is never evidence. It only creates a notice, which moves the tests of one
  * challenger ahead of the usual search. The results of those tests count like any others.
+ *
+ * A test compares a challenger with the baseline, which is a model that the gateway's traffic uses. The challenger's
+ * lead is its wins minus its losses per comparison (`tally.ts`).
  */
 import { findBest } from './counts';
 import { type Evaluation, type Rules } from './evaluation';
@@ -10,7 +13,7 @@ import { type Prices } from './prices';
 import { predictCostRatio, predictCurrentCostRatio } from './search';
 import { createTally, estimateLead, type LeadEstimate } from './tally';
 
-/** A node accepts at most one notice in this time, which limits what false alarms can cost. */
+/** `addNotice` in `advisor.ts` accepts at most one notice in this time, which limits what false alarms can cost. */
 export const NOTICE_DAYS = 28;
 
 export interface Notice {
@@ -24,8 +27,8 @@ export interface Notice {
  * Returns the notice for an alarm, or undefined if no test could change the evaluation's recommendation.
  *
  * The existing comparisons mostly predate the regression. The notice therefore plans as many new tests as the
- * challenger's estimate already contains, including its imaginary comparisons, so that old and new evidence weigh the
- * same.
+ * challenger's estimate already contains, so that old and new evidence weigh the same. That number includes the
+ * `PRIOR_COMPARISONS` imaginary comparisons with which every estimate starts, and which shrink the lead towards 0.
  * @param regressedModel The model that the alarm names.
  */
 export function planNotice(
@@ -47,6 +50,7 @@ function chooseChallenger(
   // Every test includes the baseline. If it has become worse, the leading cheaper candidate may now prove its lead.
   if (regressedModel === evaluation.baseline)
     return findBest(cheaper, (model) => estimateChallenger(evaluation, model).lead);
+  // Any other model matters only if it is recommended, or is cheap enough to replace the recommendation.
   const couldBeRecommended = regressedModel === evaluation.recommended || cheaper.includes(regressedModel);
   return couldBeRecommended ? regressedModel : undefined;
 }

@@ -2,6 +2,9 @@
  * Fits a baseline: a model's usual mean in each stratum, and how much its rounds usually deviate from those means
  * (docs/design/regressions.md, "The rule").
  *
+ * A stratum is one of the model's tasks. The measure `comparison` scores a judge's verdicts between the model and its
+ * rivals, so it has one stratum for each rival instead.
+ *
  * Noise and sampling explain part of the deviations. Real traffic varies more than that, and its deviations can last
  * for several rounds. Both effects are estimated from the residual of each round t, which is summed over the strata:
  *
@@ -10,7 +13,8 @@
  *     r         = Σ e_t e_(t-1) / Σ e_t²
  *     inflation = (1 + r) / (1 - r)
  *
- * The inflation is that of a long sum of a first-order autoregressive series with the autocorrelation r.
+ * The inflation is that of a long sum of a first-order autoregressive series with the autocorrelation r, which is
+ * clamped to the range from 0 to `MAX_AUTOCORRELATION`. For success rates, `MAX_EXTRA_SUCCESS_SD` also caps `extra`.
  */
 import { clamp } from '@secagg/schema/internal';
 import {
@@ -37,7 +41,7 @@ export interface StratumBaseline {
   readonly variance: number;
 }
 
-/** Services store a baseline as JSON for as long as a regression lasts. */
+/** An alarm freezes its baseline in an episode (`episode.ts`), which services store as JSON. */
 export interface Baseline {
   readonly strata: readonly StratumBaseline[];
   /** The number of rounds with a value, in the stratum that has the most. */
@@ -48,7 +52,10 @@ export interface Baseline {
   readonly inflation: number;
 }
 
-/** The baseline of a regression that has ended, for windows that start at position `from` or later. */
+/**
+ * The baseline that an alarm froze, reused after the model has recovered. It applies only to windows that start at
+ * position `from` or later, and only if too few healthy rounds precede the window to fit a new baseline.
+ */
 export interface FrozenBaseline {
   readonly baseline: Baseline;
   readonly from: number;

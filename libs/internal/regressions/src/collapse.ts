@@ -30,8 +30,9 @@ export function findCollapse(model: string, table: Table, points: readonly Total
   for (let from = earliestFrom; from < points.length; from++) {
     const apparent = measureCollapse(points, from);
     if (!apparent) continue;
-    // In plain sums, a pair without a value was closed, so its requests are unknown and must not count as lost. A
-    // robust round instead withholds a pair because it has few requests, which is evidence of a collapse.
+    // In plain sums, a pair without a value was closed: it stayed encrypted because too few routers used it. Its
+    // requests are unknown, and must not count as lost. A robust round, which combines the means of several groups of
+    // routers, instead withholds a pair because it has few requests. That is evidence of a collapse.
     const size = table.source === 'sums' ? measureCollapseOfOpenPairs(model, table, from) : apparent;
     if (size) return { model, start: formatRound(table.rounds[from]), ...size };
   }

@@ -7,7 +7,8 @@
  *     fall  = Σ (baseline mean × n - window sum) / Σ n
  *     error = sqrt(Σ (variance of the window sum + variance of the baseline sum × (n / N)²)) / Σ n
  *
- * For latency, higher is worse, so the fall has the opposite sign.
+ * Both variances are multiplied by the baseline's inflation for autocorrelation, and the error is at least
+ * `getMinError`. For latency, higher is worse, so the fall has the opposite sign.
  */
 import { type Baseline, type StratumBaseline } from './baseline';
 import {
@@ -79,6 +80,8 @@ const getInflation = ({ inflation }: Baseline, rounds: number): number => Math.m
 
 /** Returns `noise variance + n × (variance of one request + extra)`, the variance of a sum of independent rounds. */
 function getWindowVariance(measure: Measure, window: Totals, usual: StratumBaseline, { extra }: Baseline): number {
+  // A request's variance depends on the mean, so use the largest variance between the baseline's mean and the window's.
+  // Otherwise a few failures of a model that almost never fails would raise an alarm.
   const windowMean = hasTraffic(window, WINDOW_COUNT_ERRORS) ? window.sum / window.count : usual.mean;
   const requestVariance = getRequestVariance(measure, usual.mean, windowMean) + extra;
   return getNoiseVariance(window, usual.mean) + Math.max(0, window.count) * requestVariance;

@@ -31,7 +31,8 @@ export interface Finding {
 
 /**
  * Returns the window with the highest score, or undefined if none can be tested.
- * @param frozen The baseline to use if a long regression has left too few healthy rounds for a new one.
+ * @param strata The caller must already have removed the rounds of regressions, with `readHealthyStrata`.
+ * @param frozen The baseline to use after a recovery, if the regression has left too few healthy rounds for a new one.
  * @param windows The lengths of the windows to test.
  */
 export function scoreFall(
@@ -125,6 +126,7 @@ export function getRequiredErrors(measure: Measure, baseline: Baseline, score: n
  */
 export function getThreshold(measure: Measure, modelsAndPairs: number): number {
   if (measure === 'comparison') return COMPARISON_THRESHOLD;
+  // `BASELINE_ROUNDS` also serves as the span of 28 rounds to which `FAMILY_ERROR_RATE` applies.
   const tests = MEASURES_IN_FAMILY * modelsAndPairs * WINDOWS.length * BASELINE_ROUNDS;
   const p = FAMILY_ERROR_RATE / tests;
   let z = 5;

@@ -8,18 +8,25 @@ import { type Fit, fitAll } from './fit';
 import { type EffectDeviations, type Grid, limitModels, type PairEvidence, type TaskRange } from './model';
 import { computePosterior, createZeros, type MomentArrays, sumOverTask } from './posterior';
 
-/** A fit with less than this share of the total weight is skipped, which saves inverting its matrix. */
+/**
+ * A fit with less than this share of the total weight is skipped, which saves inverting its matrix. There must be fewer
+ * than 100 combinations of standard deviations, because otherwise every fit could be skipped.
+ */
 const MIN_WEIGHT_SHARE = 0.01;
 
 /** The mean and variance of each pair's true value, given the evidence of all other pairs. */
 export interface Predictions extends MomentArrays {
-  /** For each task, the average correlation between the errors of its pairs, given all evidence. It is at most 1. */
+  /**
+   * For each task, how strongly the errors of its pairs are correlated, given all evidence. It is at most 1, and can be
+   * negative.
+   */
   readonly correlation: readonly number[];
 }
 
 /**
- * Predicts each pair from all other pairs. A prediction excludes the pair's own evidence, so the caller can use it as
- * the prior for that evidence without counting anything twice.
+ * Predicts each pair from all other pairs, so that the caller can use the prediction as the prior for the pair's own
+ * evidence. Each fit's prediction excludes that evidence. The weights of the fits use all evidence, so a pair still
+ * influences its own prediction through them.
  */
 export function predictPairs(grid: Grid, evidence: PairEvidence, deviations: EffectDeviations): Predictions {
   const observations = limitModels({ grid, evidence });
@@ -43,7 +50,8 @@ export function predictPairs(grid: Grid, evidence: PairEvidence, deviations: Eff
  * Returns the logarithm of the marginal likelihood, averaged over the standard deviations. It omits the normalising
  * constants of the y_i, so it is the logarithm of the prior expectation of Π exp(-p_i (y_i - x_i)² / 2), and is 0
  * without evidence.
- * @param grid Must have at most `MAX_MODELS` models.
+ * @param grid Must have at most `MAX_MODELS` models. Likelihoods are comparable only for the same pairs, so the caller
+ * must select the models. `limitModels` could select different ones for each set of evidence.
  */
 export function computeLogMarginalLikelihood(grid: Grid, evidence: PairEvidence, deviations: EffectDeviations): number {
   const fits = fitAll({ grid, evidence }, deviations);
@@ -68,7 +76,10 @@ function selectFits(fits: readonly Fit[]): { fit: Fit; share: number }[] {
   return selected.map(({ fit, weight }) => ({ fit, share: weight / totalWeight }));
 }
 
-/** Solves Var[Σ x_i] = (1 + (n - 1) ρ) Σ Var[x_i] for the average correlation ρ between a task's n pairs. */
+/**
+ * Solves Var[Σ x_i] = (1 + (n - 1) ρ) Σ Var[x_i] for ρ, which is the average covariance between a task's n pairs
+ * divided by their average variance. If the variances are equal, ρ is the average correlation.
+ */
 function computeCorrelation(task: TaskRange, pairVariances: readonly number[], varianceOfSum: number): number {
   const n = task.to - task.from;
   if (n < 2) return 0;

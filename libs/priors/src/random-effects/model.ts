@@ -16,7 +16,10 @@
  * averages the estimates over several choices. Callers need only this file and `average.ts`.
  */
 
-/** σ0², the variance of the effect that all models share. */
+/**
+ * σ0², the variance of the effect that all models share. It is a fixed assumption that their common level lies within
+ * about σ0 = 0.2 of the prior mean.
+ */
 export const COMMON_VARIANCE = 0.04;
 
 /** The maximum number of models whose evidence is used, because the cost of a fit is cubic in this number. */

@@ -6,10 +6,14 @@
  * - The `layout` fixes the input, the measures and their bounds.
  * - The layout's `pairs` also fix the models and tasks, limit the requests per model–task pair, and can require proofs
  *   and a minimum of routers per pair. `--owners` adds them.
- * - `periods` make every sum cover the same span of time. They need a layout, so `--periods` adds one.
+ * - `periods` make every sum cover the same span of time, which is at least `min_ms` long. They need a layout, so
+ *   `--periods` adds one.
  *
- * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. No option removes
- * any of the three parts.
+ * An omitted option keeps its signed value, or gets its default if the cluster has no such value yet. There are two
+ * exceptions: `--owners` resets the limit per pair, and any input other than `requests` drops the measure speed. No
+ * option removes any of the three parts.
+ *
+ * `fleet init` adds the defaults of `--nodes` to the options before they reach this module (init/init-fleet.ts).
  */
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
@@ -44,6 +48,7 @@ export function applySignedTerms(
   hash: ClusterHash | undefined,
   options: SignedTermOptions,
 ): PolicyTerms {
+  // `--min-routers-per-pair 1` needs no layout, but still needs a cluster, because it removes that cluster's minimum.
   if (hash === undefined && (needsSignedLayout(options) || options.minRoutersPerPair))
     throw new UsageError('cluster options require --cluster <id>');
   const clusters = terms.clusters.map((cluster) =>
@@ -127,6 +132,7 @@ function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions
 
   const models = options.models ?? before?.models ?? [];
   const tasks = options.tasks ?? before?.tasks;
+  // For new pairs without `--verified-inputs`, this is undefined, and `createSignedLayout` then requires proofs.
   const proofs = options.verifiedInputs === undefined ? before?.proofs : options.verifiedInputs !== 'off';
   const minRouters = options.minRoutersPerPair ?? before?.minimum?.routers ?? 1;
   if (minRouters === 1) return { models, tasks, maxRequests, proofs };
@@ -135,7 +141,8 @@ function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions
     throw new UsageError(
       'a minimum of routers per pair requires proofs; pass --verified-inputs on, or --min-routers-per-pair 1',
     );
-  // This cap only has to be valid. `derivePairMinimum` replaces it once the other terms, and so the noise, are known.
+  // `minimum.requests` caps how many of one router's requests count towards the minimum of routers. Here it only has to
+  // be valid, because `derivePairMinimum` replaces it once the other terms, and so the noise, are known.
   const provisionalCap = Math.min(before?.minimum?.requests ?? maxRequests, maxRequests);
   return { models, tasks, maxRequests, proofs, minimum: { routers: minRouters, requests: provisionalCap } };
 }
@@ -174,8 +181,9 @@ function chooseDetectedTasks(
 
 function checkCombination(cluster: ClusterPolicy, { clusters, suites }: PolicyTerms): void {
   const modes = getModes({ ...cluster, suites });
-  // Several groups are useful only for a robust combination, so with signed pairs they are rejected as one. Other
-  // signed layouts tolerate `--max-groups`, as earlier releases did.
+  // No signed layout allows a robust combination, which is the only use for several groups. With signed pairs, several
+  // groups are therefore rejected as if they were that combination. Other signed layouts tolerate `--max-groups`, as
+  // earlier releases did.
   rejectConflicts({ ...modes, robust: modes.pairs && modes.groups });
   const admitsEveryRouter = cluster.members.length === 0;
   if (cluster.periods && admitsEveryRouter && clusters.length > 1)

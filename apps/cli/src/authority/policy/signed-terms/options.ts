@@ -42,7 +42,10 @@ export type SignedTermOptions = OptionsOf<typeof addSignedTermOptions> & {
   readonly tasks?: readonly string[];
   /** Whether this command enables sampled rounds. */
   readonly sampled?: true;
-  /** Signs `models` and `tasks` as pairs, and selects their default limit. */
+  /**
+   * Whether `one` or `several` organisations own the routers. Signs `models` and `tasks` as pairs, and selects their
+   * default limit.
+   */
   readonly owners?: Owners;
   readonly models?: readonly string[];
   /** With signed pairs, `off` disables their proofs, and any other value enables them. */
