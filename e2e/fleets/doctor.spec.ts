@@ -100,12 +100,7 @@ it('reports an environment that configures no service', async () => {
 });
 
 it.each<[string, () => Record<string, string>, string, RegExp]>([
-  [
-    'a wrong URL',
-    () => ({ SECAGG_COORDINATOR_URL: unreachableUrl }),
-    'coordinator_unreachable',
-    /coordinatorUrl/,
-  ],
+  ['a wrong URL', () => ({ SECAGG_COORDINATOR_URL: unreachableUrl }), 'coordinator_unreachable', /coordinatorUrl/],
   [
     "another service's URL",
     () => ({ SECAGG_COORDINATOR_URL: `http://127.0.0.1:${other}` }),

@@ -118,7 +118,7 @@ export class Fleet {
 
   /**
    * Runs a command that may fail. Unlike `operate`, it passes `--dir` and leaves the working directory unchanged, so
-   * later commands do not find the fleet's keys by themselves.
+   * a later command without `--dir` cannot find the fleet's keys.
    */
   run(line: string, directory = 'fleet'): ReturnType<typeof secagg> {
     return secagg(...line.split(' '), '--dir', this.at(directory));
