@@ -31,8 +31,8 @@ interface Contribution {
 }
 
 /**
- * Resolves once the node has stored a receipt, has been rejected for the last time, or has run out of time. It does
- * nothing if the journal no longer has the contribution's bytes.
+ * Resolves once the node has stored a receipt or a signed quarantine notice, has been rejected for the last time, or
+ * has run out of time. It does nothing if the journal no longer has the contribution's bytes.
  */
 export async function deliverContribution(
   router: RouterParts,
@@ -53,8 +53,10 @@ export async function deliverContribution(
     } catch (error) {
       assertSecaggError(error, signal);
       if (isTransient(error)) {
-        // The coordinator may not have received the contribution.
+        // The coordinator may not have received the contribution. Once the deadline has passed on the coordinator's
+        // clock, record the error, which the status shows as a warning until a delivery succeeds.
         if (contact.coordinatorNowMs >= deadlineMs) router.network.recordDelivery(round, error);
+        // The estimate of the coordinator's clock is unsigned, so only the node's own clock ends the retries.
         if (router.now() > deadlineMs + RETRY_AFTER_DEADLINE_MS) {
           log.warn({ round, ...failureFields(error) }, 'contribution could not be delivered in time');
           return;

@@ -16,7 +16,10 @@ import { dominatesSum, oftenExcluded } from './exposure-conditions';
 
 /** The number of published rounds in which exclusions are counted. */
 const RECENT_ROUNDS = 28;
-/** The number of exclusions that causes a warning. The alert SecaggNodeExcluded uses the same number. */
+/**
+ * The number of exclusions that causes a warning. It is a heuristic that tolerates an occasional missed round, and not
+ * a privacy bound. The alert SecaggNodeExcluded uses the same number.
+ */
 const MIN_EXCLUSIONS = 3;
 /** The noise hides a count of up to this many standard errors. */
 const HIDDEN_STANDARD_ERRORS = 5;

@@ -121,6 +121,8 @@ export class Participant {
       this.wasUnreachable = false;
       this.tasks.start(() => this.resultFollower.poll({ mayBeBehind }, signal), signal);
       if (open) return await this.join(open, signal);
+      // A poll skips the rounds up to the last rejected one. After an empty or failed poll, stop skipping them, so that
+      // the node considers a rejected round again if it is still open.
       this.cursor.reset();
       return true;
     } catch (error) {
@@ -137,7 +139,7 @@ export class Participant {
     const { client, config, contact, periods } = this.router;
     const highestAnswered = getRouterState(this.router).highestRound.get(config.cluster) ?? 0;
     // A coordinator that was unreachable may have been rolled back. Do not let it hold the poll, so that the node
-    // checks its state immediately.
+    // checks its state immediately. After `silenceMs` without a response, the node treats the poll as lost.
     const { waitMs, silenceMs } = this.pollTiming.plan(this.wasUnreachable ? 0 : config.pollWaitMs);
     const query: OpenRoundQuery = { after: this.cursor.after(highestAnswered), router: config.id, waitMs };
     if (this.declined?.check !== undefined) query.declines = this.declined.check;
@@ -160,6 +162,7 @@ export class Participant {
   private async join(open: OpenRound, signal: AbortSignal): Promise<boolean> {
     const { router } = this;
     const seenAtMs = router.now();
+    // A malformed announcement has no round number to reject, so `pollAndJoin` handles its error as a failed poll.
     const config = roundConfigMessage.decode(open.announcement.body);
     const { round } = config;
     try {
@@ -184,8 +187,9 @@ export class Participant {
   private checkJoinable({ cluster, round, start_ms: startMs }: RoundConfig): void {
     if (cluster !== this.router.config.cluster)
       throw new SecaggError('wrong_config', 'the round belongs to another cluster', { round });
-    // Once the other round is prepared, the node's mark rejects an overlapping period. If the node accepted that period
-    // until then, the coordinator could measure how long the preparation takes.
+    // Once a round is prepared, the node rejects any period that overlaps it. If the node accepted such periods until
+    // then, the coordinator could announce them to time the preparation, which depends on the amount of data. The node
+    // therefore rejects every period while it prepares a round.
     if (startMs !== undefined && this.preparing.size > 0)
       throw new SecaggError('policy', 'the node is preparing another round', { round, check: 'period.mark' });
   }

@@ -1,6 +1,7 @@
 /**
  * Stores reports durably with a group commit: writes that arrive while the disk is busy share the next transaction, and
- * so share one sync. The caller of a write receives its reply only after that transaction has committed.
+ * so share one sync. The promise of a write settles only after that transaction has finished. observation-service.ts
+ * schedules a job that calls `flush` until no writes remain.
  *
  * A write that throws a `SecaggError` fails alone. Any other error rolls back the transaction, fails the whole group,
  * and restores the counts in memory.
@@ -10,7 +11,10 @@ import { SecaggError } from '@secagg/schema';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { RowAdder, type RowAdderLimits, type RowAdderTables } from './row-adder';
 
-/** The size limit of one commit, which bounds how long other jobs wait behind it. */
+/**
+ * A commit accepts no further write once it has reached this size, so its last write can exceed the limit. The limit
+ * bounds how long other jobs wait behind a commit.
+ */
 const BYTES_PER_COMMIT = 2 * 1024 * 1024;
 /** The assumed size of a row that has already been parsed. */
 const ROW_BYTES = 256;
@@ -40,6 +44,10 @@ export class GroupCommit {
     return this.enqueue(rows.length * ROW_BYTES, () => this.rows.add(rows));
   }
 
+  /**
+   * Keeps the already reported failures of these calls out of rounds, because a later report gave a reason to skip
+   * them.
+   */
   withdraw(attempts: readonly CallAttempt[]): Promise<void> {
     return this.enqueue(attempts.length * ROW_BYTES, () => this.rows.withdraw(attempts));
   }
@@ -50,21 +58,24 @@ export class GroupCommit {
   }
 
   /**
-   * Commits one group of pending writes, and replies to their callers.
+   * Commits one group of pending writes, and settles their promises.
    * @returns true if no writes remain
    */
   flush(): boolean {
     const group: PendingWrite[] = [];
+    // A rollback restores only the database, so save the counts that are in memory.
     const restoreCounts = this.rows.saveCounts();
     let replies: (() => void)[];
     try {
+      // Free the index entries of deleted rows now, because that is unsafe inside a transaction.
       this.tables.requests.trimIndex();
       replies = this.tables.durably('observations-accepted', () => this.writeGroup(group));
     } catch (error) {
       restoreCounts();
+      // The cached state of the sample may describe rows that were rolled back.
       this.rows.resetSample();
       this.tables.features.notify({ kind: 'rolledBack' });
-      // If the transaction could not begin, reject everything pending. Otherwise the caller would retry forever.
+      // If the transaction could not begin, reject everything pending. Otherwise the job would call `flush` forever.
       const failed = group.length > 0 ? group : this.pending.splice(0);
       for (const { reject } of failed) reject(error);
       return this.pending.length === 0;
@@ -76,8 +87,8 @@ export class GroupCommit {
   }
 
   /**
-   * Runs pending writes in the caller's transaction, until their size reaches the limit.
-   * @param group receives each write before it runs, so that the caller can reject it after a rollback
+   * Runs pending writes in the transaction that `flush` has begun, until their size reaches the limit.
+   * @param group receives each write before it runs, so that `flush` can reject it after a rollback
    * @returns the replies to send after the commit
    */
   private writeGroup(group: PendingWrite[]): (() => void)[] {

@@ -3,8 +3,9 @@
  * find the counts that mostly consist of this node's requests.
  *
  * A vector has one block for each model–task pair, and each block has one integer for each field of the layout
- * (docs/design/protocol.md, "Layout: from observations to integers"). A request adds a field's `scale` to each field
- * that counts it, so every count is a linear combination of the integers in the pair's block:
+ * (docs/design/protocol.md, "Layout: from observations to integers"). A request adds `scale` to each count field that
+ * includes it. In a histogram, it divides `scale` between the two knots (grid points) around its value, so the knots
+ * together count it once. Every count is therefore a linear combination of the integers in the pair's block:
  *
  *     all requests                = samples / scale
  *     requests without a measure  = samples / scale − Σ field / scale, over the fields that count the measure
@@ -31,8 +32,9 @@ interface Term {
 }
 
 /**
- * Counts all requests first, and then the requests without each optional measure of the layout. A vector round has no
- * requests, so its result is empty. The running time depends only on the layout, and not on the values.
+ * Counts all requests first, and then the requests without each optional measure of the layout. A vector round sums
+ * arbitrary vectors instead of requests, so its result is empty. The running time depends only on the layout, and not
+ * on the values.
  */
 export function readRequestCounts(layout: Layout, vector: ArrayLike<number>): RequestCounts[] {
   const allRequests = listTerms(layout.fields, ['samples']);
@@ -66,7 +68,10 @@ function listTerms(fields: readonly FieldSpec[], names: readonly string[]): Term
 
 const negateTerm = ({ offset, weight }: Term): Term => ({ offset, weight: -weight });
 
-/** Evaluates a linear combination for each pair. The reserved keys of shared comparisons count as 0. */
+/**
+ * Evaluates a linear combination for each pair. Watch keys count as 0, because they are reserved for the fleet's shared
+ * comparisons of models and describe no traffic.
+ */
 function countRequests({ keys, fields }: Layout, vector: ArrayLike<number>, terms: readonly Term[]): RequestCounts {
   const counts = new Float64Array(keys.length);
   for (const [pairIndex, key] of keys.entries()) {
