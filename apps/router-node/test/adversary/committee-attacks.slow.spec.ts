@@ -161,10 +161,7 @@ const attacks: Record<string, Attack> = {
         HONEST.map((id) => harness.memberIndex(id)),
       );
       harness.show(round, [harness.getContribution(round), spoiled, ...empties(round, others)]);
-      const proposal = harness.propose(round, [
-        ...(await harness.reports(round)),
-        harness.falseReport(round, () => true),
-      ]);
+      const proposal = await proposeWithAccomplice(round);
       const answers = await harness.answers(
         round,
         proposal,
@@ -183,10 +180,7 @@ const attacks: Record<string, Attack> = {
       const [robbed, ...helpers] = HONEST;
       const spoiled = withBadBoxes(emptyContribution(round, spoiler), spoiler, [harness.memberIndex(robbed)]);
       harness.show(round, [harness.getContribution(round), spoiled, ...empties(round, others)]);
-      const proposal = harness.propose(round, [
-        ...(await harness.reports(round)),
-        harness.falseReport(round, () => true),
-      ]);
+      const proposal = await proposeWithAccomplice(round);
       const decision = harness.decision(round, await harness.votes(round, proposal, HONEST));
       const needs = { to: harness.memberIndex(robbed), routers: [spoiler.id] };
       const passed = await Promise.all(
@@ -236,10 +230,7 @@ const attacks: Record<string, Attack> = {
     run: async () => {
       const { round } = await victimsRound();
       harness.show(round, [harness.getContribution(round), ...empties(round, own(MINIMUM - 1))]);
-      const proposal = harness.propose(round, [
-        ...(await harness.reports(round)),
-        harness.falseReport(round, () => true),
-      ]);
+      const proposal = await proposeWithAccomplice(round);
       const decision = harness.decision(round, await harness.votes(round, proposal, ['router-0']));
       return (await harness.answers(round, proposal, decision, HONEST)).map(requireSent).length === HONEST.length;
     },
@@ -289,6 +280,11 @@ function openedWithout(round: VerifiedRound, answers: readonly MemberReply[]): F
       .map(({ header }) => header.router as string)
       .filter((router) => !faulty.has(router)),
   );
+}
+
+/** Builds a proposal from the honest members' reports and one in which the accomplice calls every box usable. */
+async function proposeWithAccomplice(round: VerifiedRound): Promise<Signed> {
+  return harness.propose(round, [...(await harness.reports(round)), harness.falseReport(round, () => true)]);
 }
 
 /** Builds two valid proposals, with and without the victim. The accomplice reports its box as usable in only one. */
