@@ -17,11 +17,14 @@ export class WorkerFeatures {
     for (const feature of this.features.values()) feature.apply?.(event);
   }
 
-  /** Never throws, because the rows are already durable. If one feature fails, the others are still notified. */
-  notifyCommitted(): void {
+  /**
+   * Announces how a transaction has ended. It never throws, because the writers must still receive their replies. If
+   * one feature fails, the others are still notified.
+   */
+  notifyOutcome(kind: 'committed' | 'rolledBack'): void {
     for (const [name, feature] of this.features)
       try {
-        feature.apply?.({ kind: 'committed' });
+        feature.apply?.({ kind });
       } catch {
         this.recordFailure(name);
       }

@@ -74,14 +74,14 @@ export class GroupCommit {
       restoreCounts();
       // The cached state of the sample may describe rows that were rolled back.
       this.rows.resetSample();
-      this.tables.features.notify({ kind: 'rolledBack' });
+      this.tables.features.notifyOutcome('rolledBack');
       // If the transaction could not begin, reject everything pending. Otherwise the job would call `flush` forever.
       const failed = group.length > 0 ? group : this.pending.splice(0);
       for (const { reject } of failed) reject(error);
       return this.pending.length === 0;
     }
     // The rows are now durable, so nothing may reject them. This notification does not throw.
-    this.tables.features.notifyCommitted();
+    this.tables.features.notifyOutcome('committed');
     for (const reply of replies) reply();
     return this.pending.length === 0;
   }

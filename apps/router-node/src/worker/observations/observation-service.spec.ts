@@ -280,6 +280,18 @@ describe('when a feature throws after a commit', () => {
   });
 });
 
+describe('when a feature throws after a rollback', () => {
+  it('rejects the failed batch, and commits the next one', async () => {
+    onEvent.mockImplementation(({ kind }) => {
+      throw new Error(`a bug in ${kind}`);
+    });
+    await expect(service.accept(batch(2))).rejects.toThrow('a bug in added');
+    onEvent.mockReset();
+    await service.accept(batch(3));
+    expect(await held()).toEqual({ waiting: 3, taken: 0 });
+  });
+});
+
 describe('without a store key', () => {
   const isOnDisk = (text: string) =>
     readdirSync(folder()).some((name) => readFileSync(join(folder(), name), 'latin1').includes(text));
