@@ -6,3 +6,4 @@ export * from './bytes';
 export * from './evidence-kinds';
 export * from './problems';
 export * from './readiness';
+export * from './time-units';
