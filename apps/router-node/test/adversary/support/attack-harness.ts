@@ -325,7 +325,9 @@ export class AttackHarness {
     return { start_ms: startMs, round_time_ms: nowMs, send_from_ms: nowMs, deadline_ms: nowMs + HELD_ROUND_MS };
   }
 
+  /** A spec that gives the victim a slot of its own is testing that slot, so the harness must not release it. */
   private hold(round: number): void {
+    if ('SECAGG_PREPARE_MS' in this.victimSettings) return;
     this.held = { round, from: this.node(VICTIM).log.length };
   }
 
