@@ -37,7 +37,7 @@ module.exports = {
   workerGracefulExitTimeout: 10_000,
   // Restart a worker that has accumulated this much. Before Node.js 24, each finished spec also slows down every later
   // promise in its worker, because Jest never disables the spec's AsyncLocalStorage.
-  workerIdleMemoryLimit: '400MB',
+  workerIdleMemoryLimit: '700MB',
   // V8's own counters leave the code unchanged, so coverage barely slows down the cryptographic specs.
   coverageProvider: 'v8',
   coverageReporters: ['text-summary', 'html', 'lcovonly'],
