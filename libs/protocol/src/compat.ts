@@ -1,6 +1,8 @@
 /**
  * Undocumented names that earlier releases exported, and that must therefore stay importable. This list is frozen: add
  * a public name to `index.ts`, and a name for Secagg's own projects to `internal.ts`.
+ *
+ * The list stays in one file despite its length, because an index may re-export only `./compat`.
  */
 export { auditInSteps } from './auditor/audit-round';
 export {
