@@ -3,7 +3,7 @@ import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
-import { libraries as publishedLibraries } from './tools/build/published-libraries.mjs';
+import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
 const featureLibraries = [
@@ -174,17 +174,16 @@ const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
 });
 
 const pureLibraries = [
-  'libs/schema',
-  'libs/dp-noise',
-  'libs/crypto',
-  'libs/protocol',
-  'libs/priors',
-  'libs/routing',
-  'libs/tasks',
-  'libs/internal/comparison',
-  'libs/internal/conditions',
-  'libs/internal/regressions',
-  'libs/internal/gateway-formats',
+  'schema',
+  'dp-noise',
+  'crypto',
+  'protocol',
+  'priors',
+  'routing',
+  'tasks',
+  'comparison',
+  'conditions',
+  'regressions',
 ];
 const impureModules = [
   'http',
@@ -280,7 +279,11 @@ export default tseslint.config(
   },
   {
     // Pure libraries receive time, randomness and storage as arguments.
-    files: [...pureLibraries.map((path) => `${path}/src/**/*.ts`), 'libs/features/node-feature/src/pair-draw/*.ts'],
+    files: [
+      ...pureLibraries.map((name) => `${locateLibrary(name)}/src/**/*.ts`),
+      'libs/internal/gateway-formats/src/**/*.ts',
+      'libs/features/node-feature/src/pair-draw/*.ts',
+    ],
     ignores: ['**/*.spec.ts'],
     rules: {
       'no-restricted-imports': [
@@ -319,7 +322,7 @@ export default tseslint.config(
   },
   {
     // These libraries also run in browsers and edge workers.
-    files: portableLibraries.map((name) => `libs/${name}/src/**/*.ts`),
+    files: portableLibraries.map((name) => `${locateLibrary(name)}/src/**/*.ts`),
     ignores: ['**/*.spec.ts'],
     rules: {
       '@typescript-eslint/no-restricted-imports': [
@@ -339,14 +342,17 @@ export default tseslint.config(
   },
   {
     // A released export can never be removed, so entry points name each one.
-    files: ['apps/library/src/index.ts', ...publishedLibraries.map((name) => `libs/${name}/src/{compat,internal}.ts`)],
+    files: [
+      'apps/library/src/index.ts',
+      ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{compat,internal}.ts`),
+    ],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'ExportAllDeclaration', message: 'List each export by name.' }],
       'max-lines': 'off',
     },
   },
   {
-    files: publishedLibraries.map((name) => `libs/${name}/src/index.ts`),
+    files: publishedLibraries.map((name) => `${locateLibrary(name)}/src/index.ts`),
     rules: {
       'no-restricted-syntax': [
         'error',

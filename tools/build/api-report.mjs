@@ -1,14 +1,14 @@
 /**
- * Maintains the API reports in libs/<name>/secagg-<name>.api.md, which list each library's exports so that API changes
- * show up in review. `npm run lint` checks the reports and `npm run api` regenerates them.
+ * Maintains each library's API report, secagg-NAME.api.md, which lists its exports so that API changes show up in
+ * review. `npm run lint` checks the reports and `npm run api` regenerates them.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CompilerState } from '@microsoft/api-extractor';
 import { scriptCommand } from './command.mjs';
-import { declare, locateSources, root } from './declarations.mjs';
+import { declare, root } from './declarations.mjs';
 import { configureExtractor, runExtractor } from './extractor.mjs';
-import { libraries as published } from './published-libraries.mjs';
+import { libraries as published, locateLibrary } from './published-libraries.cjs';
 
 /** The journal is not published, but its types are part of the protocol library's API. */
 const libraries = [...published, 'journal'];
@@ -19,7 +19,7 @@ const configure = (name) =>
     apiReport: {
       enabled: true,
       reportFileName: `secagg-${name}`,
-      reportFolder: join(root, locateSources(name), '..'),
+      reportFolder: join(root, locateLibrary(name)),
       reportTempFolder: join(types, 'reports', name),
       includeForgottenExports: false,
     },

@@ -1,10 +1,10 @@
 /** Builds the documentation as a static site in dist/docs. Run it with `npm run docs`. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './declarations.mjs';
 import { getNpmCommand } from './npm.mjs';
-import { libraries } from './published-libraries.mjs';
+import { libraries, locateLibrary } from './published-libraries.cjs';
 import { listNamedExports } from './site/public-api.cjs';
 
 const site = join(root, 'tools/build/site');
@@ -23,9 +23,7 @@ if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(join(site, 
 // Copy the pages into the site directory so that those dependencies resolve.
 const pages = join(site, 'pages');
 rmSync(pages, { recursive: true, force: true });
-const readmes = ['examples', ...readdirSync(join(root, 'libs')).map((name) => `libs/${name}`)]
-  .map((directory) => `${directory}/README.md`)
-  .filter((file) => existsSync(join(root, file)));
+const readmes = ['examples', ...libraries.map(locateLibrary)].map((directory) => `${directory}/README.md`);
 for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', ...readmes])
   cpSync(join(root, name), join(pages, name), { recursive: true });
 // Serve the example programs as files. Without the variable, VitePress treats a link to a Python file as a page.
@@ -42,7 +40,7 @@ rmSync(entryPoints, { recursive: true, force: true });
 mkdirSync(entryPoints, { recursive: true });
 writeFileSync(join(entryPoints, 'tsconfig.json'), '{ "extends": "../../tsconfig.base.json" }');
 for (const name of libraries) {
-  const names = listNamedExports(join(root, 'libs', name, 'src/index.ts')).join(', ');
+  const names = listNamedExports(join(root, locateLibrary(name), 'src/index.ts')).join(', ');
   const source = `/** @module @secagg/${name} */\nexport { ${names} } from '@secagg/${name}';\n`;
   writeFileSync(join(entryPoints, `${name}.ts`), source);
 }

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { libraries, locateLibrary } from './published-libraries.cjs';
 
 const files = execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' }).split('\0').filter(Boolean);
 const isFile = (path) => files.includes(path);
@@ -26,7 +27,9 @@ function isValidLink([, target], path) {
 }
 
 /** The Markdown files that build-docs.mjs turns into pages. */
-const SITE_PAGE = /^(README|CHANGELOG|CONTRIBUTING|SECURITY|docs\/.*|(examples|libs\/[^/]+)\/README)\.md$/;
+const SITE_PAGE = new RegExp(
+  `^(README|CHANGELOG|CONTRIBUTING|SECURITY|docs/.*|(examples|${libraries.map(locateLibrary).join('|')})/README)\\.md$`,
+);
 /** The other files that the site serves. */
 const SITE_ASSET = /^(docs\/.*\.(png|svg)|examples\/.*(?<!\.md))$/;
 

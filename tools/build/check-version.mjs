@@ -3,7 +3,7 @@
  * published package or the chart has another version, or if GITHUB_REF names a tag other than `vVERSION`.
  */
 import { readFileSync } from 'node:fs';
-import { libraries } from './published-libraries.mjs';
+import { libraries, locateLibrary } from './published-libraries.cjs';
 
 const CHART = 'deploy/helm/secagg/Chart.yaml';
 const readVersion = (path) => JSON.parse(readFileSync(path, 'utf8')).version;
@@ -16,7 +16,7 @@ function check(source, expected, actual) {
 }
 
 const version = readVersion('package.json');
-for (const directory of ['apps/cli', ...libraries.map((name) => `libs/${name}`)])
+for (const directory of ['apps/cli', ...libraries.map(locateLibrary)])
   check(`${directory}/package.json`, version, readVersion(`${directory}/package.json`));
 for (const field of ['version', 'appVersion']) check(`${field} in ${CHART}`, version, readChartField(field));
 const tag = /^refs\/tags\/(.*)/.exec(process.env.GITHUB_REF ?? '')?.[1];

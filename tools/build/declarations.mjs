@@ -1,15 +1,11 @@
 /** Emits the libraries' type declarations in the same layout as the sources, for API reports and packages. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join, posix, relative } from 'node:path';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { locateLibrary } from './published-libraries.cjs';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
-
-const { paths } = JSON.parse(readFileSync(join(root, 'tsconfig.base.json'), 'utf8')).compilerOptions;
-
-/** Returns a library's source directory, relative to the workspace. */
-export const locateSources = (name) => posix.dirname(posix.normalize(paths[`@secagg/${name}`][0]));
 
 /** @returns a function that maps a library name to its declaration entry point */
 export function declare(directory, libraries) {
@@ -30,12 +26,12 @@ export function declare(directory, libraries) {
         rootDir: up,
         typeRoots: [`${up}/node_modules/@types`],
       },
-      include: libraries.map((name) => `${up}/${locateSources(name)}`),
+      include: libraries.map((name) => `${up}/${locateLibrary(name)}/src`),
       exclude: [`${up}/libs/**/*.spec.ts`],
     }),
   );
   const compiler = join(root, 'node_modules/typescript-native/bin/tsc');
   // Several checkers would each compute the types that the libraries share.
   execFileSync(process.execPath, [compiler, '-p', tsconfig, '--checkers', '1'], { stdio: 'inherit' });
-  return (name) => join(directory, locateSources(name), 'index.d.ts');
+  return (name) => join(directory, locateLibrary(name), 'src/index.d.ts');
 }

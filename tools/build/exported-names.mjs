@@ -1,8 +1,7 @@
 /** Lists the public names of the published libraries: their exports and the members of the exported types. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
-import { libraries } from './published-libraries.mjs';
+import { libraries } from './published-libraries.cjs';
 
 /**
  * @param root a working tree with its dependencies installed
@@ -12,8 +11,9 @@ export function exportedNames(root) {
   const { config } = ts.readConfigFile(join(root, 'tsconfig.base.json'), ts.sys.readFile);
   const { options } = ts.parseJsonConfigFileContent(config, ts.sys, root, { noEmit: true, types: ['node'] });
   const host = { ...ts.createCompilerHost(options), jsDocParsingMode: ts.JSDocParsingMode.ParseNone };
-  const getEntryPoint = (name) => join(root, 'libs', name, 'src/index.ts');
-  const present = libraries.filter((name) => existsSync(getEntryPoint(name)));
+  // Use the tree's own aliases, because an earlier release can have fewer libraries, in other directories.
+  const present = libraries.filter((name) => `@secagg/${name}` in options.paths);
+  const getEntryPoint = (name) => join(root, options.paths[`@secagg/${name}`][0]);
   const program = ts.createProgram(present.map(getEntryPoint), options, host);
   const checker = program.getTypeChecker();
   // The members of a mapped type have no declarations.

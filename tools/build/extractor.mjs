@@ -1,7 +1,8 @@
 /** Runs API Extractor on the declarations that declarations.mjs emits, for API reports and packages. */
 import { join } from 'node:path';
 import { Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
-import { locateSources, root } from './declarations.mjs';
+import { root } from './declarations.mjs';
+import { libraries as published, locateLibrary } from './published-libraries.cjs';
 
 /**
  * @param directory contains the declarations
@@ -9,7 +10,7 @@ import { locateSources, root } from './declarations.mjs';
  * @param outputs the `apiReport` or `dtsRollup` section of the configuration
  */
 export function configureExtractor(directory, entryPoint, libraries, outputs) {
-  const locate = (name) => [join(directory, locateSources(name), 'index.d.ts')];
+  const locate = (name, module) => [join(directory, locateLibrary(name), `src/${module}.d.ts`)];
   const compilerOptions = {
     target: 'es2022',
     module: 'esnext',
@@ -19,8 +20,8 @@ export function configureExtractor(directory, entryPoint, libraries, outputs) {
     types: ['node'],
     typeRoots: [join(root, 'node_modules/@types')],
     paths: {
-      ...Object.fromEntries(libraries.map((name) => [`@secagg/${name}`, locate(name)])),
-      '@secagg/*/internal': [join(directory, 'libs/*/src/internal.d.ts')],
+      ...Object.fromEntries(libraries.map((name) => [`@secagg/${name}`, locate(name, 'index')])),
+      ...Object.fromEntries(published.map((name) => [`@secagg/${name}/internal`, locate(name, 'internal')])),
     },
   };
   return ExtractorConfig.prepare({

@@ -6,6 +6,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { root } from '../../declarations.mjs';
+import { locateLibrary } from '../../published-libraries.cjs';
 import { resolveImport } from './internals.mjs';
 
 /** Preserves every import, and adds the file name and extension that ES modules require in relative paths. */
@@ -32,7 +33,7 @@ const zodNamespace = {
 
 /** Writes the modules to `browser/` in the package directory, and returns esbuild's metafile. */
 export async function buildBrowserModules(name, directory) {
-  const sources = join(root, 'libs', name, 'src');
+  const sources = join(root, locateLibrary(name), 'src');
   const files = readdirSync(sources, { recursive: true }).filter((file) => /(?<!\.spec|\.d)\.ts$/.test(file));
   const { metafile } = await build({
     absWorkingDir: root,

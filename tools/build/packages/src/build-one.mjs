@@ -1,5 +1,5 @@
 /** Builds one published library into dist/packages, with its type declarations. `nx build LIBRARY` runs this script. */
-import { libraries } from '../../published-libraries.mjs';
+import { libraries } from '../../published-libraries.cjs';
 import { buildWithTypes } from './library.mjs';
 
 const name = process.argv[2];

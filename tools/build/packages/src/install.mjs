@@ -9,7 +9,7 @@ import { dirname, join, resolve } from 'node:path';
 import { root } from '../../declarations.mjs';
 import { withLock } from '../../lock.mjs';
 import { getNpmCommand } from '../../npm.mjs';
-import { libraries } from '../../published-libraries.mjs';
+import { libraries } from '../../published-libraries.cjs';
 import { buildLibrary } from './library.mjs';
 
 const [project, ...selected] = process.argv.slice(2);

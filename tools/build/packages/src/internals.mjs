@@ -8,15 +8,16 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../declarations.mjs';
+import { locateLibrary } from '../../published-libraries.cjs';
 
 /** The libraries that other published libraries depend on. The internal exports of the rest are left out. */
 const DEPENDENCIES = ['schema', 'dp-noise', 'crypto', 'priors', 'routing'];
 
 export const hasSharedInternals = (name) =>
-  DEPENDENCIES.includes(name) && existsSync(join(root, 'libs', name, 'src/internal.ts'));
+  DEPENDENCIES.includes(name) && existsSync(join(root, locateLibrary(name), 'src/internal.ts'));
 
 export const getInternalPath = (name) =>
-  `internal-${JSON.parse(readFileSync(join(root, 'libs', name, 'package.json'), 'utf8')).version}`;
+  `internal-${JSON.parse(readFileSync(join(root, locateLibrary(name), 'package.json'), 'utf8')).version}`;
 
 /** Returns the path of the schema's light modules within its package. */
 export const getLightPath = () => `${getInternalPath('schema')}-light`;

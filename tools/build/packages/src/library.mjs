@@ -14,7 +14,7 @@ import { build, transform } from 'esbuild';
 import { copyLicences } from '../../bundled-licences.cjs';
 import { declare, root } from '../../declarations.mjs';
 import { NODE_BUNDLE } from '../../node-bundle.mjs';
-import { libraries } from '../../published-libraries.mjs';
+import { libraries, locateLibrary } from '../../published-libraries.cjs';
 import { listNamedExports } from '../../site/public-api.cjs';
 import { deprecateInternal } from './deprecate-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
@@ -51,7 +51,7 @@ const bundle = (name, modules, options) =>
     ...NODE_BUNDLE,
     stdin: {
       contents: modules.map((module) => `export * from './${module}';`).join('\n'),
-      resolveDir: join(root, 'libs', name, 'src'),
+      resolveDir: join(root, locateLibrary(name), 'src'),
     },
     plugins: [external],
     metafile: true,
@@ -79,7 +79,7 @@ const MOSTLY_INTERNAL = ['schema', 'dp-noise', 'crypto', 'protocol'];
 function writeTypes(name, bundleTypes, file) {
   bundleTypes(name, file);
   if (!MOSTLY_INTERNAL.includes(name)) return;
-  const documented = listNamedExports(join(root, 'libs', name, 'src/index.ts'));
+  const documented = listNamedExports(join(root, locateLibrary(name), 'src/index.ts'));
   writeFileSync(file, deprecateInternal(readFileSync(file, 'utf8'), documented));
 }
 
@@ -114,9 +114,9 @@ export async function buildLibrary(name, directory, bundleTypes) {
   writeFileSync(join(directory, 'index.d.mts'), `export * from './index.js';\n`);
 
   const builds = isPortable ? [metafile, await buildBrowserModules(name, directory)] : [metafile];
-  const manifest = libraryManifest(readJson(`libs/${name}/package.json`), listImports(builds), isPortable);
+  const manifest = libraryManifest(readJson(`${locateLibrary(name)}/package.json`), listImports(builds), isPortable);
   writeFileSync(join(directory, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
-  copyFileSync(join(root, `libs/${name}/README.md`), join(directory, 'README.md'));
+  copyFileSync(join(root, locateLibrary(name), 'README.md'), join(directory, 'README.md'));
   copyFileSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
   copyLicences(metafile, directory);
 }

@@ -6,7 +6,7 @@ import { scriptCommand } from '../../command.mjs';
 import { root } from '../../declarations.mjs';
 import { getNpmCommand } from '../../npm.mjs';
 import { checkTarball } from './check.mjs';
-import { libraries } from '../../published-libraries.mjs';
+import { libraries } from '../../published-libraries.cjs';
 import { buildWithTypes } from './library.mjs';
 
 const { out } = scriptCommand('pack', 'Writes one tarball for each published package.')

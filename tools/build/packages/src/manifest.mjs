@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { root } from '../../declarations.mjs';
+import { locateLibrary } from '../../published-libraries.cjs';
 import { getInternalPath, getLightPath, hasSharedInternals } from './internals.mjs';
 
 export const readJson = (path) => JSON.parse(readFileSync(join(root, path), 'utf8'));
@@ -22,7 +23,7 @@ export function listImports(metafiles) {
 }
 
 function getVersionRange(name) {
-  if (name.startsWith('@secagg/')) return readJson(`libs/${name.slice(8)}/package.json`).version;
+  if (name.startsWith('@secagg/')) return readJson(`${locateLibrary(name.slice(8))}/package.json`).version;
   const version = workspace.dependencies[name] ?? workspace.devDependencies[name];
   if (!version) throw new Error(`${name} is imported but missing from the root package.json`);
   return exact.test(name) ? version : `^${version}`;

@@ -1,8 +1,8 @@
 /** Reads the signatures of a published library from its API report, which lint keeps equal to the library's exports. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
-import { workspace } from './examples';
+import { locateLibrary, publishedLibraries, workspace } from './examples';
 
 export interface Parameter {
   readonly name: string;
@@ -27,7 +27,7 @@ const toParameter = ({ name, type, questionToken, dotDotDotToken }: ts.Parameter
 });
 
 function readLibrary(library: string): Signature[] {
-  const report = readFileSync(join(workspace, 'libs', library, `secagg-${library}.api.md`), 'utf8');
+  const report = readFileSync(join(workspace, locateLibrary(library), `secagg-${library}.api.md`), 'utf8');
   const source = ts.createSourceFile('api.d.ts', report.split(/^```.*$/m)[1], ts.ScriptTarget.Latest, true);
   const describe = (node: ts.NamedDeclaration & { type?: ts.TypeNode }, owner?: string): Signature[] => {
     const callable = ts.isFunctionLike(node) ? node : node.type;
@@ -44,9 +44,4 @@ function readLibrary(library: string): Signature[] {
 }
 
 /** Returns every exported function, constructor and method of every published library, including deprecated ones. */
-export const readSignatures = (): Signature[] =>
-  readdirSync(join(workspace, 'libs'), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => name)
-    .filter((name) => readdirSync(join(workspace, 'libs', name)).includes(`secagg-${name}.api.md`))
-    .flatMap(readLibrary);
+export const readSignatures = (): Signature[] => publishedLibraries.flatMap(readLibrary);

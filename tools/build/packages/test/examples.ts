@@ -3,24 +3,21 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const workspace = join(__dirname, '../../../..');
-export const libraries = [
-  'schema',
-  'dp-noise',
-  'crypto',
-  'protocol',
-  'metrics',
-  'priors',
-  'routing',
-  'tasks',
-  'client',
-];
+export const { libraries: publishedLibraries, locateLibrary } = jest.requireActual<{
+  libraries: string[];
+  locateLibrary: (name: string) => string;
+}>('../../published-libraries.cjs');
+/** The libraries whose example runs alone. That of `@secagg/ai-sdk` needs a model provider. */
+export const libraries = publishedLibraries.filter((name) => name !== 'ai-sdk');
 
 export function readExample(library: string): { readonly code: string; readonly prints: string } {
-  const readme = readFileSync(join(workspace, 'libs', library, 'README.md'), 'utf8');
+  const readme = readFileSync(join(workspace, locateLibrary(library), 'README.md'), 'utf8');
   const code = /^```ts\n(.*?)^```$/ms.exec(readme)?.[1];
   const prints = code && /^console\.log\(.*\); \/\/ (.+)$/m.exec(code)?.[1];
   if (!prints)
-    throw new Error(`libs/${library}/README.md needs an example with its output in a comment after console.log`);
+    throw new Error(
+      `${locateLibrary(library)}/README.md needs an example with its output in a comment after console.log`,
+    );
   return { code, prints };
 }
 

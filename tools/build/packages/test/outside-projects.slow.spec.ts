@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ModuleKind, ScriptTarget, transpile } from 'typescript';
-import { readExample, wrapInFunction, libraries, workspace } from './examples';
+import { readExample, wrapInFunction, libraries, locateLibrary, workspace } from './examples';
 import { listHiddenTypes } from './hidden-types';
 
 const { listNamedExports } = jest.requireActual<{ listNamedExports: (file: string) => string[] }>(
@@ -79,7 +79,7 @@ const isExempt = (entry: string): boolean => entry.endsWith(': Brand') || entry 
 
 it.each(libraries)('exports the types that the documented API of %s names', (library) => {
   const declarations = join(directory, 'node_modules/@secagg', library, 'index.d.ts');
-  const documented = listNamedExports(join(workspace, 'libs', library, 'src/index.ts'));
+  const documented = listNamedExports(join(workspace, locateLibrary(library), 'src/index.ts'));
   expect(listHiddenTypes(declarations, documented).filter((entry) => !isExempt(entry))).toEqual([]);
 });
 

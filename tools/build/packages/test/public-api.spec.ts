@@ -2,15 +2,15 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { releasedNames, RELEASES } from '@secagg/testbed/last-release';
-import { readExample, workspace } from './examples';
+import { locateLibrary, publishedLibraries, readExample, workspace } from './examples';
 
 const { listNamedExports } = jest.requireActual<{ listNamedExports: (file: string) => string[] }>(
   '../../site/public-api.cjs',
 );
 
 const MAX_EXPORTS = 15;
-const locate = (...path: string[]): string => join(workspace, 'libs', ...path);
-const read = (...path: string[]): string => readFileSync(locate(...path), 'utf8');
+const locate = (name: string, ...path: string[]): string => join(workspace, locateLibrary(name), ...path);
+const read = (name: string, ...path: string[]): string => readFileSync(locate(name, ...path), 'utf8');
 
 function readLibrary(name: string) {
   const source = readdirSync(locate(name, 'src'), { recursive: true, encoding: 'utf8' })
@@ -29,9 +29,7 @@ function readLibrary(name: string) {
   return { name, documented, frozen, values, undocumented, examples };
 }
 
-const published = readdirSync(locate())
-  .filter((name) => existsSync(locate(name, 'package.json')) && !JSON.parse(read(name, 'package.json')).private)
-  .map(readLibrary);
+const published = publishedLibraries.map(readLibrary);
 
 const releases = RELEASES.map(releasedNames);
 

@@ -1,7 +1,8 @@
 /** Lists the pages of the sidebar. All paths are relative to the repository's root. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { libraries, locateLibrary } from '../../published-libraries.cjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
 
@@ -9,9 +10,7 @@ export const readText = (path: string): string => readFileSync(join(root, path),
 
 export const readTitle = (path: string): string => /^# (.*)$/m.exec(readText(path))?.[1] ?? path;
 
-export const libraryPages = readdirSync(join(root, 'libs'))
-  .map((name) => `libs/${name}/README.md`)
-  .filter((path) => existsSync(join(root, path)));
+export const libraryPages = libraries.map((name) => `${locateLibrary(name)}/README.md`);
 
 /**
  * Lists a directory's pages in the order of their last links in its README, or in the main README if it has none.
