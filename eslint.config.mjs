@@ -282,7 +282,7 @@ export default tseslint.config(
     files: [
       ...pureLibraries.map((name) => `${locateLibrary(name)}/src/**/*.ts`),
       'libs/internal/gateway-formats/src/**/*.ts',
-      'libs/features/node-feature/src/pair-draw/*.ts',
+      'libs/internal/node-feature/src/pair-draw/*.ts',
     ],
     ignores: ['**/*.spec.ts'],
     rules: {
@@ -313,7 +313,7 @@ export default tseslint.config(
   },
   {
     // The package's entry point is the only code that imports the services.
-    files: ['apps/library/src/**/*.ts'],
+    files: ['libs/internal/library/src/**/*.ts'],
     rules: {
       '@nx/enforce-module-boundaries': moduleBoundaries(boundaries, [
         '(coordinator|router-node)/src/(config|handle|service)$',
@@ -343,7 +343,7 @@ export default tseslint.config(
   {
     // A released export can never be removed, so entry points name each one.
     files: [
-      'apps/library/src/index.ts',
+      'libs/internal/library/src/index.ts',
       ...publishedLibraries.map((name) => `${locateLibrary(name)}/src/{compat,internal}.ts`),
     ],
     rules: {

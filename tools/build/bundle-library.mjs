@@ -10,7 +10,7 @@ import { root } from './declarations.mjs';
 import { importSource, NODE_BUNDLE } from './node-bundle.mjs';
 
 const directory = resolve(process.argv[2]);
-const ENTRY = 'apps/library/src/index.ts';
+const ENTRY = 'libs/internal/library/src/index.ts';
 /** These files may import only each other's types and the types that schema-types.ts generates. */
 const DECLARED_FILES = [
   ENTRY,
@@ -37,7 +37,7 @@ function declareFile(file) {
   return outputText.replace(/^import [^;]*;\n/gm, '');
 }
 
-const { declareSchemaTypes } = await importSource('apps/library/src/schema-types.ts');
+const { declareSchemaTypes } = await importSource('libs/internal/library/src/schema-types.ts');
 rmSync(directory, { recursive: true, force: true });
 const declarations = [...DECLARED_FILES.map(declareFile), declareSchemaTypes()].join('\n');
 for (const [format, prefix] of Object.entries({ esm: 'm', cjs: 'c' })) {

@@ -70,7 +70,7 @@ type Loop = (signal: AbortSignal) => Promise<void>;
 export type RouterNodeOptions = HostOptions & WorkerOptions;
 
 /**
- * Starts a node in this process. apps/library/src/index.ts has the public documentation.
+ * Starts a node in this process. libs/internal/library/src/index.ts has the public documentation.
  * @throws HostFault if a setting, file or key is invalid
  */
 export function startRouterNode(

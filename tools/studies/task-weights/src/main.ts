@@ -1,4 +1,4 @@
-/** Trains or evaluates the task classifier in libs/tasks. Run it with `npm run task-weights -- DIRECTORY`. */
+/** Trains or evaluates the task classifier in libs/features/tasks. Run it with `npm run task-weights -- DIRECTORY`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { uniform } from '@secagg/test-support/random';
@@ -46,7 +46,7 @@ const command = new Command('task-weights')
   .description('Trains or evaluates the task classifier.')
   .argument('[directory]', 'data directory with train.jsonl or test.jsonl, optionally compressed (.gz)')
   .option('--prompts <file...>', 'additional files of labelled prompts')
-  .option('--out <file>', 'module to write the weights to', join(root, 'libs/tasks/src/weights.generated.ts'))
+  .option('--out <file>', 'module to write the weights to', join(root, 'libs/features/tasks/src/weights.generated.ts'))
   .option('--evaluate', 'measure the current weights on the test prompts instead of training')
   .allowExcessArguments(false)
   .showHelpAfterError('(run with --help to list the options)')

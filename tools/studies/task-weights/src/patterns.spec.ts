@@ -23,7 +23,7 @@ describe('the committed patterns', () => {
   it('generate none of the test requests', () => {
     const normalize = (text: string): string => text.toLowerCase().replace(/\W/g, '');
     const generated = new Set(prompts.map(({ text }) => normalize(text)));
-    const overlap = readFileSync(join(__dirname, '../../../../libs/tasks/test/everyday-prompts.jsonl'), 'utf8')
+    const overlap = readFileSync(join(__dirname, '../../../../libs/features/tasks/test/everyday-prompts.jsonl'), 'utf8')
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as { text: string; tasks: string[] })

@@ -65,5 +65,5 @@ export const hooks: readonly Patch[] = [
     find: 'SETTLE_MS = 2_000;',
     replace: 'SETTLE_MS = 60_000;',
   },
-  { file: 'libs/priors/src/special.ts', find: 'NODES = 64;', replace: 'NODES = 8;' },
+  { file: 'libs/features/priors/src/special.ts', find: 'NODES = 64;', replace: 'NODES = 8;' },
 ];

@@ -15,8 +15,8 @@ import { signalReceiptSchema } from '@secagg/client/internal';
 import { MAX_LAYOUT_KEYS, RewardObservation } from '@secagg/schema';
 import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { configSchema as coordinatorSchema } from '../../coordinator/src/config';
-import { configSchema as nodeSchema } from '../../router-node/src/config';
+import { configSchema as coordinatorSchema } from '../../../../apps/coordinator/src/config';
+import { configSchema as nodeSchema } from '../../../../apps/router-node/src/config';
 
 /** `input` is for values that the application provides, in which fields with a default are optional. */
 const SCHEMAS: readonly (readonly [name: string, schema: z.ZodType, io: 'input' | 'output'])[] = [

@@ -2,10 +2,10 @@
  * The entry point of `import 'secagg'`. Each service is loaded on first use, from the same bundle as its executable.
  */
 import { type ServiceOptions, type Settings } from '@secagg/host';
-import { type CoordinatorSettings } from '../../coordinator/src/config';
-import { type Coordinator } from '../../coordinator/src/handle';
-import { type RouterNodeSettings } from '../../router-node/src/config';
-import { type RouterNode } from '../../router-node/src/handle';
+import { type CoordinatorSettings } from '../../../../apps/coordinator/src/config';
+import { type Coordinator } from '../../../../apps/coordinator/src/handle';
+import { type RouterNodeSettings } from '../../../../apps/router-node/src/config';
+import { type RouterNode } from '../../../../apps/router-node/src/handle';
 
 /**
  * Starts a node inside this process. The promise resolves once the node listens and accepts observations, even if the
@@ -32,7 +32,7 @@ export async function startRouterNode(
   settings: Settings<RouterNodeSettings>,
   options?: ServiceOptions,
 ): Promise<RouterNode> {
-  const service = await import('../../router-node/src/service');
+  const service = await import('../../../../apps/router-node/src/service');
   return service.startRouterNode(settings, options);
 }
 
@@ -55,6 +55,6 @@ export async function startCoordinator(
   settings: Settings<CoordinatorSettings>,
   options?: ServiceOptions,
 ): Promise<Coordinator> {
-  const service = await import('../../coordinator/src/service');
+  const service = await import('../../../../apps/coordinator/src/service');
   return service.startCoordinator(settings, options);
 }
