@@ -9,6 +9,7 @@ import portableLibraries from './tools/build/packages/src/portable-libraries.cjs
 const featureLibraries = [
   'client',
   'conditions',
+  'coordinator-api',
   'gateway-formats',
   'http',
   'journal',
@@ -31,7 +32,11 @@ const boundaries = [
   { sourceTag: 'lib:routing', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors'] },
   { sourceTag: 'lib:tasks', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:regressions', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions'] },
-  { sourceTag: 'lib:client', onlyDependOnLibsWithTags: ['lib:schema', 'lib:priors', 'lib:routing'] },
+  { sourceTag: 'lib:coordinator-api', onlyDependOnLibsWithTags: ['lib:schema'] },
+  {
+    sourceTag: 'lib:client',
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:coordinator-api', 'lib:priors', 'lib:routing'],
+  },
   { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
@@ -49,7 +54,7 @@ const boundaries = [
   { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: ['lib:schema', 'lib:gateway-formats'] },
   {
     sourceTag: 'lib:gateway-client',
-    onlyDependOnLibsWithTags: ['lib:client', 'lib:comparison', 'lib:gateway-formats', 'lib:host'],
+    onlyDependOnLibsWithTags: ['lib:coordinator-api', 'lib:comparison', 'lib:gateway-formats', 'lib:host'],
   },
   {
     sourceTag: 'lib:node-comparison',

@@ -8,10 +8,11 @@ import { CompilerState } from '@microsoft/api-extractor';
 import { scriptCommand } from './command.mjs';
 import { declare, root } from './declarations.mjs';
 import { configureExtractor, runExtractor } from './extractor.mjs';
-import { libraries as published, locateLibrary } from './published-libraries.cjs';
+import { bundledLibraries, libraries as published, locateLibrary } from './published-libraries.cjs';
 
+const libraries = [...published, ...bundledLibraries];
 /** The journal is not published, but its types are part of the protocol library's API. */
-const libraries = [...published, 'journal'];
+const reported = [...published, 'journal'];
 const types = join(root, 'tmp/api');
 
 const configure = (name) =>
@@ -44,9 +45,9 @@ const { update } = scriptCommand(
 const getEntryPoint = declare(types, libraries);
 // Share one compiler between the libraries, so that their declarations are parsed and checked only once.
 const compilerState = CompilerState.create(configure(libraries[0]), {
-  additionalEntryPoints: libraries.map(getEntryPoint),
+  additionalEntryPoints: reported.map(getEntryPoint),
 });
-const changed = libraries.filter((name) => !report(name, compilerState, update));
+const changed = reported.filter((name) => !report(name, compilerState, update));
 rmSync(types, { recursive: true, force: true });
 if (changed.length > 0) {
   console.error(

@@ -16,7 +16,8 @@ function check(source, expected, actual) {
 }
 
 const version = readVersion('package.json');
-for (const directory of ['apps/cli', ...libraries.map(locateLibrary)])
+// The clients send the version of `coordinator-api` in their User-Agent header.
+for (const directory of ['apps/cli', ...[...libraries, 'coordinator-api'].map(locateLibrary)])
   check(`${directory}/package.json`, version, readVersion(`${directory}/package.json`));
 for (const field of ['version', 'appVersion']) check(`${field} in ${CHART}`, version, readChartField(field));
 const tag = /^refs\/tags\/(.*)/.exec(process.env.GITHUB_REF ?? '')?.[1];

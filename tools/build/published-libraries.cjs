@@ -16,6 +16,9 @@ const libraries = [
   'ai-sdk',
 ];
 
+/** The private libraries whose types are part of a published API. The packages contain a copy of what they use. */
+const bundledLibraries = ['journal', 'coordinator-api'];
+
 /**
  * Returns the directory of `@secagg/NAME`, relative to the workspace.
  * @param {string} name
@@ -27,4 +30,4 @@ function locateLibrary(name) {
   return posix.join(entryPoint, '../..');
 }
 
-module.exports = { libraries, locateLibrary };
+module.exports = { libraries, bundledLibraries, locateLibrary };

@@ -16,6 +16,6 @@ it('bundles no routing code', async () => {
     tsconfig: 'tsconfig.base.json',
   });
   const files = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
-  expect(files).toContain('libs/client/src/coordinator/replies.ts');
+  expect(files).toContain('libs/internal/coordinator-api/src/coordinator/replies.ts');
   expect(files.filter((file) => /^libs\/(routing|features|priors\/src\/(rank|trial))/.test(file))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** Tests the size and the deadline of rounds in a fleet that has outgrown its first configuration. */
 import { rmSync } from 'node:fs';
-import { type Due } from '@secagg/client';
+import { type Due } from '@secagg/coordinator-api';
 import { type ClusterPolicy, type RoundConfig, roundConfigMessage, type RoundOverrides } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { CoordinatorFleet } from './support/fleet';

@@ -1,6 +1,6 @@
 /** Stops a fleet in several ways, checks that the overview and the paging metric agree, and follows each remedy. */
 import { isDeepStrictEqual } from 'node:util';
-import { type Overview } from '@secagg/client';
+import { type Overview } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
 import { type OpenRound, partyId } from '@secagg/schema';

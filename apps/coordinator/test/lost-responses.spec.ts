@@ -1,6 +1,6 @@
 /** Drops HTTP responses to check that retried requests are idempotent. */
 import { writeFileSync } from 'node:fs';
-import { CoordinatorClient } from '@secagg/client';
+import { CoordinatorClient } from '@secagg/coordinator-api';
 import { epochMessage, roundConfigMessage } from '@secagg/schema';
 import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { CoordinatorFleet } from './support/fleet';

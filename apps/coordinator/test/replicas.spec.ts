@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { Agent } from 'node:http';
-import { type CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/coordinator-api';
 import { auditTranscript, headerHash } from '@secagg/protocol';
 import {
   type Bytes,

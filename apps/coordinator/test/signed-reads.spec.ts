@@ -1,6 +1,6 @@
 /** Tests what a signed read binds, how parties recover their access, and whose polls are recorded. */
 import { createServer, request as forward } from 'node:http';
-import { type ClusterRouters, CoordinatorClient } from '@secagg/client';
+import { type ClusterRouters, CoordinatorClient } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
 import { systemRandom } from '@secagg/host';
 import { type ReaderKeys, signRead } from '@secagg/protocol/internal';

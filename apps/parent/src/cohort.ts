@@ -2,7 +2,7 @@
  * Follows one cohort's rounds and stores those that verify. The cohort's coordinator is not trusted: a false response
  * can only cause a round to be omitted, which the coordinator could achieve anyway.
  */
-import { backoffDelay, type CoordinatorClient, pause, waitAfter } from '@secagg/client';
+import { backoffDelay, type CoordinatorClient, pause, waitAfter } from '@secagg/coordinator-api';
 import { failureFields } from '@secagg/host';
 import { clusterPolicy, type FleetView, observeAttested, updateFleet, verifyFleet } from '@secagg/protocol';
 import { type AttestedOutcome, roundConfigMessage, type RoundPhase, SecaggError } from '@secagg/schema';

@@ -1,6 +1,6 @@
 /** The parent's settings. libs/internal/host describes how they are loaded. Units are part of the names. */
 import { isAbsolute } from 'node:path';
-import { serviceUrl } from '@secagg/client';
+import { serviceUrl } from '@secagg/coordinator-api';
 import { count, hostNames, listenHost, path, processFields } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
 import { clusterHash, fleetId, partyId } from '@secagg/schema';

@@ -1,5 +1,5 @@
 /** The parent's HTTP operations. */
-import { type ParentCohorts, parentCohortsSchema } from '@secagg/client';
+import { type ParentCohorts, parentCohortsSchema } from '@secagg/coordinator-api';
 import {
   cbor,
   defineOperation,

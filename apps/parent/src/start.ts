@@ -6,7 +6,7 @@
  * its connections.
  */
 import { join } from 'node:path';
-import { CoordinatorClient, pause } from '@secagg/client';
+import { CoordinatorClient, pause } from '@secagg/coordinator-api';
 import {
   createDataDirectory,
   failureFields,

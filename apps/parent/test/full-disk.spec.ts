@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ParentClient } from '@secagg/client';
+import { ParentClient } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
 import { openTotal } from '@secagg/protocol';
 import { findShippedProgram } from '@secagg/testbed/programs';

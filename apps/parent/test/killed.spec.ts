@@ -7,7 +7,7 @@ import { type Server } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ParentClient } from '@secagg/client';
+import { ParentClient } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';

@@ -3,7 +3,7 @@
  * honest coordinator.
  */
 import { type IncomingMessage, type ServerResponse } from 'node:http';
-import { computeFleetEtag } from '@secagg/client/internal';
+import { computeFleetEtag } from '@secagg/coordinator-api';
 import { signDocument } from '@secagg/protocol';
 import {
   type Bytes,

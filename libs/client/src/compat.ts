@@ -2,45 +2,53 @@
  * Undocumented names that earlier releases exported, and that must therefore stay importable. This list is frozen: add
  * a public name to `index.ts`, and a name for Secagg's own projects to `internal.ts`.
  */
-export { type Backoff, backoffDelay, pause, waitAfter } from './http/backoff';
-export { parseServiceUrl, serviceUrl, type ServiceUrl } from './http/service-url';
-export { type WorkReply } from './coordinator/coordinator-client';
 export {
+  type Backoff,
+  backoffDelay,
   type BudgetOutlook,
   type ClusterBudget,
   clusterBudgetSchema,
   type ClusterRouters,
   clusterRoutersSchema,
   coordinatorEvidenceSchema,
+  countPublished,
+  type DocumentsStatus,
+  documentsStatusSchema,
   type Due,
   type EvidenceEntry,
+  type FleetDocuments,
   type LatestRound,
   latestRoundSchema,
   type ListedRound,
   type Overview,
   overviewSchema,
+  type ParentCohorts,
+  parentCohortsSchema,
+  parseServiceUrl,
+  pause,
+  type PublishedRobustReport,
+  publishedSignalSchema,
   type RoundList,
   roundListSchema,
   type RoundProgress,
   roundProgressSchema,
   type RoundStep,
+  type RouterPrivacy,
+  routerPrivacySchema,
   type ServiceDescription,
+  type ServiceUrl,
+  serviceUrl,
+  signalSummary,
   type TrendMeasure,
   trendMeasures,
   type Trends,
   trendsSchema,
+  waitAfter,
   type WaitingEnrolments,
   waitingEnrolmentsSchema,
-} from './coordinator/replies';
-export { type FleetDocuments } from './http/service-client';
-export {
-  countPublished,
-  type PublishedRobustReport,
-  publishedSignalSchema,
-  signalSummary,
   withheldKeys,
-} from './published-signal';
-export { type ParentCohorts, parentCohortsSchema } from './parent/parent-client';
+  type WorkReply,
+} from '@secagg/coordinator-api';
 export {
   type AcceptedDecision,
   acceptedDecisionSchema,
@@ -62,7 +70,6 @@ export {
   routingDecisionsSchema,
   taskCounts,
 } from './router-node/replies';
-export { type DocumentsStatus, documentsStatusSchema, type RouterPrivacy, routerPrivacySchema } from './shared-status';
 export { routerNodeStatusSchema } from './router-node/status';
 export { createVectorResult, type VectorRound, vectorRoundSchema, vectorSubmissionSchema } from './router-node/vectors';
 export {

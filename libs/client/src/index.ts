@@ -2,13 +2,17 @@ export { RouterNodeClient, type RouterNodeClientOptions } from './router-node/ro
 export { sumClippedExamples } from './router-node/clip-examples';
 export { LocalPriors } from './router-node/local-priors';
 export { type IngestAnswer, type RequestRank, type RequestRankAnswer } from './router-node/replies';
-export { type SignalReceipt } from './router-node/signals';
 export { type RouterNodeStatus } from './router-node/status';
 export type { VectorAggregate, VectorOptions, VectorResult, VectorSubmission } from './router-node/vectors';
-export { type PublishedSignal } from './published-signal';
-export { type FleetRegressions } from './regressions';
-export { CoordinatorClient, type CoordinatorClientOptions } from './coordinator/coordinator-client';
-export { ParentClient } from './parent/parent-client';
-export { type CallOptions, type TransportOptions } from './http/transport';
+export {
+  type CallOptions,
+  CoordinatorClient,
+  type CoordinatorClientOptions,
+  type FleetRegressions,
+  ParentClient,
+  type PublishedSignal,
+  type SignalReceipt,
+  type TransportOptions,
+} from '@secagg/coordinator-api';
 
 export * from './compat';

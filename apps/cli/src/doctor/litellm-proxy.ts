@@ -1,8 +1,8 @@
 /** Sends the doctor's requests to a LiteLLM proxy. */
 import { randomUUID } from 'node:crypto';
 import { parseServiceUrl } from '@secagg/client';
-import { createDispatcher } from '@secagg/client/internal';
 import { type Condition } from '@secagg/conditions';
+import { createDispatcher } from '@secagg/coordinator-api';
 import { readKeyFile } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { UsageError } from '../output';

@@ -1,5 +1,5 @@
 import { type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/client/internal';
+import { serveSignal } from '@secagg/coordinator-api';
 import { accumulate, defaultFields, type RewardSignal, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { formatResultCsv } from './result-csv';

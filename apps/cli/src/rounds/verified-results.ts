@@ -1,6 +1,6 @@
 /** Recomputes the results of `round result` from transcripts, without trusting the coordinator. */
 import { type CoordinatorClient, type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/client/internal';
+import { serveSignal } from '@secagg/coordinator-api';
 import { auditTranscript, type PublishedResult, publishedResult, roundEvidence } from '@secagg/protocol';
 import { type ClusterHash, type RoundLayout, SecaggError, type Transcript } from '@secagg/schema';
 import { addBounds, omitWatchKeys, type StoredRound } from '@secagg/schema/internal';

@@ -1,6 +1,6 @@
 /** Renders the coordinator's conditions for the people who run the fleet. */
-import { type Due } from '@secagg/client';
 import { type Condition, formatAction, listProblems, type Reader, renderCondition } from '@secagg/conditions';
+import { type Due } from '@secagg/coordinator-api';
 import { shellQuote } from '@secagg/host';
 import { type NotReady } from '@secagg/schema';
 

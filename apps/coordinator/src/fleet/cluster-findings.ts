@@ -1,6 +1,6 @@
 /** Detects the conditions that follow from a cluster's past rounds and its terms. They never block a result. */
-import { type ListedRound } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { type ListedRound } from '@secagg/coordinator-api';
 import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import {

@@ -1,6 +1,6 @@
 /** Detects the conditions of the fleet's committee and documents. */
-import { type Overview } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { type Overview } from '@secagg/coordinator-api';
 import { certificateOf, type FleetView, type FreshnessStatus, isRenewalDue } from '@secagg/protocol';
 import { minCommitteeSize } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema';

@@ -2,8 +2,8 @@
  * Decides whether the fleet can produce its next result on time. Every problem with the severity `broken` comes from
  * here, so `secagg status`, the dashboard and the paging alert agree. Nothing here reads the store.
  */
-import { type Overview } from '@secagg/client';
 import { type Condition, getVerdict } from '@secagg/conditions';
+import { type Overview } from '@secagg/coordinator-api';
 import { quorum } from '@secagg/crypto';
 import { type CoordinatorState, epochInForce, freshnessOf, pastRounds, waitingEnrolments } from '@secagg/protocol';
 import { countRouters } from '@secagg/protocol/internal';

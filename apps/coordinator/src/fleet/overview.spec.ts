@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type ListedRound } from '@secagg/client';
+import { type ListedRound } from '@secagg/coordinator-api';
 import { LocalFleet } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 import { listDue } from '../conditions/render';

@@ -1,6 +1,6 @@
 /** Adds a cluster's regressions, and any lack of history, to the overview. */
-import { type Overview } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { type Overview } from '@secagg/coordinator-api';
 import { type CoordinatorState } from '@secagg/protocol';
 import {
   getRegressionStatus,

@@ -1,5 +1,5 @@
 /** Caches each cluster's regression report, and recomputes it only if the stored rounds have changed. */
-import { type FleetRegressions } from '@secagg/client';
+import { type FleetRegressions } from '@secagg/coordinator-api';
 import { failureFields, type Part } from '@secagg/host';
 import { roundKey } from '@secagg/protocol';
 import { RegressionFollower, type RoundSummary } from '@secagg/regressions';

@@ -5,7 +5,7 @@
  * Days are UTC days since 1970, and costs are in budget units (round-cost.ts). With a window of W days, the cost of day
  * d counts against the budget from day d through day d + W, and is available again on day d + W + 1.
  */
-import { type BudgetOutlook } from '@secagg/client';
+import { type BudgetOutlook } from '@secagg/coordinator-api';
 import { type Budget, DAY_MS, finalCosts, type LedgerState } from '@secagg/dp-noise';
 import { type PastRounds } from '@secagg/protocol';
 import { sumDays } from './round-cost';

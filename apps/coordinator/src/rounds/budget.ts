@@ -5,7 +5,7 @@
  * The ledger counts in budget units, and the reports convert them to rho and epsilon. round-cost.ts predicts the cost
  * of the next round, and budget-outlook.ts predicts how long the budget will last.
  */
-import { type BudgetOutlook, type ClusterBudget } from '@secagg/client';
+import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
 import {
   type Balance,
   type Budget,

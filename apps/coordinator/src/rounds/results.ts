@@ -1,5 +1,11 @@
 /** Builds the operator's view of a cluster: its list of rounds, and the result being served. */
-import { countPublished, type ListedRound, type PublishedSignal, signalSummary, withheldKeys } from '@secagg/client';
+import {
+  countPublished,
+  type ListedRound,
+  type PublishedSignal,
+  signalSummary,
+  withheldKeys,
+} from '@secagg/coordinator-api';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type CoordinatorState, roundKey } from '@secagg/protocol';
 import { decisionMessage, voteBodyMessage } from '@secagg/schema';

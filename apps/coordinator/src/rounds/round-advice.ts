@@ -1,6 +1,6 @@
 /** Explains a round that produced no usable result. */
-import { type ListedRound } from '@secagg/client';
 import { type Condition, type ConditionType } from '@secagg/conditions';
+import { type ListedRound } from '@secagg/coordinator-api';
 import { type AbortReason } from '@secagg/schema';
 import { summarise } from '../conditions/render';
 import {

@@ -7,7 +7,7 @@
  * crash between the two transactions, and an undecided round that a late vote decides.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { countPublished } from '@secagg/client';
+import { countPublished } from '@secagg/coordinator-api';
 import { WordSum } from '@secagg/crypto';
 import {
   type CoordinatorState,

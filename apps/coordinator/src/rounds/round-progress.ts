@@ -2,7 +2,7 @@
  * Describes a round's progress for the operator. A round has five steps: the routers contribute, and then the committee
  * members report, vote, answer with their pieces, and audit the result. Each step lists the parties that it waits for.
  */
-import { type RoundProgress, type RoundStep } from '@secagg/client';
+import { type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
 import { type RoundState } from '@secagg/protocol';
 import { type MemberIndex, type PartyId } from '@secagg/schema';
 import { formatTime } from '../conditions/format';

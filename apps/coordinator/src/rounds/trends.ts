@@ -2,8 +2,7 @@
  * Lists one measure of every model–task pair across a cluster's latest results, for the dashboard's charts. Each pair
  * has a series with one element per round, oldest first. The element is null if the round has no value for that pair.
  */
-import { type PublishedSignal, type Trends } from '@secagg/client';
-import { serveSignal } from '@secagg/client/internal';
+import { type PublishedSignal, serveSignal, type Trends } from '@secagg/coordinator-api';
 import { isPlaceholder, type StoredRound } from '@secagg/schema/internal';
 import { type RoundStore } from '../store/round-store';
 

@@ -1,6 +1,5 @@
 /** Routes for fleet documents, certificate requests and evidence of misbehaviour. */
-import { coordinatorEvidenceSchema, waitingEnrolmentsSchema } from '@secagg/client';
-import { computeFleetEtag } from '@secagg/client/internal';
+import { computeFleetEtag, coordinatorEvidenceSchema, waitingEnrolmentsSchema } from '@secagg/coordinator-api';
 import {
   bytesReply,
   cbor,

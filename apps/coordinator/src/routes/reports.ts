@@ -4,14 +4,14 @@ import {
   type ClusterRouters,
   clusterRoutersSchema,
   documentsStatusSchema,
+  fleetRegressionsSchema,
   overviewSchema,
   type RoundList,
   roundListSchema,
   roundProgressSchema,
   trendMeasures,
   trendsSchema,
-} from '@secagg/client';
-import { fleetRegressionsSchema } from '@secagg/client/internal';
+} from '@secagg/coordinator-api';
 import {
   defineOperation,
   getReadiness,

@@ -1,6 +1,11 @@
 /** The routes that nodes and auditors use: open rounds, contributions, outcomes and transcripts. */
-import { type LatestRound, latestRoundSchema, type PublishedSignal, publishedSignalSchema } from '@secagg/client';
-import { serveSignal } from '@secagg/client/internal';
+import {
+  type LatestRound,
+  latestRoundSchema,
+  type PublishedSignal,
+  publishedSignalSchema,
+  serveSignal,
+} from '@secagg/coordinator-api';
 import {
   bytesReply,
   cbor,

@@ -2,7 +2,7 @@
  * Runs routers that forge proofs and a member that misreports them against a real coordinator. The coordinator must
  * publish the exact sum of the valid contributions, and evidence against exactly the attackers.
  */
-import { type CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/coordinator-api';
 import { type Forgery } from '@secagg/crypto';
 import { auditTranscript, buildContribution, checkRound, signDocument, verifyEvidence } from '@secagg/protocol';
 import { type Bytes, type Report, reportMessage, type SecaggError, type WorkItem } from '@secagg/schema';

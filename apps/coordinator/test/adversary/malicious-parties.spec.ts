@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/coordinator-api';
 import { domainHash, packedLength } from '@secagg/crypto';
 import {
   auditTranscript,

@@ -2,7 +2,7 @@
  * Tests that the coordinator stores and serves evidence of conflicting signed messages, enforces the policy's
  * exclusions, and retains both across a crash.
  */
-import { type CoordinatorClient } from '@secagg/client';
+import { type CoordinatorClient } from '@secagg/coordinator-api';
 import { generateIdentityKey, signMessage } from '@secagg/crypto';
 import { type Identity, signDocument, verifyEvidence } from '@secagg/protocol';
 import { epochMessage, reportMessage, type Vote, voteBodyMessage, type WorkItem } from '@secagg/schema';

@@ -1,6 +1,6 @@
 /** Tests the history behind the coordinator's regression report. The rounds have no noise, so they are deterministic. */
 import { join } from 'node:path';
-import { type FleetRegressions } from '@secagg/client';
+import { type FleetRegressions } from '@secagg/coordinator-api';
 import { Database } from '@secagg/journal/sqlite';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { until } from '@secagg/test-support/wait';

@@ -1,5 +1,5 @@
 /** A client that acts for a whole test fleet, so that a test needs no credentials and no running nodes. */
-import { type CallOptions, CoordinatorClient } from '@secagg/client';
+import { type CallOptions, CoordinatorClient } from '@secagg/coordinator-api';
 import { type OpenRound, type Signed } from '@secagg/schema';
 import { READ_HEADER } from '@secagg/schema/internal';
 import { type Identity } from '@secagg/protocol';

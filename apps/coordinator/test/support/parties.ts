@@ -1,5 +1,5 @@
 /** Test routers and members that talk to a coordinator over HTTP and hold their state in memory. */
-import { CoordinatorClient } from '@secagg/client';
+import { CoordinatorClient } from '@secagg/coordinator-api';
 import {
   answer,
   askedToAbort,

@@ -1,6 +1,6 @@
 /** Regression reports of simulated fleets, computed with the product's noise and rule. */
 import { type PublishedSignal } from '@secagg/client';
-import { serveSignal } from '@secagg/client/internal';
+import { serveSignal } from '@secagg/coordinator-api';
 import { buildRegressionReport, summariseRound } from '@secagg/regressions';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {

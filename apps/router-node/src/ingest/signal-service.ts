@@ -1,7 +1,7 @@
 /** Accepts precomputed signals on the main thread, and reports their state to the caller, the status and the log. */
 import { type SignalReceipt } from '@secagg/client';
-import { type SignalStatus } from '@secagg/client/internal';
 import { type Condition } from '@secagg/conditions';
+import { type SignalStatus } from '@secagg/coordinator-api';
 import { type FleetView } from '@secagg/protocol';
 import { allowsSampledRounds } from '@secagg/protocol/internal';
 import { SecaggError, type ClusterPolicy } from '@secagg/schema';

@@ -1,5 +1,5 @@
 import { type PublishedSignal, signalSummary } from '@secagg/client';
-import { serveSignal } from '@secagg/client/internal';
+import { serveSignal } from '@secagg/coordinator-api';
 import { secondsLeft } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
 import { readDisplayedValue } from '@secagg/schema/internal';

@@ -1,5 +1,5 @@
 import { type PublishedSignal, publishedSignalSchema } from '@secagg/client';
-import { serveSignal, signalReceiptSchema } from '@secagg/client/internal';
+import { serveSignal, signalReceiptSchema } from '@secagg/coordinator-api';
 import { defineOperation, integerText, json, jsonReply, noContent, type Operation, describeReply } from '@secagg/http';
 import { roundKey } from '@secagg/protocol';
 import { MAX_LAYOUT_KEYS, SecaggError } from '@secagg/schema';

@@ -1,10 +1,10 @@
 /** In-process ranking for gateways. Priors are fetched when they change, so ranking needs no HTTP request. */
 import { randomBytes } from 'node:crypto';
+import { pause } from '@secagg/coordinator-api';
 import { indexPriors, type PriorIndex, type PriorsPack, type RankAnswer } from '@secagg/priors';
 import { type RouteRequest, routeRequestSchema, scoreCandidates } from '@secagg/routing';
 import { matchCandidateNames } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
-import { pause } from '../http/backoff';
 import { type RouterNodeClient } from './router-node-client';
 
 /** Long-poll duration. Many proxies time out requests after 30 seconds. */

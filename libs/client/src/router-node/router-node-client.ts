@@ -1,4 +1,20 @@
 /** Typed client for the HTTP API of a node, which a gateway calls on its own machine. */
+import {
+  type CallOptions,
+  type FleetRegressions,
+  fleetRegressionsSchema,
+  ifFound,
+  json,
+  MAX_JSON_BYTES,
+  parseJson,
+  PartyClient,
+  type PublishedSignal,
+  publishedSignalSchema,
+  type Request,
+  type SignalReceipt,
+  signalReceiptSchema,
+  type TransportOptions,
+} from '@secagg/coordinator-api';
 import { type PriorsPack, priorsPackSchema } from '@secagg/priors';
 import { type UsagePeriod, type UsageReport, usageReportSchema } from '@secagg/routing';
 import {
@@ -14,10 +30,6 @@ import {
   type VectorValues,
 } from '@secagg/schema';
 import { checkBytes } from '@secagg/schema/internal';
-import { ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from '../http/service-client';
-import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
-import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
-import { type FleetRegressions, fleetRegressionsSchema } from '../regressions';
 import {
   type AcceptedDecision,
   acceptedDecisionSchema,
@@ -40,7 +52,6 @@ import {
   type RoutingDecisions,
   routingDecisionsSchema,
 } from './replies';
-import { type SignalReceipt, signalReceiptSchema } from './signals';
 import { type RouterNodeStatus, routerNodeStatusSchema } from './status';
 import {
   createVectorResult,

@@ -1,11 +1,16 @@
 /** Schema of the status that a node reports to its operator. */
+import {
+  documentsStatusSchema,
+  dueSchema,
+  regressionStatusSchema,
+  routerPrivacySchema,
+  signalStatusSchema,
+} from '@secagg/coordinator-api';
 import { routingStatusSchema, scoreStatusSchema } from '@secagg/routing';
 import { fleetAdviceSchema } from '@secagg/routing/internal';
 import { z } from 'zod';
-import { documentsStatusSchema, dueSchema, regressionStatusSchema, routerPrivacySchema } from '../shared-status';
 import { accountSchema } from './account';
 import { nameReportSchema, taskCounts } from './replies';
-import { signalStatusSchema } from './signals';
 
 const participationSchema = z.looseObject({
   round: z.int().min(1),

@@ -1,7 +1,5 @@
 /** Calls models through an OpenAI-compatible gateway. It never retries a paid call, and never follows a redirect. */
 import { randomBytes } from 'node:crypto';
-import { parseServiceUrl, type ServiceUrl, serviceUrl } from '@secagg/client';
-import { createDispatcher, readBody } from '@secagg/client/internal';
 import {
   type Answer,
   type CallFailure,
@@ -14,6 +12,7 @@ import {
   toBody,
   toFields,
 } from '@secagg/comparison';
+import { createDispatcher, parseServiceUrl, readBody, type ServiceUrl, serviceUrl } from '@secagg/coordinator-api';
 import { exitCodes, HostFault } from '@secagg/host';
 import { type Dispatcher } from 'undici';
 import { lacksCachePrices, readModelGroups } from './price-list';

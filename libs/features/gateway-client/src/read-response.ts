@@ -1,5 +1,4 @@
 /** Interprets a gateway's response to a call: the answer, its cost, and whose fault an error is. */
-import { parseRetryAfter } from '@secagg/client/internal';
 import {
   type Answer,
   type CallFailure,
@@ -13,6 +12,7 @@ import {
   toFields,
   toTokens,
 } from '@secagg/comparison';
+import { parseRetryAfter } from '@secagg/coordinator-api';
 import { readBilledCost, readResponseUsage } from '@secagg/gateway-formats/token-usage';
 
 export interface GatewayResponse {

@@ -1,6 +1,6 @@
 /** The regression feature on the node's main thread: it reports the models that became worse in verified rounds. */
 import { type FleetRegressions, pause } from '@secagg/client';
-import { fleetRegressionsSchema } from '@secagg/client/internal';
+import { fleetRegressionsSchema } from '@secagg/coordinator-api';
 import { defineOperation, describeReply, json, jsonReply } from '@secagg/http';
 import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
 import {

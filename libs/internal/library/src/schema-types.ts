@@ -11,7 +11,7 @@ import {
   vectorRoundSchema,
   vectorSubmissionSchema,
 } from '@secagg/client';
-import { signalReceiptSchema } from '@secagg/client/internal';
+import { signalReceiptSchema } from '@secagg/coordinator-api';
 import { MAX_LAYOUT_KEYS, RewardObservation } from '@secagg/schema';
 import { createRequestSignalSchema } from '@secagg/schema/internal';
 import { z } from 'zod';

@@ -14,7 +14,7 @@ import { build, transform } from 'esbuild';
 import { copyLicences } from '../../bundled-licences.cjs';
 import { declare, root } from '../../declarations.mjs';
 import { NODE_BUNDLE } from '../../node-bundle.mjs';
-import { libraries, locateLibrary } from '../../published-libraries.cjs';
+import { bundledLibraries, libraries, locateLibrary } from '../../published-libraries.cjs';
 import { listNamedExports } from '../../site/public-api.cjs';
 import { deprecateInternal } from './deprecate-internal.cjs';
 import { buildBrowserModules } from './browser.mjs';
@@ -124,7 +124,7 @@ export async function buildLibrary(name, directory, bundleTypes) {
 /** Builds libraries into dist/packages, with their type declarations. */
 export async function buildWithTypes(names) {
   const types = join(root, `tmp/types-${names.join('-')}`);
-  const declarations = declare(types, [...libraries, 'journal']);
+  const declarations = declare(types, [...libraries, ...bundledLibraries]);
   asPackages(types, libraries, declarations);
   const bundleTypes = createTypeBundler(types, names, declarations);
   for (const name of names) await buildLibrary(name, join(root, 'dist/packages', name), bundleTypes);

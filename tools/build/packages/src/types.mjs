@@ -3,6 +3,7 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CompilerState } from '@microsoft/api-extractor';
 import { configureExtractor, runExtractor } from '../../extractor.mjs';
+import { bundledLibraries } from '../../published-libraries.cjs';
 
 /**
  * Exposes the published libraries as packages, so that they remain imports while all other declarations are inlined.
@@ -21,7 +22,7 @@ export function asPackages(directory, libraries, declarations) {
  * compiler, so that the declarations of their dependencies are parsed only once.
  */
 export function createTypeBundler(directory, names, declarations) {
-  const configure = (name, outputs) => configureExtractor(directory, declarations(name), ['journal'], outputs);
+  const configure = (name, outputs) => configureExtractor(directory, declarations(name), bundledLibraries, outputs);
   const compilerState = CompilerState.create(configure(names[0]), { additionalEntryPoints: names.map(declarations) });
   return (name, file) => {
     const config = configure(name, { dtsRollup: { enabled: true, untrimmedFilePath: file } });

@@ -11,7 +11,7 @@ import { usePackedProject } from './packed-project';
 
 const HTTP_SPECS = [
   'libs/internal/http/src/',
-  'libs/client/src/http/',
+  'libs/internal/coordinator-api/src/http/',
   'apps/coordinator/test/reads.spec.ts',
   'apps/router-node/test/api.spec.ts',
   'apps/router-node/test/split-bodies.spec.ts',

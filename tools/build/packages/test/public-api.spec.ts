@@ -12,11 +12,15 @@ const MAX_EXPORTS = 15;
 const locate = (name: string, ...path: string[]): string => join(workspace, locateLibrary(name), ...path);
 const read = (name: string, ...path: string[]): string => readFileSync(locate(name, ...path), 'utf8');
 
-function readLibrary(name: string) {
-  const source = readdirSync(locate(name, 'src'), { recursive: true, encoding: 'utf8' })
+const readSource = (name: string): string =>
+  readdirSync(locate(name, 'src'), { recursive: true, encoding: 'utf8' })
     .filter((file) => /(?<!\.spec|\.generated)\.ts$/.test(file))
     .map((file) => read(name, 'src', file))
     .join('\n');
+
+function readLibrary(name: string) {
+  // The client re-exports a part of its API from a private library.
+  const source = readSource(name) + (name === 'client' ? readSource('coordinator-api') : '');
   const declaration = (value: string) => `export (async )?(function|class|const) ${value}\\b`;
   const documented = listNamedExports(locate(name, 'src/index.ts'));
   const compatFile = locate(name, 'src/compat.ts');

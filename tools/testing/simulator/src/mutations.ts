@@ -88,7 +88,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a client request has no timeout',
     formerName: 'a client waits for an answer for ever',
-    file: 'libs/client/src/http/transport.ts',
+    file: 'libs/internal/coordinator-api/src/http/transport.ts',
     find: 'const timeoutMs = fixedMs ?? request.defaultTimeoutMs ?? 10_000;',
     replace: 'const timeoutMs = 2 ** 31;',
   },

@@ -1,6 +1,6 @@
 /** Derives the state of the precomputed signals from the store, on the observation store's thread. */
-import { type SignalStatus } from '@secagg/client/internal';
 import { type Condition } from '@secagg/conditions';
+import { type SignalStatus } from '@secagg/coordinator-api';
 import { defaultFields, QUALITY_FIELD_OPTIONS } from '@secagg/schema';
 import {
   addTotals,

@@ -1,4 +1,4 @@
-/** Replaces undici. Implements the subset of `Pool` that libs/client uses, on top of the simulated network. */
+/** Replaces undici. Implements the subset of `Pool` that the clients use, on top of the simulated network. */
 import { type Dispatcher } from 'undici';
 import { type Network, type NetworkReply } from './network';
 import { type Scheduler } from './scheduler';

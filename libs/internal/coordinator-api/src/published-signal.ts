@@ -2,7 +2,7 @@
 import { createSignalSchema, type KeyDetails, MAX_LAYOUT_KEYS, type Withheld } from '@secagg/schema';
 import { modelProfileSchema } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { signalStatusSchema } from './router-node/signals';
+import { signalStatusSchema } from './signal-status';
 import { routerPrivacySchema, samplingSchema } from './shared-status';
 
 /**

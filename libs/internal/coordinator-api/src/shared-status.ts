@@ -1,4 +1,4 @@
-/** The parts of a status that the coordinator and the node share. The node's own status also needs routing's schemas. */
+/** The parts of a status that the coordinator and the node share. */
 import { z } from 'zod';
 
 const time = z.iso.datetime().nullable();
