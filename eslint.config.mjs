@@ -74,26 +74,35 @@ const boundaries = [
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   {
     sourceTag: 'type:tool',
-    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox', 'type:testbed'],
+    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:fixtures', 'type:sandbox', 'type:testbed'],
   },
   {
     sourceTag: 'type:testbed',
-    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox', 'type:testbed'],
+    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:fixtures', 'type:sandbox', 'type:testbed'],
   },
-  { sourceTag: 'type:sandbox', onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox'] },
+  {
+    sourceTag: 'type:sandbox',
+    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:fixtures', 'type:sandbox'],
+  },
+  { sourceTag: 'type:fixtures', onlyDependOnLibsWithTags: ['type:lib', 'type:test-support'] },
   { sourceTag: 'type:test-support', onlyDependOnLibsWithTags: ['lib:mock-services'] },
-  // Shipped programs must not include any code from tools/, and only the demo may include the sandbox.
-  { sourceTag: 'shipped-demo', onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:sandbox'] },
+  // Shipped programs must not include any code from tools/, and only the demo may include the sandbox and fixtures.
+  {
+    sourceTag: 'shipped-demo',
+    onlyDependOnLibsWithTags: ['type:lib', 'type:test-support', 'type:fixtures', 'type:sandbox'],
+  },
   { sourceTag: 'shipped', onlyDependOnLibsWithTags: ['type:lib'] },
 ];
-/** The sandbox and the testbed depend on most libraries, so a library's tests may import only test-support and mocks. */
+/** The other harnesses depend on many libraries, so a library's tests may import only test-support and mocks. */
 const testBoundaries = boundaries.map(({ sourceTag, onlyDependOnLibsWithTags }) => ({
   sourceTag,
   onlyDependOnLibsWithTags: [
     ...onlyDependOnLibsWithTags,
     'type:test-support',
     'lib:mock-services',
-    ...(sourceTag.startsWith('lib:') || sourceTag === 'type:lib' ? [] : ['type:sandbox', 'type:testbed']),
+    ...(sourceTag.startsWith('lib:') || sourceTag === 'type:lib'
+      ? []
+      : ['type:fixtures', 'type:sandbox', 'type:testbed']),
   ],
 }));
 const moduleBoundaries = (depConstraints, allow = []) => [

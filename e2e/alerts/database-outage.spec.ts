@@ -1,6 +1,6 @@
 /** Kills a fleet's PostgreSQL server, and replays the scrapes through the shipped alert rules. */
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { needsProgram } from '@secagg/test-support/platform';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { MonitoredFleet } from './support/monitored-fleet';
 
 jest.setTimeout(600_000);

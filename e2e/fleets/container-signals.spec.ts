@@ -3,8 +3,8 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { resolve } from 'node:path';
-import { listChildren } from '@secagg/sandbox/processes';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { listChildren } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { Fleet } from '../support/fleet';
 
 const CLI = findShippedProgram('cli');

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Overview } from '@secagg/client';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { DAY_MS } from '@secagg/schema/internal';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';

@@ -2,7 +2,7 @@
  * Tests publishing documents and freshness statements to real services, first manually and then from a long-running
  * renewal process.
  */
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Fleet } from '../support/fleet';

@@ -7,8 +7,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type PublishedSignal, type RouterNodeStatus } from '@secagg/client';
-import { findShippedProgram } from '@secagg/testbed/programs';
-import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { Fleet } from '../support/fleet';
 
 const ids = Array.from({ length: 6 }, (_, i) => `router-${i}`);

@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { listChildren, type ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { Launcher } from '@secagg/sandbox/launcher';
-import { listChildren, type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { json } from '../../apps/cli/test/support/secagg';
 
 const script = findShippedProgram('cli');

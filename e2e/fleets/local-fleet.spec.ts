@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { onTerminal } from '../../apps/cli/test/support/secagg';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { planLayout } from '../../apps/cli/src/local-fleet/options';

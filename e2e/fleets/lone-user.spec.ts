@@ -1,9 +1,9 @@
 /** Runs three real nodes with the defaults of `--owners several`. Only one of them uses the model `lone`. */
 import { unpack, WordSum } from '@secagg/crypto';
+import { forwardRequest, type ProxiedRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { auditTranscript, type OpenedRound, type PublishedResult } from '@secagg/protocol';
 import { answerBodyMessage, type Transcript } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { forwardRequest, type ProxiedRequest, TestProxy } from '@secagg/testbed/proxy';
 import { onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 import { readStoredPieces } from '../../apps/coordinator/test/support/stored-pieces';
 import { Fleet } from '../support/fleet';

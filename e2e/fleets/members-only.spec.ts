@@ -1,7 +1,7 @@
 /** Runs real nodes, commands and a parent against a coordinator that only members can read. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { ServiceProcess } from '@secagg/sandbox/processes';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { json, secagg } from '../../apps/cli/test/support/secagg';

@@ -2,9 +2,9 @@
  * Checks the idle heap size of the built services. Anything loaded at start-up stays in memory for the life of the
  * process. The limits are 4% above actual use, so that an unnecessary library exceeds them.
  */
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { NodeFleet } from '../../apps/router-node/test/support/fleet';
 
 /** Makes every thread print its heap size after garbage collection, which does not depend on the machine's speed. */

@@ -1,6 +1,6 @@
 /** Follows docs/reference/storage.md, "Move from a file to PostgreSQL". */
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { eventually } from '@secagg/test-support/wait';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { Fleet } from '../support/fleet';
 
 const server = TestPostgres.start();

@@ -2,8 +2,8 @@
  * Runs complete rounds over a network that drops, duplicates, delays and truncates messages, behind proxies that cut
  * off long polls, and with skewed clocks.
  */
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { sendContributions, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Fault, startFaultyProxy } from '../support/faulty-proxy';

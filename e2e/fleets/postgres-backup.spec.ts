@@ -5,6 +5,8 @@
 import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import {
   type Bytes,
   type Decision,
@@ -14,11 +16,9 @@ import {
   type Signed,
   voteBodyMessage,
 } from '@secagg/schema';
-import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { secagg as runInProcess } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';

@@ -4,8 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Overview } from '@secagg/client';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type PublishedResult } from '@secagg/protocol';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { epochMessage } from '@secagg/schema';
 import { canRunNginx } from '@secagg/testbed/nginx';
 import { secagg } from '../../apps/cli/test/support/secagg';

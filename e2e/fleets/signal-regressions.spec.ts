@@ -7,9 +7,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type FleetRegressions, type PublishedSignal } from '@secagg/client';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
-import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
 

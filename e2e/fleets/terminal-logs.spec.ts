@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { Terminal } from '@secagg/testbed/terminal';
-import { findShippedProgram } from '@secagg/testbed/programs';
 
 const secagg = [process.execPath, findShippedProgram('cli')];
 const cwd = mkdtempSync(join(tmpdir(), 'secagg-terminal-logs-'));

@@ -1,7 +1,7 @@
 /** Tests what commands print on a terminal, and runs the next steps that they suggest. */
 import { cpSync, readFileSync } from 'node:fs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { Terminal } from '@secagg/testbed/terminal';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { json, onTerminal } from '../../apps/cli/test/support/secagg';
 import { Fleet } from '../support/fleet';
 import { deployCoordinator, initFleet } from '../support/membership';

@@ -1,8 +1,8 @@
 /** Tests the trace that an OpenTelemetry collector receives from all processes in a round. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { Fleet } from '../support/fleet';
 
 interface Span {

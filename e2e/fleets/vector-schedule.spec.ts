@@ -1,10 +1,10 @@
 /** Runs a vector schedule on two coordinator processes that share PostgreSQL. The tests run in order. */
 import { type Overview, type VectorResult } from '@secagg/client';
 import { epsilonToRho } from '@secagg/dp-noise';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { Fleet } from '../support/fleet';
 import { type Running } from '../support/services';
 import { secagg } from '../../apps/cli/test/support/secagg';

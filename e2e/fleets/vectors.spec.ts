@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RouterNodeClient, type VectorResult } from '@secagg/client';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { vectorToBytes } from '@secagg/schema';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { freePort } from '@secagg/test-support/ports';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';

@@ -1,14 +1,14 @@
 /** Runs a round with verified inputs between real coordinator and node processes, and two malicious routers. */
 import { RouterNodeClient } from '@secagg/client';
 import { type Forgery } from '@secagg/crypto';
+import { TestPostgres } from '@secagg/fixtures/postgres';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { auditTranscript, buildContribution, checkRound, type OpenedRound, verifyEvidence } from '@secagg/protocol';
 import { type OpenRound } from '@secagg/schema';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { HELD_SLOT, sendContributions } from '@secagg/testbed/held-round';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorFleet, type Store } from '../../apps/coordinator/test/support/fleet';

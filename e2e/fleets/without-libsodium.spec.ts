@@ -1,6 +1,6 @@
 /** The `sodium-native` package is optional. Tests a round in which the coordinator and a member lack it. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { Fleet } from '../support/fleet';
 import { type Running } from '../support/services';
 

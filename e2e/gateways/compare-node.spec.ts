@@ -1,7 +1,7 @@
 /** Runs comparisons in real processes, against a mock gateway. */
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { until } from '@secagg/test-support/wait';
 import { CLI, ComparingNode } from '@secagg/testbed/comparing-node';
 import {

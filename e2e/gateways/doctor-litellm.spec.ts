@@ -1,10 +1,10 @@
 /** Tests `secagg doctor --litellm` against a real LiteLLM proxy and a real node, with faults injected between them. */
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { deployment, HOOK_CALLBACK, type Litellm, litellmProgram, startLitellm } from '@secagg/sandbox/litellm';
 import { freePort } from '@secagg/test-support/ports';
 import { type Behaviour, type Provider, startProvider } from '@secagg/mock-services/provider';
-import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } from '@secagg/testbed/proxy';
 import { eventually } from '@secagg/test-support/wait';
 import { type Finding } from '../../apps/cli/src/doctor/finding';
 import { secagg } from '../../apps/cli/test/support/secagg';

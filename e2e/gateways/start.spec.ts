@@ -16,12 +16,12 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { invitationText, parseInvitation } from '@secagg/protocol';
 import { freePort } from '@secagg/test-support/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { clusterHash, invitationMessage } from '@secagg/schema';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { json, onTerminal, secagg } from '../../apps/cli/test/support/secagg';
 
 jest.setTimeout(180_000);

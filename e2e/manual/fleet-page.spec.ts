@@ -7,6 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
+import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
@@ -14,7 +15,6 @@ import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-roun
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { Terminal } from '@secagg/testbed/terminal';
 import { MOCK_KEY, startMockGateway } from '@secagg/test-support/mock-gateway';
-import { checkPackagedPrograms } from '@secagg/testbed/programs';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { secagg } from '../../apps/cli/test/support/secagg';

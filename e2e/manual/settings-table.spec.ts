@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { checkPackagedPrograms } from '@secagg/testbed/programs';
+import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 
 const workspace = join(__dirname, '../..');
 const run = (script: string, args: string[], environment: Record<string, string> = {}) =>

@@ -1,7 +1,7 @@
 /** A proxy that injects network faults. The same seed always produces the same faults. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } from '@secagg/testbed/proxy';
+import { forwardRequest, type ProxiedAnswer, type ProxiedRequest, TestProxy } from '@secagg/fixtures/proxy';
 
 const FAULTS = ['lost-request', 'lost-response', 'doubled', 'late', 'truncated', 'bad-gateway'] as const;
 export type Fault = (typeof FAULTS)[number];

@@ -6,12 +6,12 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import tls from 'node:tls';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { getCertificatePath, startNginx } from '@secagg/testbed/nginx';
 import { Agent, request } from 'undici';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { secagg } from '../../apps/cli/test/support/secagg';
 import { type Fleet } from './fleet';
 

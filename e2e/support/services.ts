@@ -4,9 +4,9 @@
  * test needs a crash, a signal or another build.
  */
 import { runInThisContext } from 'node:vm';
+import { type ProcessSpec, ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { type ServiceHandle, type ServiceOptions } from '@secagg/host';
-import { type ProcessSpec, ServiceProcess } from '@secagg/sandbox/processes';
-import { findShippedProgram } from '@secagg/testbed/programs';
 
 export type App = 'coordinator' | 'router-node';
 export type Environment = Readonly<Record<string, string>>;

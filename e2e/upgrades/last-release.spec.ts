@@ -5,9 +5,9 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { extractRelease, releasedNames, RELEASES } from '@secagg/testbed/last-release';
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { selectVersions } from '@secagg/testbed/versions';
 import { eventually } from '@secagg/test-support/wait';
 import { type Running } from '../support/services';

@@ -1,5 +1,5 @@
 /** Calls every operation in the OpenAPI document with every kind of credential. */
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

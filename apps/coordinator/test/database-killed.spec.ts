@@ -1,7 +1,7 @@
 /** Kills the database server in the middle of a round, as a machine failure would, and restarts it. */
+import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { auditTranscript } from '@secagg/protocol';
 import { type Bytes, type OpenRound, roundConfigMessage, SecaggError, type WorkItem } from '@secagg/schema';
-import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { request } from 'undici';

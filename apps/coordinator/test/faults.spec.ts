@@ -8,12 +8,12 @@ import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, writeFileSy
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { atRest, sealIdentityKey } from '@secagg/crypto';
+import { type SpawnOptions } from '@secagg/fixtures/logged-process';
 import { type OpenRound } from '@secagg/schema';
 import { listen, getPort } from '@secagg/test-support/ports';
 import { random } from '@secagg/test-support/random';
 import { until } from '@secagg/test-support/wait';
 import { request } from 'undici';
-import { type SpawnOptions } from '@secagg/testbed/logged-process';
 import { CoordinatorFleet } from './support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { TestCoordinator } from './support/test-coordinator';

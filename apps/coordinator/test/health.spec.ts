@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Overview } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
+import { type PolicyPreset } from '@secagg/fixtures/policy-presets';
 import { systemRandom } from '@secagg/host';
 import { type OpenRound, partyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
-import { TestPostgres } from '@secagg/testbed/postgres';
-import { type PolicyPreset } from '@secagg/testbed/policy-presets';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { Contacts } from '../src/fleet/contacts';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { TestPostgres } from '@secagg/testbed/postgres';
-import { countColdReads } from '@secagg/testbed/sqlite-reads';
+import { TestPostgres } from '@secagg/fixtures/postgres';
+import { countColdReads } from '@secagg/fixtures/sqlite-reads';
 import { type Kysely, sql } from 'kysely';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';

@@ -1,8 +1,8 @@
 /** Drops HTTP responses to check that retried requests are idempotent. */
 import { writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/coordinator-api';
+import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { epochMessage, roundConfigMessage } from '@secagg/schema';
-import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';

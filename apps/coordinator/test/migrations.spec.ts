@@ -1,9 +1,9 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { encodeCanonical } from '@secagg/schema';
 import { Database, whenUnlocked } from '@secagg/journal/sqlite';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { type Kysely, sql } from 'kysely';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import {

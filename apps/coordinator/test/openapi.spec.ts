@@ -1,6 +1,6 @@
 /** Checks that the coordinator's responses conform to its OpenAPI document for any input. */
-import { Conformance } from '@secagg/testbed/api/conformance';
-import { databaseContent } from '@secagg/testbed/api/database-content';
+import { Conformance } from '@secagg/fixtures/api/conformance';
+import { databaseContent } from '@secagg/fixtures/api/database-content';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';

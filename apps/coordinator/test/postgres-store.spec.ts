@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { type ClusterRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { type Kysely, sql } from 'kysely';
 import { freePort } from '@secagg/test-support/ports';
 import { kyselyOn, openPool } from '../src/replicas/connect';

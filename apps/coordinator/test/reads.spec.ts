@@ -1,5 +1,5 @@
 /** Tests that reading a missing resource returns 404 and does not count as an aggregation failure. */
-import { documentedOperations, listOperations } from '@secagg/testbed/operations';
+import { documentedOperations, listOperations } from '@secagg/fixtures/operations';
 import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
 import { CoordinatorFleet } from './support/fleet';

@@ -8,6 +8,8 @@ import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { type CoordinatorClient } from '@secagg/coordinator-api';
+import { TestPostgres } from '@secagg/fixtures/postgres';
+import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { auditTranscript, headerHash } from '@secagg/protocol';
 import {
   type Bytes,
@@ -19,9 +21,7 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { suiteUnderTest } from '@secagg/sandbox/suite';
-import { TestPostgres } from '@secagg/testbed/postgres';
-import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { CoordinatorFleet } from './support/fleet';

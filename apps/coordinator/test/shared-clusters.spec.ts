@@ -1,5 +1,5 @@
 /** Tests reloading the configuration on one of several replicas, as `secagg cluster add-model` does. */
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { until } from '@secagg/test-support/wait';
 import { keys, CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';

@@ -1,5 +1,6 @@
 /** Tests replicas that accept contributions concurrently, outside the journal (docs/design/adr/0035). */
 import { randomBytes } from 'node:crypto';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
 import {
   checkContribution,
@@ -14,7 +15,6 @@ import {
   tickRound,
 } from '@secagg/protocol';
 import { type Bytes, defaultFields, encodeCanonical, receiptMessage, SecaggError, type Signed } from '@secagg/schema';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';

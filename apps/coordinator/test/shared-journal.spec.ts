@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
 import { acceptedContribution, type CoordinatorEvent, LocalFleet, runCommittee, startEpoch } from '@secagg/protocol';
 import { type Bytes, defaultFields, SecaggError } from '@secagg/schema';
-import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';

@@ -1,8 +1,8 @@
 /** Tests startup errors. All problems must be reported together, by setting, and also by --check-config. */
 import { chmodSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { type HostFault, readSettings, runConfigCheck, toStartupFault } from '@secagg/host';
-import { PASSWORD, TestPostgres } from '@secagg/testbed/postgres';
 import { random } from '@secagg/test-support/random';
 import pg from 'pg';
 import { pino } from 'pino';

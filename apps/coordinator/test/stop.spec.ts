@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { signalLatestProcess } from '@secagg/testbed/logged-process';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { signalLatestProcess } from '@secagg/fixtures/logged-process';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 

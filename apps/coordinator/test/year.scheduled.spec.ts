@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { LocalFleet } from '@secagg/protocol';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { simulateWeeks, openFor } from './support/long-uptime';
 
 // The simulation takes ten minutes on a busy machine.

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ParentClient } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { openTotal } from '@secagg/protocol';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { listen } from '@secagg/test-support/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { eventually } from '@secagg/test-support/wait';
 import { LocalCohort } from './support/local-cohort';
 

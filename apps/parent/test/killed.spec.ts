@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ParentClient } from '@secagg/coordinator-api';
 import { generateIdentityKey } from '@secagg/crypto';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { checkTotal, openTotal } from '@secagg/protocol';
 import { SecaggError, type Total } from '@secagg/schema';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { listen } from '@secagg/test-support/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { LocalCohort } from './support/local-cohort';
 
 const points = [

@@ -1,9 +1,9 @@
 /** Tests coordinator URLs with a path prefix or credentials, behind a proxy, or invalid. */
 import { createServer } from 'node:http';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort, getPort } from '@secagg/test-support/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';

@@ -6,11 +6,11 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
+import { type SpawnOptions } from '@secagg/fixtures/logged-process';
 import { type RewardObservation } from '@secagg/schema';
 import { freePort, listen, getPort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
-import { type SpawnOptions } from '@secagg/testbed/logged-process';
 import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 

@@ -1,8 +1,8 @@
 /** Runs complete rounds with four real nodes. All are on the committee, and any one of them may be absent. */
+import { computePairSignal } from '@secagg/fixtures/recommended';
 import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
 import { type RewardObservation, signalFromObservations, splitSignalKey } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { computePairSignal } from '@secagg/sandbox/recommended';
 import { catalogue, CoordinatorDouble } from './support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { type Launch, TestNode } from './support/test-node';

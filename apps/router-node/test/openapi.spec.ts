@@ -1,8 +1,8 @@
 /** Tests that the node's responses conform to its OpenAPI document for arbitrary requests. */
-import { Conformance } from '@secagg/testbed/api/conformance';
-import { databaseContent } from '@secagg/testbed/api/database-content';
 import { eventually } from '@secagg/test-support/wait';
 import { RouterNodeClient } from '@secagg/client';
+import { Conformance } from '@secagg/fixtures/api/conformance';
+import { databaseContent } from '@secagg/fixtures/api/database-content';
 import { type RouterNode } from '../src/handle';
 import { startRouterNode } from '../src/service';
 import { CoordinatorDouble } from './support/coordinator-double';

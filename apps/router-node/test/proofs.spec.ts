@@ -2,6 +2,7 @@
  * Tests a coordinator that drops acknowledged contributions or hides decisions. Nodes must be able to prove the former,
  * and to learn the latter from other nodes.
  */
+import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { headerHash, signDocument, verifyDecisionProof, verifyReceiptEvidence } from '@secagg/protocol';
 import {
   type ClusterHash,
@@ -18,7 +19,6 @@ import {
   SecaggError,
   signedMessage,
 } from '@secagg/schema';
-import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { eventually } from '@secagg/test-support/wait';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';

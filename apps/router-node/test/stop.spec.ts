@@ -5,11 +5,11 @@ import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { signalLatestProcess } from '@secagg/fixtures/logged-process';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { until } from '@secagg/test-support/wait';
 import Libsql from 'libsql';
-import { signalLatestProcess } from '@secagg/testbed/logged-process';
 import { freePort } from '@secagg/test-support/ports';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
 

@@ -2,9 +2,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { addRecommendedMinimum, createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { clusterTerms } from '@secagg/protocol';
-import { FleetFiles } from '@secagg/sandbox/fleet';
-import { addRecommendedMinimum, createPairLayout, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { type PartyId, signedMessage } from '@secagg/schema';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';

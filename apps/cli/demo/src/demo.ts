@@ -1,11 +1,11 @@
 /** Runs the demo: creates a fleet, starts its processes, runs the rounds and reports the result. */
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { computePairSignal } from '@secagg/fixtures/recommended';
 import { getErrorMessage, shellQuote } from '@secagg/host';
 import { hex } from '@secagg/protocol';
 import { type Scripts } from '@secagg/sandbox/process-fleet';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
-import { computePairSignal } from '@secagg/sandbox/recommended';
 import { uniform } from '@secagg/test-support/random';
 import { createProgressPrinter, writeJson } from '@secagg/sandbox/report';
 import { type RewardObservation } from '@secagg/schema';

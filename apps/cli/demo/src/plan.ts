@@ -1,6 +1,6 @@
 /** The parameters of the demo's rounds: catalogue, bounds, resolution, noise and timing. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { suiteUnderTest } from '@secagg/sandbox/suite';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import {
   costPerToken,
   defaultFields,

@@ -1,6 +1,6 @@
 /** Gives generated traffic the layout, proofs and minimum per pair of the recommended fleet. */
+import { addRecommendedMinimum, createPairLayout } from '@secagg/fixtures/recommended';
 import { estimateProvenBytes } from '@secagg/protocol/internal';
-import { addRecommendedMinimum, createPairLayout } from '@secagg/sandbox/recommended';
 import { type Counts, count } from '@secagg/sandbox/report';
 import { type RewardObservation, signalKey, unlessRefused } from '@secagg/schema';
 import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';

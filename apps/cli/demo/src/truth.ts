@@ -1,5 +1,5 @@
 /** Tracks the true values for each round. Only the demo knows them, because it supplies every router's observations. */
-import { type computePairSignal } from '@secagg/sandbox/recommended';
+import { type computePairSignal } from '@secagg/fixtures/recommended';
 import {
   type FederatedRewardSignal,
   type RewardObservation,

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { type AttackOutcome } from '../src/attack/report';
 
 const script = findShippedProgram('demo');

@@ -4,12 +4,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { auditFiles, auditTranscript } from '@secagg/protocol';
-import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type ClusterHash, SecaggError } from '@secagg/schema';
 import { uniform } from '@secagg/test-support/random';
 import { Terminal } from '@secagg/testbed/terminal';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 
 const workspace = resolve(__dirname, '../../../..');
 const demo = findShippedProgram('demo');

@@ -1,7 +1,7 @@
 /** Tests `npm run demo -- --litellm`, which demonstrates the whole system end to end. */
 import { execFile } from 'node:child_process';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { litellmProgram } from '@secagg/sandbox/litellm';
-import { findShippedProgram } from '@secagg/testbed/programs';
 
 jest.setTimeout(900_000);
 

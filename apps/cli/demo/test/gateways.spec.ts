@@ -1,7 +1,7 @@
 /** Runs the demo of three gateways with a fifth of its training calls. gateways.scheduled.spec.ts runs the command. */
 import { resolve } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { litellmProgram } from '@secagg/sandbox/litellm';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { runGateways } from '../src/gateways';
 
 jest.setTimeout(900_000);

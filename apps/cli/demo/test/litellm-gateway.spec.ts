@@ -1,8 +1,8 @@
 /** Tests the hook end to end: a real node behind a real LiteLLM proxy with two workers. */
 import { resolve } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { callLitellm, type Litellm, litellmProgram } from '@secagg/sandbox/litellm';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { GATEWAY_HEADERS, LitellmGateway } from '../src/litellm-gateway';
 import { formatIncident, MAX_LOST_CALLS, simulateIncident } from '../src/litellm-incident';
 

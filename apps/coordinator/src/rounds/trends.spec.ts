@@ -1,6 +1,6 @@
+import { createSignedRoundLayout, sumRows } from '@secagg/fixtures/noisy-round';
 import { decodeSums } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { createSignedRoundLayout, sumRows } from '@secagg/sandbox/regressions/noisy-round';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { buildTrends } from './trends';
 

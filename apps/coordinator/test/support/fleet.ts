@@ -6,16 +6,16 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type generateIdentityKey } from '@secagg/crypto';
-import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
-import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
-import { FleetFiles } from '@secagg/sandbox/fleet';
+import { FleetFiles } from '@secagg/fixtures/fleet';
 import {
   createPresetTerms,
   type PolicyPreset,
   type PresetOptions,
   type PresetTerms,
-} from '@secagg/testbed/policy-presets';
-import { createReadSigner } from '@secagg/testbed/signed-reads';
+} from '@secagg/fixtures/policy-presets';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
+import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
+import { type ClusterHash, type ClusterPolicy, createClusterHash } from '@secagg/schema';
 import { listSignedKeys } from '@secagg/schema/internal';
 
 /** A coordinator's store: a SQLite file, or a new database on this PostgreSQL server. */

@@ -1,4 +1,4 @@
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { type Store } from './fleet';
 
 /** Runs the suites on one PostgreSQL server, or skips them if PostgreSQL is not installed. */

@@ -1,5 +1,6 @@
 /** Test routers and members that talk to a coordinator over HTTP and hold their state in memory. */
 import { CoordinatorClient } from '@secagg/coordinator-api';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import {
   answer,
   askedToAbort,
@@ -58,7 +59,6 @@ import {
 } from '@secagg/schema';
 import { limitPresence } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
-import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { type CoordinatorFleet } from './fleet';
 
 export const operatorRequest = (

@@ -3,6 +3,7 @@
  * the journal are real. To save CPU time, most rounds skip the encryption and the committee.
  */
 import { WordSum } from '@secagg/crypto';
+import { sumRows } from '@secagg/fixtures/noisy-round';
 import {
   buildContribution,
   type CoordinatorEvent,
@@ -13,7 +14,6 @@ import {
   runCommittee,
 } from '@secagg/protocol';
 import { listOpenPairs } from '@secagg/protocol/internal';
-import { sumRows } from '@secagg/sandbox/regressions/noisy-round';
 import { type FleetPolicy, type RandomBytes, type RoundConfig } from '@secagg/schema';
 import { findPresence, isClosed, limitPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';

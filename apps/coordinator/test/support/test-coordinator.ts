@@ -4,17 +4,17 @@
  */
 import { utimesSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type HostOptions } from '@secagg/host';
-import { type Ending } from '@secagg/sandbox/processes';
-import { until } from '@secagg/test-support/wait';
 import {
   type LoggedProcess,
   type LogLine,
   runConfigCheck,
   spawnLogged,
   type SpawnOptions,
-} from '@secagg/testbed/logged-process';
-import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
+} from '@secagg/fixtures/logged-process';
+import { type HostOptions } from '@secagg/host';
+import { until } from '@secagg/test-support/wait';
+import { type Ending } from '@secagg/fixtures/processes';
+import { buildFaultyService, findShippedProgram } from '@secagg/fixtures/programs';
 import { pino } from 'pino';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 import { type Service, startCoordinator } from '../../src/service';

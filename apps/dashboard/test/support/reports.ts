@@ -1,15 +1,15 @@
 /** Regression reports of simulated fleets, computed with the product's noise and rule. */
 import { type PublishedSignal } from '@secagg/client';
 import { serveSignal } from '@secagg/coordinator-api';
-import { buildRegressionReport, summariseRound } from '@secagg/regressions';
-import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createLayout,
   createSignedRoundLayout,
   planShareVariance,
   type Rows,
   sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+} from '@secagg/fixtures/noisy-round';
+import { buildRegressionReport, summariseRound } from '@secagg/regressions';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { RegressionSimulation } from '@secagg/sandbox/regressions/regression-simulation';
 import { createComparisons, createSignals, type Traffic } from '@secagg/sandbox/regressions/traffic';
 import { DEFAULT_TASKS } from '@secagg/schema';

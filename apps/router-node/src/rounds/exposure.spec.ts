@@ -1,11 +1,11 @@
-import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createLayout,
   createSignedRoundLayout,
   planShareVariance,
   type Rows,
   sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+} from '@secagg/fixtures/noisy-round';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { Exposure } from './exposure';
 import { readRequestCounts } from '../worker/observations/request-counts';

@@ -5,6 +5,7 @@
 import './support/without-checks';
 import { cpSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import {
   answer,
   decidedSet,
@@ -29,7 +30,6 @@ import {
   voteMessage,
 } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
-import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { emptyContribution, reheaded, withBadBoxes } from './support/forge';
 import {

@@ -3,6 +3,7 @@
  * only on proof. Also tests that a member accepts an abort request only with the coordinator's signature.
  */
 import './support/without-checks';
+import { type LogLine } from '@secagg/fixtures/logged-process';
 import {
   auditTranscript,
   inRound,
@@ -23,7 +24,6 @@ import {
   voteMessage,
 } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
-import { type LogLine } from '@secagg/testbed/logged-process';
 import { type Attack, expectLayers, quietly } from './support/attack';
 import { keystreamSum, openSum } from './support/open-sum';
 import {

@@ -4,6 +4,7 @@
  */
 import './support/without-checks';
 import { type Forgery, type Seeds, seedsFromPlaintext } from '@secagg/crypto';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { buildContribution, type Identity, type VerifiedRound } from '@secagg/protocol';
 import {
   type Bytes,
@@ -19,7 +20,6 @@ import {
 import { createSignedLayout } from '@secagg/schema/internal';
 import { random } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
-import { suiteUnderTest } from '@secagg/sandbox/suite';
 import { type Attack, expectLayers } from './support/attack';
 import { ACCOMPLICE, AttackHarness, HONEST, RejectedError, REQUEST, VICTIM } from './support/attack-harness';
 import { reheaded } from './support/forge';

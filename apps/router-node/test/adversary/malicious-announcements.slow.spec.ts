@@ -4,8 +4,8 @@
  */
 import './support/without-checks';
 import { generateIdentityKey, sealingSuite, signMessage } from '@secagg/crypto';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { epochHash, openViews, type VerifiedRound, verifyEvidence } from '@secagg/protocol';
-import { suiteUnderTest } from '@secagg/sandbox/suite';
 import {
   type Bytes,
   type Contribution,

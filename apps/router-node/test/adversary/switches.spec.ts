@@ -1,7 +1,7 @@
 /** Verifies that checks can be disabled only in test builds. */
 import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { type Build } from '@secagg/testbed/logged-process';
+import { type Build } from '@secagg/fixtures/logged-process';
 import { findProgram } from '../support/test-node';
 
 const workspace = join(__dirname, '../../../..');

@@ -5,13 +5,13 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/fixtures/policy-presets';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { clusterTerms, type FleetDocuments, type Identity, type PolicyTerms } from '@secagg/protocol';
 import { createClusterHash, type FreshnessProof } from '@secagg/schema';
-import { FleetFiles } from '@secagg/sandbox/fleet';
 import { DAY_MS } from '@secagg/schema/internal';
 import { HELD_SLOT } from '@secagg/testbed/held-round';
-import { createPresetTerms, type PresetOptions, type PresetTerms } from '@secagg/testbed/policy-presets';
 import { type ShiftedClock } from '@secagg/testbed/shifted-clock';
 
 export interface NodeFleetOptions extends PresetOptions {

@@ -4,15 +4,15 @@
  */
 import { dirname, join } from 'node:path';
 import { RouterNodeClient } from '@secagg/client';
-import { type Ending, type ServiceProcess } from '@secagg/sandbox/processes';
 import {
   type Build,
   type LogLine,
   runConfigCheck,
   spawnLogged,
   type SpawnOptions,
-} from '@secagg/testbed/logged-process';
-import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
+} from '@secagg/fixtures/logged-process';
+import { type Ending, type ServiceProcess } from '@secagg/fixtures/processes';
+import { buildFaultyService, findShippedProgram } from '@secagg/fixtures/programs';
 import { pino } from 'pino';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 import { type RouterNode } from '../../src/handle';

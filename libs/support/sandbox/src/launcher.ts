@@ -1,5 +1,5 @@
 /** Starts the processes of one fleet and stops them together. */
-import { type ProcessSpec, ServiceProcess } from './processes';
+import { type ProcessSpec, ServiceProcess } from '@secagg/fixtures/processes';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 

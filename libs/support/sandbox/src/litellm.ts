@@ -2,9 +2,9 @@
 import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join } from 'node:path';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
 import { freePort } from '@secagg/test-support/ports';
-import { ServiceProcess } from './processes';
 import { eventually } from '@secagg/test-support/wait';
 
 /** The `litellm` command on the PATH or from `.ci/install-programs`, or undefined if it is not installed. */

@@ -6,11 +6,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
 import { type Identity } from '@secagg/protocol';
 import { type OpenRound, type OperatorRequest, roundConfigMessage, type RoundPhase } from '@secagg/schema';
-import { FleetFiles } from './fleet';
 import { Launcher } from './launcher';
-import { type ProcessSpec, type ServiceProcess } from './processes';
 import { pollUntil } from '@secagg/test-support/wait';
 
 export interface Scripts {

@@ -1,7 +1,7 @@
 /** Checks the directories in dist/apps, from which a service can be installed on its own. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { workspace } from './examples';
 import { runScript } from './packed-project';
 

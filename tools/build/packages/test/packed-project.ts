@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkPackagedPrograms } from '@secagg/testbed/programs';
+import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 import { workspace } from './examples';
 
 /** Runs a script and returns its standard output. If the script fails, the error contains all of its output. */

@@ -7,8 +7,8 @@ import { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentityKey } from '@secagg/crypto';
-import { findShippedProgram } from '@secagg/testbed/programs';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 
 /** Starts the node before the tests of the calling block. Its coordinator is unavailable, so it runs no rounds. */
 export function useStandaloneNode(): { url: string; readonly token: string } {

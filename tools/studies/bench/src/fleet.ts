@@ -1,11 +1,11 @@
 /** The fleet of every benchmark that runs real services. Each benchmark signs its own policy and starts its parties. */
 import { CoordinatorClient } from '@secagg/client';
+import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { type AuditedRound, auditTranscript, clusterTerms, type Identity } from '@secagg/protocol';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
 import { ProcessFleet, type Scripts as FleetScripts } from '@secagg/sandbox/process-fleet';
-import { type ProcessSpec, type ServiceProcess } from '@secagg/sandbox/processes';
 import { type PartyId, type Role } from '@secagg/schema';
-import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { getProfilingOptions } from './profile';
 
 export interface Scripts extends FleetScripts {

@@ -1,7 +1,7 @@
 /** A recommended fleet with 84 model–task pairs. It publishes one real round, and copies it to create a history. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { HOUR_MS } from '@secagg/schema/internal';
 import Libsql from 'libsql';
 import { request } from 'undici';

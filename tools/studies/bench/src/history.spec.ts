@@ -1,4 +1,4 @@
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { BenchFleet } from './fleet';
 import { type MeteredGet, type Service, startWithHistory } from './history-fleet';
 

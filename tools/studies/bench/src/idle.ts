@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { pause } from '@secagg/client';
-import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
+import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { type PartyId } from '@secagg/schema';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';

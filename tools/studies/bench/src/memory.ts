@@ -1,6 +1,6 @@
 /** Measures the memory of a fleet's processes. */
 import { once } from 'node:events';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { WebSocket } from 'undici';
 import { type BenchFleet } from './fleet';
 

@@ -1,12 +1,12 @@
 /** Creates a fleet of real processes, connected through a proxy that records their traffic. */
 import { appendFileSync, rmSync } from 'node:fs';
+import { type Ending, type ServiceProcess } from '@secagg/fixtures/processes';
 import { writeCoordinatorConfig, writeNodeConfig } from '@secagg/testbed/crashes/configs';
 import { type CrashFleet } from '@secagg/testbed/crashes/crash-fleet';
 import { createEmptyFixture, type Fixture } from '@secagg/testbed/crashes/fixture';
-import { forwardRequest, TestProxy } from '@secagg/testbed/proxy';
 import { type UnsafeDraw } from '@secagg/test-support/random';
 import { Launcher } from '@secagg/sandbox/launcher';
-import { type Ending, type ServiceProcess } from '@secagg/sandbox/processes';
+import { forwardRequest, TestProxy } from '@secagg/fixtures/proxy';
 import { type Role } from './points';
 import { readFileTree, losePower } from './power/power-loss';
 import { wrapInStrace } from './power/strace';

@@ -2,7 +2,7 @@
  * Kills the processes of a whole recommended fleet during rounds that run in real time.
  * apps/router-node/test/crash.spec.ts reaches the same crash points in one held round.
  */
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { PeriodProcesses } from './period-processes';
 

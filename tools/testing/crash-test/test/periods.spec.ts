@@ -1,5 +1,5 @@
 /** Switches a fleet of real processes that an earlier release created to the recommended policy. */
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { extractRelease } from '@secagg/testbed/last-release';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { PeriodProcesses } from './period-processes';

@@ -1,7 +1,7 @@
 /** Runs the crash test on the shipped programs, optionally with a patched service. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildFaultyService, findShippedProgram } from '@secagg/testbed/programs';
+import { buildFaultyService, findShippedProgram } from '@secagg/fixtures/programs';
 import { type Plugin } from 'esbuild';
 import { crashTest } from '../src/crash-test';
 import { type Scripts } from '../src/create-fixture';

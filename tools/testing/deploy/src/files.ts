@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { parse } from 'yaml';
-import { findShippedProgram } from '@secagg/testbed/programs';
 
 export const workspace = join(__dirname, '../../../..');
 export const CLI = findShippedProgram('cli');

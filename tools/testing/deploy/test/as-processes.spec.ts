@@ -6,12 +6,12 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { clusterTerms } from '@secagg/protocol';
 import { createClusterHash } from '@secagg/schema';
-import { FleetFiles } from '@secagg/sandbox/fleet';
 import { claimUnreachableUrl, freePort } from '@secagg/test-support/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { helm, releasedValues, renderChart } from '../src/chart';
 import { run, readDeployText, readSystemdNodeConfig, workspace } from '../src/files';
 import { getImageEnvironment, type ServiceImage } from '../src/image-environment';

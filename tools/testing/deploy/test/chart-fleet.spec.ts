@@ -7,12 +7,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type RouterNodeStatus } from '@secagg/client';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { freePort } from '@secagg/test-support/ports';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, sendContributions } from '@secagg/testbed/held-round';
 import { canRunNginx } from '@secagg/testbed/nginx';
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import {
   helm,
   listPods,

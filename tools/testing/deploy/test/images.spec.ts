@@ -1,8 +1,8 @@
 /** Builds every image in deploy/docker/Dockerfile, and runs the fleet in deploy/compose until it publishes a round. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { createClusterHash } from '@secagg/schema';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { eventually } from '@secagg/test-support/wait';
 import { findExecutable, run, workspace } from '../src/files';
 import { getImageEnvironment } from '../src/image-environment';

@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RouterNodeClient } from '@secagg/client';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { operatorRequestMessage, type PartyId, signedMessage } from '@secagg/schema';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { findShippedProgram } from '@secagg/testbed/programs';
 import { findExecutable, readDeployText } from '../src/files';
 import { Prometheus } from './support/prometheus';
 

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { findContainers, getEnvironment, helm, releasedValues, renderChart, sharedValues, values } from '../src/chart';
 import { sharedCompose } from '../src/compose';
 import { CLI, deployPath, readCodeBlock, readSystemdNodeConfig, workspace } from '../src/files';

@@ -3,6 +3,7 @@
  * verifier share in each, so that reports contain disputes. A further round produces every form of input evidence.
  */
 import { boxPlaintext, type Forgery } from '@secagg/crypto';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import {
   buildContribution,
   type LocalRouter,
@@ -22,7 +23,6 @@ import {
   unlessRefused,
 } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { createFixture, type Fixture, now, plan, type Variant } from './fixture';
 
 /** The index of the router that signs false shares, and of the router whose proof fails. */

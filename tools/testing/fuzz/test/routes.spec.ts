@@ -1,6 +1,6 @@
 /** Sends a few hundred requests to real processes. `npm run fuzz` sends tens of thousands. */
 import { join } from 'node:path';
-import { checkPackagedPrograms } from '@secagg/testbed/programs';
+import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 import { type Result } from '../src/fuzz';
 import { fuzzRoutes } from '../src/routes/fuzz-routes';
 import { createFixture } from '../src/fixture';

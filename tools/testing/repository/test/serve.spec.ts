@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';

@@ -5,11 +5,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { epochMessage, type PartyId } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
-import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { createRecommendedFleet } from './recommended-fleet';
 import { type Stage } from './stage';
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findShippedProgram } from '@secagg/testbed/programs';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { formatCommand } from '../src/options';
 import { type Patch } from '../src/platform/patches';
 import { bundlePrograms } from '../src/platform/programs';

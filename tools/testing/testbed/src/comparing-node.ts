@@ -6,11 +6,11 @@ import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Recommendations, recommendationsSchema } from '@secagg/comparison';
+import { ServiceProcess } from '@secagg/fixtures/processes';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { freePort } from '@secagg/test-support/ports';
-import { ServiceProcess } from '@secagg/sandbox/processes';
 import { pollUntil } from '@secagg/test-support/wait';
 import { createPayload, MOCK_KEY } from '@secagg/test-support/mock-gateway';
-import { findShippedProgram } from './programs';
 
 export const CLI = findShippedProgram('cli');
 

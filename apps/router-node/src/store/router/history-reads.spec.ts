@@ -1,7 +1,7 @@
 /** Fills the tables of release 0.6.0 with large rows, and tests that queries read only the rows that they return. */
 import { join } from 'node:path';
+import { countColdReads } from '@secagg/fixtures/sqlite-reads';
 import { Database, type SqlValue } from '@secagg/journal/sqlite';
-import { countColdReads } from '@secagg/testbed/sqlite-reads';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { DecidedRoundTable } from './decided-rounds';
 import { EvidenceTable, MisbehaviourTable } from './evidence';

@@ -1,13 +1,13 @@
 /** Reviews rounds with the encoding and the noise of a recommended fleet of six. */
-import { type KnownRound } from '@secagg/node-feature/core-types';
-import { roundKey } from '@secagg/protocol';
 import {
   createLayout,
   createSignedRoundLayout,
   planShareVariance,
   type Rows,
   sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+} from '@secagg/fixtures/noisy-round';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import { roundKey } from '@secagg/protocol';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import { createSignedLayout, findPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';

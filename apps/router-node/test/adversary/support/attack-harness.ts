@@ -11,6 +11,7 @@ import { type IncomingMessage, type ServerResponse } from 'node:http';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { signMessage } from '@secagg/crypto';
+import { type LogLine } from '@secagg/fixtures/logged-process';
 import {
   type CheckedHeader,
   clusterPolicy,
@@ -68,7 +69,6 @@ import { random } from '@secagg/test-support/random';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { getPeriodMinimum, recommendQuorum } from '@secagg/protocol/internal';
 import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
-import { type LogLine } from '@secagg/testbed/logged-process';
 import { CoordinatorDouble } from '../../support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from '../../support/fleet';
 import { TestNode } from '../../support/test-node';

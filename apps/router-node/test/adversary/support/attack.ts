@@ -2,7 +2,7 @@
  * Describes attacks and their layers of defence. Each attack fails at a named check, possibly with more checks behind
  * it, and succeeds once all of them are disabled.
  */
-import { suiteUnderTest } from '@secagg/sandbox/suite';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { RejectedError, type AttackHarness } from './attack-harness';
 
 /** A check that stops an attack. With `quietly`, the attack fails without any party logging a rejection. */

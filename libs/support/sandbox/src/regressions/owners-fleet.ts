@@ -1,8 +1,8 @@
 /** The layout and noise that `secagg fleet init --owners` selects. */
+import { createSignedRoundLayout, planShareVariance } from '@secagg/fixtures/noisy-round';
 import { recommendTerms } from '@secagg/protocol/internal';
 import { getAdaptiveMinimum, type RoundLayout } from '@secagg/schema';
 import { createSignedLayout, REQUESTS_PER_PAIR, sumPairLimits } from '@secagg/schema/internal';
-import { createSignedRoundLayout, planShareVariance } from './noisy-round';
 
 export function createOwnersLayout(keys: readonly string[], limit: number = REQUESTS_PER_PAIR.several): RoundLayout {
   // The fields do not depend on the signed names.

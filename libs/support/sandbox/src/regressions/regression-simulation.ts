@@ -1,4 +1,11 @@
 /** Gateways with different judges and prompts, whose rounds pass through the product's encoding, noise and rule. */
+import {
+  ASSUMED_COLLUDERS,
+  createSignedRoundLayout,
+  MIN_PARTICIPANTS,
+  planShareVariance,
+  sumRows,
+} from '@secagg/fixtures/noisy-round';
 import { sampleGamma } from '@secagg/priors';
 import { recommendTerms } from '@secagg/protocol/internal';
 import {
@@ -12,13 +19,6 @@ import { getAdaptiveMinimum, type RandomBytes, type RoundLayout } from '@secagg/
 import { DAY_MS } from '@secagg/schema/internal';
 import { hashSeed, uniform, type Uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { sum } from '../statistics';
-import {
-  ASSUMED_COLLUDERS,
-  createSignedRoundLayout,
-  MIN_PARTICIPANTS,
-  planShareVariance,
-  sumRows,
-} from './noisy-round';
 import { createOwnersLayout } from './owners-fleet';
 import { FLEET_JUDGES, type Traffic } from './traffic';
 

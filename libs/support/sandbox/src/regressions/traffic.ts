@@ -1,10 +1,10 @@
 /** Draws the rows that a simulated fleet contributes to one round. */
+import { type Rows } from '@secagg/fixtures/noisy-round';
 import { DEFAULT_ROUND_PLAN, DEFAULT_TASKS, signalKey, splitSignalKey } from '@secagg/schema';
 import { buildWatchKeys, DAY_MS, parseWatchKeys } from '@secagg/schema/internal';
 import { getWinChance, type SimulatedJudge } from '../compare/simulated-judge';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { getMean, sum } from '../statistics';
-import { type Rows } from './noisy-round';
 
 export const DAILY_COMPARISONS = 50;
 const DAILY_REQUESTS = 4000;

@@ -1,6 +1,6 @@
 /** Starts a coordinator and a committee with a basic policy, which has no signed layout and no proofs. */
 import { type RouterNodeClient } from '@secagg/client';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
 
 /** The same catalogue size that the simulator uses for d = 1024: 205 model–task pairs with 5 fields each. */

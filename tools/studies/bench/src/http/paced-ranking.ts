@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { median } from '@secagg/testbed/measure';
 import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';

@@ -1,7 +1,7 @@
 /** Measures a node's CPU time per LiteLLM batch, and its ranking latency while batches arrive. */
 import { setTimeout as pause } from 'node:timers/promises';
+import { getCpuSeconds } from '@secagg/fixtures/processes';
 import { quantile } from '@secagg/testbed/measure';
-import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';
 import { startRouter } from './basic-fleet';

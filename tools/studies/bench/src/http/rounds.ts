@@ -1,5 +1,5 @@
 /** Drives the rounds of a basic fleet through the coordinator's HTTP API. This process acts as the routers. */
-import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type BenchFleet } from '../fleet';
 import { type MeasureLiveMemory } from '../memory';
 import { prepareContributions, type Prepared } from './contributions';

@@ -1,10 +1,10 @@
 /** One real node that receives reports, and the coordinator that serves its policy. No round empties its store. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
+import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { cleanUpOnExit } from '@secagg/sandbox/launcher';
-import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
-import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { HOUR_MS, REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/internal';
 import { BenchFleet, type Scripts } from '../fleet';
 import { postJson } from '../http/ranking';

@@ -1,5 +1,5 @@
 /** Lets a benchmark end a node's ten-minute wait between cleanups, so that expiry keeps pace with faster traffic. */
-import { type ServiceProcess } from '@secagg/sandbox/processes';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { eventually } from '@secagg/test-support/wait';
 
 const WAITING = 'waiting for the next cleanup';

@@ -1,12 +1,12 @@
 /** Runs the policy of `--owners several` with a real coordinator and committee. This process acts as the routers. */
 import { epsilonToRho } from '@secagg/dp-noise';
-import { recommendTerms } from '@secagg/protocol/internal';
 import {
   addRecommendedMinimum,
   createPairLayout,
   createRecommendedTerms,
   RECOMMENDED_FLEET_TERMS,
-} from '@secagg/sandbox/recommended';
+} from '@secagg/fixtures/recommended';
+import { recommendTerms } from '@secagg/protocol/internal';
 import { DEFAULT_MEASURES, GENERAL_TASK } from '@secagg/schema/internal';
 import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
 

@@ -1,6 +1,6 @@
 /** Measures what consecutive rounds of the recommended fleet cost the coordinator and the committee. */
+import { getCpuSeconds } from '@secagg/fixtures/processes';
 import { auditTranscript } from '@secagg/protocol';
-import { getCpuSeconds } from '@secagg/sandbox/processes';
 import { roundConfigMessage, transcriptMessage } from '@secagg/schema';
 import { findPresence } from '@secagg/schema/internal';
 import { median } from '@secagg/testbed/measure';

@@ -4,9 +4,9 @@
  * affects both equally. The committee and unused replicas are suspended during timed sections. Single-replica rounds
  * rotate through the replicas, so that all are equally warm.
  */
+import { type TestPostgres } from '@secagg/fixtures/postgres';
+import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
 import { median } from '@secagg/testbed/measure';
-import { type TestPostgres } from '@secagg/testbed/postgres';
-import { getCpuSeconds, type ServiceProcess } from '@secagg/sandbox/processes';
 import pg from 'pg';
 import { type RecordMetric } from '../targets';
 import { type BenchFleet } from '../fleet';

@@ -1,4 +1,4 @@
-import { TestPostgres } from '@secagg/testbed/postgres';
+import { TestPostgres } from '@secagg/fixtures/postgres';
 
 /** Runs a measurement with a temporary PostgreSQL server that stores its data on disk. */
 export async function withPostgres<T>(measure: (server: TestPostgres) => Promise<T>): Promise<T> {

@@ -1,10 +1,5 @@
 /** Compares the displayed intervals with the exact statistics of the counted requests, in a default fleet of six. */
-import {
-  createSignedRoundLayout,
-  MIN_PARTICIPANTS,
-  planShareVariance,
-  sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+import { createSignedRoundLayout, MIN_PARTICIPANTS, planShareVariance, sumRows } from '@secagg/fixtures/noisy-round';
 import { getMean } from '@secagg/sandbox/statistics';
 import { accumulate, decodeSums } from '@secagg/schema';
 import { presentResult, readDisplayedValue } from '@secagg/schema/internal';

@@ -1,5 +1,4 @@
 /** Measures the errors of one round of a new fleet, with the product's encoding, noise sampler and decoding. */
-import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   ASSUMED_COLLUDERS,
   createLayout,
@@ -7,7 +6,8 @@ import {
   MIN_PARTICIPANTS,
   planShareVariance,
   sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+} from '@secagg/fixtures/noisy-round';
+import { hashSeed, uniform, unsafeSeededRandom } from '@secagg/test-support/random';
 import { getMean } from '@secagg/sandbox/statistics';
 import {
   accumulate,

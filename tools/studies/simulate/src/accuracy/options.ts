@@ -1,6 +1,6 @@
 /** Command-line options of the `accuracy` scenario. */
+import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
 import { numberFrom, wholeNumber } from '@secagg/sandbox/command-line';
-import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { studyCommand } from '../publish';
 
 /** @throws CommanderError after printing the usage error */

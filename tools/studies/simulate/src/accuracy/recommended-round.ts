@@ -1,8 +1,8 @@
 /** Publishes one pair of a round under the terms that `secagg fleet init --owners` signs, but without encryption. */
 import { epsilonToRho } from '@secagg/dp-noise';
+import { createSignedRoundLayout, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
 import { getPresenceThreshold, type Owners, recommendTerms } from '@secagg/protocol/internal';
-import { addRecommendedMinimum } from '@secagg/sandbox/recommended';
-import { createSignedRoundLayout, type Rows, sumRows } from '@secagg/sandbox/regressions/noisy-round';
+import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
 import { planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { sum } from '@secagg/sandbox/statistics';
 import { decodeSums, type RandomBytes, type RoundLayout } from '@secagg/schema';

@@ -1,6 +1,6 @@
 /** Measures what one round of the recommended fleet displays, if its routers have uneven traffic. */
+import { type Rows } from '@secagg/fixtures/noisy-round';
 import { type Owners } from '@secagg/protocol/internal';
-import { type Rows } from '@secagg/sandbox/regressions/noisy-round';
 import { getMean, sum } from '@secagg/sandbox/statistics';
 import { costPerToken, type RewardObservation } from '@secagg/schema';
 import { type DisplayedQuantity, type DisplayedValue, readMeasure } from '@secagg/schema/internal';

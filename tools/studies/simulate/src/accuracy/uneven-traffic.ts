@@ -1,6 +1,6 @@
 /** Draws the requests that routers with different volumes and favourite models count in one round. */
 import { join } from 'node:path';
-import { type Rows } from '@secagg/sandbox/regressions/noisy-round';
+import { type Rows } from '@secagg/fixtures/noisy-round';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
 import { sum } from '@secagg/sandbox/statistics';

@@ -1,11 +1,11 @@
-import { unsafeSeededRandom } from '@secagg/test-support/random';
 import {
   createLayout,
   createSignedRoundLayout,
   planShareVariance,
   type Rows,
   sumRows,
-} from '@secagg/sandbox/regressions/noisy-round';
+} from '@secagg/fixtures/noisy-round';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { priorOf, priorOptionsSchema, type RoundEvidence } from '@secagg/priors';
 
 const KEY = 'm:t';

@@ -1,9 +1,9 @@
 /** Command-line options of the `quality` scenario. */
+import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
 import { SCORED_SHARE } from '@secagg/routing';
 import { INITIAL_MAX_COST_RATIO } from '@secagg/routing/internal';
 import { DEFAULT_ROUND_PLAN, getAdaptiveMinimum } from '@secagg/schema';
 import { numberFrom, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
-import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { type InputLimits } from './drawn-rounds';
 import { FORGERY_KINDS } from './forged-scores';
 import { InvalidArgumentError } from 'commander';

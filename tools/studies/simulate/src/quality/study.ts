@@ -3,7 +3,7 @@
  * (docs/design/routing.md).
  */
 import { randomUUID } from 'node:crypto';
-import { ASSUMED_COLLUDERS } from '@secagg/sandbox/regressions/noisy-round';
+import { ASSUMED_COLLUDERS } from '@secagg/fixtures/noisy-round';
 import { createDrawnRounds } from './drawn-rounds';
 import { createFalseReports } from './false-reports';
 import { type FleetSettings } from './fleet-settings';

@@ -1,11 +1,11 @@
 /** The `regressions` scenario. */
 import { join } from 'node:path';
+import { MIN_PARTICIPANTS } from '@secagg/fixtures/noisy-round';
 import { getErrorMessage } from '@secagg/host';
 import { numberFrom, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 import { readJson, readJsonLines } from '@secagg/sandbox/json-lines';
 import { generateWorkload } from '@secagg/sandbox/quality/generated-workload';
 import { uniform } from '@secagg/test-support/random';
-import { MIN_PARTICIPANTS } from '@secagg/sandbox/regressions/noisy-round';
 import { type Outcomes, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { writeJson } from '@secagg/sandbox/report';
 import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';

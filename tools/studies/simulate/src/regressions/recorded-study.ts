@@ -1,4 +1,5 @@
 /** Replays recorded outages and workloads through the product's encoding, noise and rule, with `--owners several`. */
+import { type Rows, sumRows } from '@secagg/fixtures/noisy-round';
 import {
   type RegressionState,
   RETAINED_ROUNDS,
@@ -14,7 +15,6 @@ import {
   type Uniform,
   unsafeSeededRandom,
 } from '@secagg/test-support/random';
-import { type Rows, sumRows } from '@secagg/sandbox/regressions/noisy-round';
 import { createOwnersLayout, planOwnersShare } from '@secagg/sandbox/regressions/owners-fleet';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { getMean } from '@secagg/sandbox/statistics';

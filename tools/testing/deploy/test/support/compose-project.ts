@@ -4,7 +4,7 @@
  */
 import { chmodSync, existsSync, mkdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { compose } from '../../src/compose';
 import { deployPath, findExecutable } from '../../src/files';
 import { type Buildah, exec, type ImageConfig } from './buildah';

@@ -1,6 +1,6 @@
 /** Gives a proxy keys, teams and users in PostgreSQL. */
+import { TestPostgres } from '@secagg/fixtures/postgres';
 import { litellmProgram } from '@secagg/sandbox/litellm';
-import { TestPostgres } from '@secagg/testbed/postgres';
 import { type LitellmRig } from './litellm-rig';
 
 const postgres = litellmProgram === undefined ? undefined : TestPostgres.start();

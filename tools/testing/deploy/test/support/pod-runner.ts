@@ -1,7 +1,7 @@
 /** Runs a pod's Secagg container as a process, with its own command, variables and Secrets. Paths and ports change. */
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ServiceProcess } from '@secagg/sandbox/processes';
+import { ServiceProcess } from '@secagg/fixtures/processes';
 import { HELD_SLOT } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { type Container, type Pod } from '../../src/chart';

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Launcher } from '@secagg/sandbox/launcher';
-import { type ServiceProcess } from '@secagg/sandbox/processes';
 import { random, UnsafeDraw } from '@secagg/test-support/random';
 import {
   type Bytes,
@@ -16,10 +15,11 @@ import {
   signedMessage,
 } from '@secagg/schema';
 import { CoordinatorClient } from '@secagg/client';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { listRoutes, type OpenApiDocument } from '@secagg/fixtures/operations';
 import { buildContribution, clusterTerms, verifyAnnouncement, verifyEpoch } from '@secagg/protocol';
-import { FleetFiles } from '@secagg/sandbox/fleet';
 import { eventually } from '@secagg/test-support/wait';
-import { listRoutes, type OpenApiDocument } from '@secagg/testbed/operations';
+import { type ServiceProcess } from '@secagg/fixtures/processes';
 import { type Finding, type Result, TargetReport } from '../fuzz';
 import { type Fixture, getMessages } from '../fixture';
 import { makeRequest, type RawRequest, type Route, type Subjects } from './requests';

@@ -1,4 +1,4 @@
-import { documentedOperations } from '@secagg/testbed/operations';
+import { documentedOperations } from '@secagg/fixtures/operations';
 import { BODIES, getLastSegment } from './requests';
 
 /** Relies on the documented operations. The specs of both apps check that these match the served routes. */

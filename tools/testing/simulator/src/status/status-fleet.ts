@@ -1,14 +1,14 @@
 /** Drives a recommended fleet through its six-hour periods, and records the facts from which the truth is derived. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import { type FleetFiles } from '@secagg/fixtures/fleet';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/protocol';
-import { type FleetFiles } from '@secagg/sandbox/fleet';
 import { type Counts } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
 import { SecaggError } from '@secagg/schema';
 import { GENERAL_TASK, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
-import { createReadSigner } from '@secagg/testbed/signed-reads';
 import { type Machine } from '../platform/machine';
 import { createRecommendedFleet } from '../recommended-fleet';
 import { type Stage } from '../stage';

@@ -3,10 +3,10 @@
  * two runs them in its own way. The fleet has six or seven nodes, four of which form the committee.
  */
 import { type Forgery } from '@secagg/crypto';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { clusterTerms, type FleetDocuments, type Identity } from '@secagg/protocol';
 import { type ClusterPolicy, type PartyId } from '@secagg/schema';
-import { FleetFiles } from '@secagg/sandbox/fleet';
-import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { DAY_MS } from '@secagg/schema/internal';
 import { createAttributionTerms, createPrivacyTerms } from './policy';
 import {

@@ -3,10 +3,10 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoordinatorClient, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { type PublishedResult } from '@secagg/protocol';
 import { type RoundConfig, SecaggError } from '@secagg/schema';
 import { type UnsafeDraw } from '@secagg/test-support/random';
-import { createReadSigner } from '../signed-reads';
 import { Backlog } from './backlog';
 import { type CrashFleet } from './crash-fleet';
 import { Witness } from './witness';

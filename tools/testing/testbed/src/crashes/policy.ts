@@ -1,6 +1,6 @@
 /** The policies of the fleets that the simulator and the crash test run. */
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
-import { createRecommendedTerms } from '@secagg/sandbox/recommended';
+import { createRecommendedTerms } from '@secagg/fixtures/recommended';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type PairMinimum } from '@secagg/schema/internal';
 import { type FleetKind, fleetTerms } from './terms';

@@ -5,7 +5,7 @@ import { request } from 'undici';
 import { askToEnrol, encodeEvidence, invite, issueCertificate, signDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type PartyId, receiptMessage } from '@secagg/schema';
 import { generateIdentityKey } from '@secagg/crypto';
-import { type OpenApiDocument, listRoutes } from '../operations';
+import { type OpenApiDocument, listRoutes } from '@secagg/fixtures/operations';
 import { type Fixture } from './fixture';
 import { random } from '@secagg/test-support/random';
 import { type CrashFleet } from './crash-fleet';

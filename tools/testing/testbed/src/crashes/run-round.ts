@@ -12,7 +12,7 @@ import {
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { buildContribution, type PublishedResult } from '@secagg/protocol';
 import { sealingSuite } from '@secagg/crypto';
-import { computePairSignal } from '@secagg/sandbox/recommended';
+import { computePairSignal } from '@secagg/fixtures/recommended';
 import { hasMissedPeriod, isDatedBefore, type Period } from './periods';
 import { submit, verifyOpenRound } from './inject';
 import { checkOpenings } from './openings';

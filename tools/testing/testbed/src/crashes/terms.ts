@@ -1,5 +1,5 @@
 /** Round parameters for the crash tests. */
-import { suiteUnderTest } from '@secagg/sandbox/suite';
+import { suiteUnderTest } from '@secagg/fixtures/suite';
 import { GENERAL_TASK, type PairMinimum } from '@secagg/schema/internal';
 
 /**

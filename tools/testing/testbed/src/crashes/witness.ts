@@ -3,6 +3,7 @@
  * equivocation, and remembers acknowledgements so that the test can check that nothing was lost.
  */
 import { createHash } from 'node:crypto';
+import { type ProxiedAnswer, type ProxiedRequest } from '@secagg/fixtures/proxy';
 import { decisionHash, hex } from '@secagg/protocol';
 import { getPresenceHash } from '@secagg/protocol/internal';
 import {
@@ -20,7 +21,6 @@ import {
   signedMessage,
   voteMessage,
 } from '@secagg/schema';
-import { type ProxiedAnswer, type ProxiedRequest } from '../proxy';
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 

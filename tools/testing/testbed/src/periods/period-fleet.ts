@@ -4,9 +4,10 @@
  * so that a result shows what each router contributed.
  */
 import { CoordinatorClient, RouterNodeClient } from '@secagg/client';
+import { FleetFiles } from '@secagg/fixtures/fleet';
+import { RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
+import { createReadSigner } from '@secagg/fixtures/signed-reads';
 import { auditTranscript, clusterTerms } from '@secagg/protocol';
-import { FleetFiles } from '@secagg/sandbox/fleet';
-import { RECOMMENDED_FLEET_TERMS } from '@secagg/sandbox/recommended';
 import { sum } from '@secagg/sandbox/statistics';
 import {
   type ClusterPolicy,
@@ -20,7 +21,6 @@ import { createSignedLayout, DAY_MS, GENERAL_TASK } from '@secagg/schema/interna
 import { isSettled, retryUntil, type Subject } from '../crashes/fixture';
 import { createAttributionTerms, createPrivacyTerms, MEASURES } from '../crashes/policy';
 import { DEFAULT_KIND, type FleetKind, fleetTerms } from '../crashes/terms';
-import { createReadSigner } from '../signed-reads';
 
 export const ROUTERS = Array.from({ length: 6 }, (_, i) => `router-${i}`);
 /** The number of requests in a batch. Half of it is more than eight standard errors of a noisy count. */
