@@ -70,6 +70,10 @@ const boundaries = [
     sourceTag: 'lib:node-regressions',
     onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:regressions'],
   },
+  {
+    sourceTag: 'lib:dashboard',
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:coordinator-api', 'lib:http', 'lib:regressions'],
+  },
   { sourceTag: 'type:lib', onlyDependOnLibsWithTags: ['type:lib'] },
   { sourceTag: 'type:app', onlyDependOnLibsWithTags: ['type:lib'] },
   {

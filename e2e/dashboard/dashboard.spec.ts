@@ -18,7 +18,7 @@ import { expectText, toggleDetails } from './support/page-actions';
 import { finishScheduledRound, ROUND_MS, ROUTERS, setUpDashboards, startRouter } from './support/setup';
 import { generateTraffic, reportRareTask, reportScores, routeRequests, simulateOutage } from './support/traffic';
 import { Fleet } from '../support/fleet';
-import { simulateRegression, simulateUnevenFleet } from '../../apps/dashboard/test/support/reports';
+import { simulateRegression, simulateUnevenFleet } from './support/reports';
 
 const chromium = findChromium();
 const withBrowser = chromium === undefined ? describe.skip : describe;

@@ -1,16 +1,21 @@
-/** Builds the dashboard into one directory with relative URLs, so that a service can serve it behind any path prefix. */
+/**
+ * Builds a service's dashboard into one directory with relative URLs, so that the service can serve it behind any path
+ * prefix: node bundle-dashboard.mjs ENTRY_POINT DIRECTORY
+ */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { copyLicences } from './bundled-licences.cjs';
 import { root } from './declarations.mjs';
 
 const PAGES = ['index.html', 'api.html'];
-/** Matches a page's references to its script and icon. */
-const SOURCE = /(?<=")\.\/src\/[^"]+/g;
+/** Matches a page's references to its script and icon. `{page}` stands for the service's entry point. */
+const SOURCE = /(?<=")(\.\/src\/[^"]+|\{page\})/g;
 
-const outdir = join(root, 'dist/apps/dashboard');
-const locate = (source) => join('apps/dashboard', source).replaceAll('\\', '/');
+const entryPoint = process.argv[2];
+const outdir = resolve(process.argv[3]);
+const locate = (source) =>
+  (source === '{page}' ? entryPoint : join('libs/internal/dashboard', source)).replaceAll('\\', '/');
 const pages = PAGES.map((name) => ({ name, html: readFileSync(join(root, locate(name)), 'utf8') }));
 
 rmSync(outdir, { recursive: true, force: true });

@@ -1,15 +1,16 @@
 /** esbuild options for the services that embed the dashboard. */
 const { cpSync } = require('node:fs');
-const { join } = require('node:path');
+const { basename, join } = require('node:path');
 const { latin1 } = require('./latin1-bundle.cjs');
 const split = require('./split-bundle.cjs');
 
-const page = join(__dirname, '../../dist/apps/dashboard');
-
-/** Copies the built dashboard, because Nx skips assets that git ignores. */
+/** Copies the service's built page, because Nx skips assets that git ignores. */
 const withPage = {
   name: 'page',
   setup(build) {
+    // Every entry point is in apps/SERVICE/src.
+    const service = basename(join(build.initialOptions.entryPoints[0], '../..'));
+    const page = join(__dirname, '../../tmp/pages', service);
     build.onEnd(() => {
       const directory = build.initialOptions.outdir ?? join(build.initialOptions.outfile, '..');
       cpSync(page, join(directory, 'dashboard'), { recursive: true });

@@ -15,7 +15,7 @@ import {
 } from '@secagg/client';
 import { type Session } from '@secagg/http';
 import { type ClusterHash, type PartyId, type SuspicionReport } from '@secagg/schema';
-import { simulateSparseFleet } from '../../../apps/dashboard/test/support/reports';
+import { simulateSparseFleet } from './reports';
 
 const HOUR_MS = 3_600_000;
 const at = (hours: number): string => new Date(Date.now() + hours * HOUR_MS).toISOString();

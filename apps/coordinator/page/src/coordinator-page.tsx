@@ -1,0 +1,246 @@
+import { arrangeProblems, getVerdict } from '@secagg/conditions';
+import {
+  type ClusterBudget,
+  type ClusterRouters,
+  type ListedRound,
+  type Overview,
+  type PublishedSignal,
+  type RoundList,
+  type RoundProgress,
+  type WaitingEnrolments,
+} from '@secagg/coordinator-api';
+import { type Polled, UNTIL_CHANGED, useNow, usePolled } from '@secagg/dashboard/api/request';
+import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
+import { Aggregate } from '@secagg/dashboard/parts/aggregate';
+import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secagg/dashboard/parts/format';
+import { type SuspicionReport } from '@secagg/schema';
+import { type RegressionReport } from '@secagg/schema/internal';
+import { useEffect, useState } from 'preact/hooks';
+import { BudgetPanel } from './budget-panel';
+import { EstimatesPanel } from './estimates-panel';
+import { isRunning, renderOutcome, RoundPanel } from './round-panel';
+import { RoutersPanel } from './routers-panel';
+import { TrendsPanel } from './trends-panel';
+import { OtherNotes, PrivacyNotes } from '@secagg/dashboard/parts/notes';
+import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
+import { Details, Empty, Loaded, Panel, Status } from '@secagg/dashboard/parts/panel';
+import { Select } from '@secagg/dashboard/parts/select';
+import { Table } from '@secagg/dashboard/parts/table';
+import { type DueItem, Verdict } from '@secagg/dashboard/parts/verdict';
+
+const OVERVIEW_POLL_MS = 3000;
+const FAST_POLL_MS = 1000;
+const SLOW_POLL_MS = 60_000;
+/** This is one week at the default interval. */
+const POOLED_ROUNDS = 28;
+
+export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
+  const overviewPoll = usePolled<Overview>('/v1/overview', OVERVIEW_POLL_MS);
+  const { data: overview } = overviewPoll;
+  const now = useNow(overview?.now);
+  const [chosen, setChosen] = useState<string>();
+  const clusters = overview?.clusters ?? [];
+  const cluster =
+    clusters.find((entry) => entry.cluster === chosen) ?? clusters.find((entry) => entry.planned) ?? clusters[0];
+  const clusterNames = Object.fromEntries(clusters.map((entry) => [entry.cluster, getClusterName(entry)]));
+  const path = cluster && `/v1/clusters/${cluster.cluster}`;
+  const [wasRunning, setWasRunning] = useState(false);
+  const rounds = usePolled<RoundList>(
+    path && `${path}/rounds?limit=50`,
+    wasRunning ? FAST_POLL_MS : OVERVIEW_POLL_MS,
+    cluster?.latest?.round,
+  );
+  // The overview is public but the round list requires a login, so use the list to detect an expired session.
+  useEffect(() => {
+    if (rounds.problem?.code === 'bad_token') onExpired();
+  }, [rounds.problem, onExpired]);
+  const latestRound = rounds.data?.rounds[0];
+  const running = latestRound !== undefined && isRunning(latestRound.phase);
+  useEffect(() => setWasRunning(running), [running]);
+  const progress = usePolled<RoundProgress>(
+    latestRound?.has_progress && path ? `${path}/rounds/${latestRound.round}/progress` : undefined,
+    running ? FAST_POLL_MS : SLOW_POLL_MS,
+    latestRound?.phase,
+  );
+  // The last published round may be too old to appear in the round list.
+  const published = cluster?.published ?? rounds.data?.rounds.find(({ phase }) => phase === 'published');
+  const signal = usePolled<PublishedSignal>(
+    published && path ? `${path}/signal` : undefined,
+    SLOW_POLL_MS,
+    published?.round,
+  );
+
+  const ended = rounds.data?.rounds.find(({ phase }) => !isRunning(phase))?.round;
+  const pooled = usePolled<PublishedSignal>(
+    published && path ? `${path}/signal?rounds=${POOLED_ROUNDS}` : undefined,
+    UNTIL_CHANGED,
+    ended,
+  );
+  const budget = usePolled<ClusterBudget>(
+    cluster?.planned ? `${path}/budget` : undefined,
+    SLOW_POLL_MS,
+    latestRound?.phase,
+  );
+  const routers = usePolled<ClusterRouters>(path && `${path}/routers`, OVERVIEW_POLL_MS);
+  const suspicion = usePolled<SuspicionReport>(path && `${path}/suspicion`, SLOW_POLL_MS, ended);
+  const enrolments = usePolled<{ enrolments: WaitingEnrolments }>('/v1/enrolments', OVERVIEW_POLL_MS);
+  const report = usePolled<RegressionReport>(path && `${path}/regressions`, REPORT_POLL_MS, ended);
+
+  const problems = arrangeProblems(overview ? listDueItems(overview) : []);
+  return (
+    <>
+      <PageHeader service={overview ? `Fleet ${overview.fleet}` : 'Coordinator'} session={session} onLogOut={onLogOut}>
+        {clusters.length > 1 ? (
+          <label>
+            Cluster <Select name="Cluster" value={cluster?.cluster} options={clusterNames} onChange={setChosen} />
+          </label>
+        ) : null}
+      </PageHeader>
+      <main id="content">
+        <Headline glance={overviewPoll} {...problems} cluster={cluster} published={published} now={now} />
+        {path ? <ModelsPanel report={report} signalPath={published && `${path}/signal`} round={ended} /> : null}
+        <OtherNotes notes={problems.notes} />
+        <Details title="Results by task">
+          {path && published && pooled.data ? (
+            <EstimatesPanel path={path} latest={ended ?? published.round} published={pooled.data} />
+          ) : null}
+          <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
+          <TrendsPanel path={path} latest={published && (ended ?? published.round)} signal={signal.data} />
+        </Details>
+        <Details title="Rounds, routers and privacy">
+          <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
+          <History rounds={rounds} now={now} />
+          <BudgetPanel budget={budget} isPlanned={cluster?.planned ?? false} />
+          <RoutersPanel routers={routers} suspicion={suspicion} enrolments={enrolments} now={now} />
+          <CommitteePanel overview={overview} now={now} />
+        </Details>
+      </main>
+    </>
+  );
+}
+
+/** Shows the committee members, who decrypt the sums, and whether each is online. */
+const CommitteePanel = ({ overview, now }: { overview: Overview | undefined; now: number }) => {
+  const epoch = overview?.epoch;
+  return (
+    <Panel
+      id="committee"
+      title="Committee"
+      aside={epoch ? `epoch ${epoch.epoch}, until ${formatDate(epoch.not_after)}` : undefined}
+    >
+      {epoch ? (
+        <>
+          <p class="fact">
+            <strong>
+              {epoch.members.filter(({ answers }) => answers).length} of {overview.committee.seats}
+            </strong>{' '}
+            members are online. A round needs {overview.committee.to_decide}.
+          </p>
+          <ul class="rows">
+            {epoch.members.map(({ party, last_seen: seen, answers }) => (
+              <li key={party}>
+                <span>{party}</span>
+                <Status tone={answers === null ? 'quiet' : answers ? 'good' : 'due'}>
+                  {answers ? 'Online' : seen === null ? 'Not seen yet' : `Last seen ${formatRelativeTime(seen, now)}`}
+                </Status>
+              </li>
+            ))}
+          </ul>
+        </>
+      ) : (
+        <Empty title="No active committee">Rounds can start once all members have joined the committee.</Empty>
+      )}
+    </Panel>
+  );
+};
+
+const History = ({ rounds, now }: { rounds: Polled<RoundList>; now: number }) => (
+  <Panel id="history" title="History">
+    <Loaded from={rounds}>
+      {({ rounds: all }) => {
+        const finished = all.filter(({ phase }) => !isRunning(phase));
+        return finished.length === 0 ? (
+          <Empty title="No finished rounds yet">
+            Finished rounds appear here with their outcome, and the reason if they produced no result.
+          </Empty>
+        ) : (
+          <Rounds rounds={finished} now={now} />
+        );
+      }}
+    </Loaded>
+  </Panel>
+);
+
+function formatEpsilon({ result }: ListedRound): string {
+  if (!result) return '–';
+  if (result.epsilon === null) return 'no noise';
+  const drawn = result.sampling ? ` (${formatNumber(result.sampling.drawn_epsilon)} if known to be drawn)` : '';
+  return `${formatNumber(result.epsilon)}${drawn}`;
+}
+
+const Rounds = ({ rounds, now }: { rounds: readonly ListedRound[]; now: number }) => (
+  <Table
+    panel="history"
+    rows={rounds}
+    keyOf={({ round }) => round}
+    noteOf={({ advice }) => advice?.detail}
+    columns={[
+      { title: 'Round', kind: 'number', cell: ({ round }) => round },
+      { title: 'Outcome', cell: renderOutcome },
+      {
+        title: 'Routers',
+        kind: 'number',
+        cell: ({ result, contributions }) => result?.participants ?? contributions,
+      },
+      { title: 'Epsilon', kind: 'number', cell: formatEpsilon },
+      { title: 'Ended', kind: 'number', cell: ({ finished_at: at }) => (at ? formatRelativeTime(at, now) : '') },
+    ]}
+  />
+);
+
+interface HeadlineProps {
+  readonly glance: Polled<Overview>;
+  readonly leading: readonly DueItem[];
+  readonly notes: readonly DueItem[];
+  readonly cluster: Overview['clusters'][number] | undefined;
+  /** The round whose result is being served. */
+  readonly published: ListedRound | undefined;
+  readonly now: number;
+}
+
+/** Hide the next round's start time if it is closer than this. An overdue round is blocked by something else. */
+const SOON_MS = 2000;
+
+const summaries = {
+  good: 'The fleet is healthy',
+  due: 'The fleet is running but needs attention',
+  bad: 'Rounds cannot run',
+};
+
+function Headline({ glance: { data, problem }, leading, notes, cluster, published, now }: HeadlineProps) {
+  if (!data) return <p class="loading">{problem ? 'The coordinator is not responding. Retrying …' : 'Loading …'}</p>;
+  return (
+    <Verdict words={summaries} due={leading} isAway={problem !== undefined}>
+      <p class="since">
+        {published?.finished_at && published.result
+          ? `Round ${published.round} was published ${formatRelativeTime(published.finished_at, now)}, ` +
+            `with ${published.result.participants} routers.`
+          : 'No round has been published yet.'}
+        {cluster?.next && getVerdict(data.due) !== 'broken' && Date.parse(cluster.next) - now > SOON_MS
+          ? ` The next round starts ${formatRelativeTime(cluster.next, now)}.`
+          : ''}
+      </p>
+      <PrivacyNotes notes={notes} />
+    </Verdict>
+  );
+}
+
+/** Lists the required actions, labelled by cluster if there is more than one cluster. */
+const listDueItems = ({ due, clusters }: Overview): DueItem[] =>
+  due.map(({ cluster, ...item }) => {
+    const about = clusters.length > 1 ? clusters.find((entry) => entry.cluster === cluster) : undefined;
+    return about ? { ...item, of: getClusterName(about) } : item;
+  });
+
+/** Returns a cluster's display name, or its abbreviated hash if it has none. */
+const getClusterName = ({ name, cluster }: Overview['clusters'][number]): string => name ?? truncateId(cluster);

@@ -1,0 +1,10 @@
+/** The entry point of the coordinator's page. */
+import { startDashboard } from '@secagg/dashboard/app';
+import { CoordinatorPage } from './coordinator-page';
+
+startDashboard({
+  Page: CoordinatorPage,
+  loginHelp:
+    'Ask the administrator of this service to create a token with `secagg login add NAME`. ' +
+    'Fleet operators can run `secagg login link` instead to get a login link.',
+});

@@ -1,0 +1,153 @@
+/** Shows the steps of the latest round: which are complete, which parties are pending, and what failed. */
+import { type ListedRound, type Overview, type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
+import { type Polled } from '@secagg/dashboard/api/request';
+import { formatTime, formatCountdown, formatDuration } from '@secagg/dashboard/parts/format';
+import { type VNode } from 'preact';
+import { Command, Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
+
+interface Props {
+  readonly progress: Polled<RoundProgress>;
+  readonly newest: ListedRound | undefined;
+  readonly cluster: Overview['clusters'][number] | undefined;
+  readonly now: number;
+}
+
+/**
+ * Shows the command that starts a round. The page never handles an operator's key, because its code is served by the
+ * untrusted coordinator.
+ */
+const StartRound = ({ cluster }: Pick<Props, 'cluster'>) =>
+  // If no round is scheduled, the headline already shows this command as a required action.
+  cluster?.next && cluster.can_start !== false ? (
+    <div class="note">
+      To start a round now, run this command on the machine that has your operator key:
+      <Command>{`secagg round start --cluster ${cluster.cluster}`}</Command>
+    </div>
+  ) : null;
+
+export function RoundPanel({ progress, newest, cluster, now }: Props) {
+  if (!newest)
+    return (
+      <Panel id="round" title="Round">
+        <Empty title="No rounds yet">
+          {cluster
+            ? `${cluster.waiting ?? 0} of ${cluster.routers} routers are waiting. A round needs ${cluster.needed}.`
+            : null}
+        </Empty>
+        <StartRound cluster={cluster} />
+      </Panel>
+    );
+  const nothing = (
+    <Empty title={`Round ${newest.round} has finished`}>
+      Step details are only kept for a few minutes. See the history for the outcome.
+    </Empty>
+  );
+  return (
+    <Panel id="round" title={`Round ${newest.round}`} aside={renderPhase(newest.phase)}>
+      {newest.has_progress ? (
+        <Loaded from={progress}>{(round) => <Timeline round={round} now={now} />}</Loaded>
+      ) : (
+        nothing
+      )}
+      {isRunning(newest.phase) ? null : <StartRound cluster={cluster} />}
+    </Panel>
+  );
+}
+
+const titles: Record<RoundStep['step'], string> = {
+  contributions: 'Routers contribute',
+  reports: 'Committee checks',
+  votes: 'Committee votes',
+  answers: 'Committee decrypts the sum',
+  audits: 'Members recompute the result',
+};
+
+const tones: Record<RoundStep['state'], Tone> = {
+  pending: 'quiet',
+  running: 'busy',
+  done: 'good',
+  failed: 'bad',
+  skipped: 'quiet',
+};
+
+const Timeline = ({ round, now }: { round: RoundProgress; now: number }) => (
+  <>
+    <p class="round-times">
+      Announced {formatTime(round.announced_at)}
+      {round.phase === 'collecting' ? (
+        <>
+          , closes in <strong class="countdown">{formatCountdown(Date.parse(round.deadline) - now)}</strong>
+        </>
+      ) : null}
+    </p>
+    <ol class="timeline">
+      {round.steps.map((step) => (
+        <Step key={step.step} {...step} />
+      ))}
+    </ol>
+  </>
+);
+
+function Step({ step, state, count, needed, started_at, ended_at, parties, more }: RoundStep) {
+  const notDone = parties.filter((party) => party.state !== 'done');
+  const took = started_at && ended_at ? formatDuration(Date.parse(ended_at) - Date.parse(started_at)) : '';
+  const isShown = state !== 'pending' && state !== 'skipped';
+  return (
+    <li class={state}>
+      <Sign tone={tones[state]} />
+      <div class="step">
+        <span class="step-title">{titles[step]}</span>
+        <span class="step-count">
+          {isShown ? `${count} (${needed} needed)` : state === 'skipped' ? 'skipped' : 'pending'}
+        </span>
+        <span class="step-took">{took}</span>
+      </div>
+      {state === 'running' && count < parties.length + more ? (
+        <progress value={count} max={Math.max(needed, count, 1)} aria-label={titles[step]} />
+      ) : null}
+      {notDone.length > 0 ? <Parties parties={notDone} more={more} /> : null}
+    </li>
+  );
+}
+
+const partyLabels = { wrong: 'signed false data:', missing: 'no response from', waiting: 'waiting for' };
+
+function Parties({ parties, more }: Pick<RoundStep, 'parties' | 'more'>) {
+  return (
+    <ul class="parties">
+      {Object.entries(partyLabels).flatMap(([state, label]) => {
+        const names = parties.filter((party) => party.state === state).map(({ party }) => party);
+        if (names.length === 0) return [];
+        const shown = names.slice(0, 8);
+        const others = names.length - shown.length + more;
+        return [
+          <li key={state} class={state}>
+            {label} {shown.join(', ')}
+            {others > 0 ? ` and ${others} more` : ''}
+          </li>,
+        ];
+      })}
+    </ul>
+  );
+}
+
+const phases: Readonly<Record<string, VNode>> = {
+  collecting: <Status tone="busy">Collecting</Status>,
+  checking: <Status tone="busy">Checking</Status>,
+  voting: <Status tone="busy">Voting</Status>,
+  aborting: <Status tone="due">Aborting</Status>,
+  answering: <Status tone="busy">Decrypting the sum</Status>,
+  published: <Status tone="good">Published</Status>,
+  aborted: <Status tone="due">Aborted</Status>,
+  undecided: <Status tone="bad">Undecided</Status>,
+};
+
+export const isRunning = (phase: string): boolean => !['published', 'aborted', 'undecided'].includes(phase);
+
+const renderPhase = (phase: string): VNode => phases[phase] ?? <Status tone="quiet">{phase}</Status>;
+
+export function renderOutcome({ phase, result }: Pick<ListedRound, 'phase' | 'result'>): VNode {
+  if (result?.implausible) return <Status tone="bad">Implausible</Status>;
+  if (result?.keys === 0) return <Status tone="due">All withheld</Status>;
+  return renderPhase(phase);
+}

@@ -1,0 +1,123 @@
+/** Charts one metric for each model across recent rounds, for the selected task. */
+import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
+import { UNTIL_CHANGED, usePolled } from '@secagg/dashboard/api/request';
+import { Chart } from '@secagg/dashboard/parts/chart';
+import { formatEstimate, formatNumber, isKnown } from '@secagg/dashboard/parts/format';
+import {
+  getBounds,
+  listSeries,
+  qualifyLatency,
+  MEASURE_LABELS,
+  readEstimate,
+  splitPair,
+} from '@secagg/dashboard/parts/measures';
+import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { Select } from '@secagg/dashboard/parts/select';
+import { formatTick, TIME_STEPS } from '@secagg/dashboard/parts/time-axis';
+import { LIMITED_NOTE, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
+import { useState } from 'preact/hooks';
+
+/** Maximum number of lines, limited by the distinguishable colours in the style sheet. */
+const MAX_LINES = 6;
+
+interface Props {
+  readonly path: string | undefined;
+  /** The latest finished round. The trends are fetched again when it changes. */
+  readonly latest: number | undefined;
+  readonly signal: PublishedSignal | undefined;
+}
+
+export function TrendsPanel({ path, latest, signal }: Props) {
+  const [measure, setMeasure] = useState<TrendMeasure>('success_rate');
+  const [chosen, setChosen] = useState<string>();
+  const trends = usePolled<Trends>(
+    path && latest !== undefined ? `${path}/trends?measure=${measure}` : undefined,
+    UNTIL_CHANGED,
+    latest,
+  );
+  const tasks = [...new Set(Object.keys(trends.data?.keys ?? {}).map((key) => splitPair(key).task))].sort();
+  const task = chosen !== undefined && tasks.includes(chosen) ? chosen : tasks[0];
+  const isOfSuccesses = trends.data?.latency_of === 'successes';
+  const labels = isOfSuccesses ? { ...MEASURE_LABELS, avg_latency: 'Latency of successes' } : MEASURE_LABELS;
+  return (
+    <Panel
+      id="trends"
+      title="Trends"
+      aside={
+        latest === undefined ? undefined : (
+          <>
+            <Select name="Metric" value={measure} options={labels} onChange={setMeasure} />
+            {tasks.length > 1 ? (
+              <Select
+                name="Task"
+                value={task}
+                options={Object.fromEntries(tasks.map((entry) => [entry, entry]))}
+                onChange={setChosen}
+              />
+            ) : null}
+          </>
+        )
+      }
+    >
+      {latest === undefined ? (
+        <Empty title="No trends yet">Trends appear after the first round is published.</Empty>
+      ) : (
+        <Loaded from={trends}>{(known) => <Lines trends={known} task={task} signal={signal} />}</Loaded>
+      )}
+    </Panel>
+  );
+}
+
+function Lines({ trends, task, signal }: { trends: Trends; task: string | undefined; signal: Props['signal'] }) {
+  const { measure, rounds } = trends;
+  const found = listSeries(trends).filter((pair) => pair.task === task);
+  const points = found.flatMap(({ series }) => series);
+  const { limit, max } = getBounds(measure, points);
+  const models = found.flatMap(({ model, series }) => {
+    const key = `${model}:${task}`;
+    let last = series.findLast((point) => point !== null);
+    if (last && measure === 'avg_latency') {
+      const latest = (signal && readEstimate(signal, key, measure)) ?? qualifyLatency(last, signal, key);
+      // The legend also stands for the earlier points of the line.
+      last = { ...latest, isLimited: latest.isLimited ?? last.isLimited };
+    }
+    const shown = series.map((at) => (at && isKnown(at, limit) ? at : null));
+    return last
+      ? [{ model, last, values: shown.map((at) => at?.value ?? null), errors: shown.map((at) => at?.error ?? null) }]
+      : [];
+  });
+  if (models.length === 0) return <Empty title="No data">No round has published this metric.</Empty>;
+  // Assign colours by name so that a model keeps its colour when the ranking changes.
+  const coloured = models
+    .sort((a, b) => (a.model < b.model ? -1 : 1))
+    .slice(0, MAX_LINES)
+    .map((entry, i) => ({ ...entry, colour: i + 1 }));
+  const [first, lastRound] = [rounds[0], rounds[rounds.length - 1]];
+  return (
+    <>
+      <Chart
+        label={`${MEASURE_LABELS[measure]} by model for ${task}, from round ${first.round} to ${lastRound.round}`}
+        positions={rounds.map(({ at }) => Date.parse(at) / 1000)}
+        lines={coloured}
+        max={max}
+        xSteps={TIME_STEPS}
+        xText={formatTick}
+        yText={formatNumber}
+      />
+      <ul class="legend">
+        {coloured.map(({ model, colour, last }) => (
+          <li key={model} class={`series-${colour}`}>
+            {model} <span>{formatEstimate(last, limit, max)}</span>
+          </li>
+        ))}
+      </ul>
+      {coloured.some(({ last }) => last.atLeast !== undefined) ? (
+        <p class="note">{LOWER_BOUND_NOTE} The lines and bands also omit those requests.</p>
+      ) : null}
+      {coloured.some(({ last }) => last.isLimited) ? <p class="note">{LIMITED_NOTE}</p> : null}
+      {models.length > MAX_LINES ? (
+        <p class="note">{models.length - MAX_LINES} more models are in the table above.</p>
+      ) : null}
+    </>
+  );
+}

@@ -1,0 +1,59 @@
+/** Builds the rows that compare a gateway with the other members, one for each measure. */
+import {
+  type Cell,
+  COLUMNS,
+  type ColumnName,
+  listColumns,
+  toOwnRow,
+  toProfileRow,
+} from '@secagg/dashboard/models/rows';
+import { type OwnComparison, type OwnDifference } from '@secagg/schema/internal';
+
+export interface ComparisonRow {
+  readonly title: string;
+  readonly own: Cell | undefined;
+  readonly others: Cell | undefined;
+  readonly difference: Cell | undefined;
+  /** Present if the difference is clear. */
+  readonly badge: { readonly text: string; readonly isWorse: boolean } | undefined;
+}
+
+/** Shows only the decimals that the nearer end of the interval justifies. */
+function formatDifference(column: ColumnName, { value, low, high }: OwnDifference): Cell {
+  const { factor = 1 } = COLUMNS[column];
+  const margin = factor * Math.min(value - (low ?? -Infinity), (high ?? Infinity) - value);
+  const decimals = Math.min(4, Math.max(0, -Math.floor(Math.log10(margin / 2))));
+  const format = (part: number): string =>
+    (factor * part)
+      .toLocaleString('en', {
+        minimumFractionDigits: decimals,
+        maximumFractionDigits: decimals,
+        signDisplay: 'exceptZero',
+      })
+      .replace('-', '−');
+  const toCell = (text: string): Cell => ({ text, sortValue: value });
+  if (low === null) return toCell(high === null ? 'not known yet' : `at most ${format(high)}`);
+  return toCell(high === null ? `at least ${format(low)}` : `${format(value)} (${format(low)} to ${format(high)})`);
+}
+
+function describeBadge(column: ColumnName, { value }: OwnDifference): ComparisonRow['badge'] {
+  const isWorse = value > 0 === (COLUMNS[column].isLowerBetter === true);
+  return { text: `yours is clearly ${value > 0 ? 'higher' : 'lower'}`, isWorse };
+}
+
+/** Lists the measures for which the gateway has a value. */
+export function listComparisonRows({ own, others, differences }: OwnComparison): ComparisonRow[] {
+  if (!own) return [];
+  const ownRow = toOwnRow(own);
+  const othersRow = others && toProfileRow(others);
+  return listColumns([ownRow]).map((column) => {
+    const difference: OwnDifference | undefined = differences[column];
+    return {
+      title: COLUMNS[column].title,
+      own: ownRow.cells[column],
+      others: othersRow?.cells[column],
+      difference: difference && formatDifference(column, difference),
+      badge: difference?.is_clear ? describeBadge(column, difference) : undefined,
+    };
+  });
+}

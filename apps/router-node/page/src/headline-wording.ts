@@ -1,0 +1,63 @@
+/** The sentences that describe a node's state and its part in recent rounds. */
+import { type RouterNodeStatus } from '@secagg/client';
+import { getVerdict } from '@secagg/conditions';
+import { formatDuration } from '@secagg/dashboard/parts/format';
+
+type Participations = readonly Pick<RouterNodeStatus['participations'][number], 'round' | 'state'>[];
+
+const STANDALONE_SUMMARIES = {
+  good: 'This router is running',
+  due: 'This router is running but needs attention',
+  bad: 'This router is not ready',
+};
+
+const FAILURES = { aborted: 'was aborted', undecided: 'had no result', left_out: 'excluded it' };
+
+/** Claims participation only if the node's latest finished round included it. */
+export function describeHealthyMember(participations: Participations): string {
+  for (const { round, state } of participations) {
+    if (state === 'included') return 'This router is participating in rounds';
+    if (state !== 'prepared' && state !== 'sent') return `This router is ready, but round ${round} ${FAILURES[state]}`;
+  }
+  return participations.length > 0
+    ? "This router is waiting for a round's result"
+    : 'This router is ready for its first round';
+}
+
+export function chooseSummaries({
+  standalone,
+  participations,
+  due = [],
+}: RouterNodeStatus): typeof STANDALONE_SUMMARIES {
+  if (standalone) return STANDALONE_SUMMARIES;
+  const isAtFault = getVerdict(due.filter(({ reason }) => reason !== 'result_overdue')) === 'broken';
+  return {
+    good: describeHealthyMember(participations),
+    due: 'This router needs attention',
+    bad: isAtFault ? 'This router cannot participate in rounds' : "The fleet's result is overdue",
+  };
+}
+
+/** Returns an empty string in the usual case, in which the fleet's latest result includes the node. */
+export function describeInclusion(participations: Participations, latestResult: number | undefined): string {
+  if (participations.length === 0) return 'This router has not participated in a round yet.';
+  const included = participations.find(({ state }) => state === 'included');
+  if (!included) return 'No recent result includes this router.';
+  return included.round === latestResult ? '' : `This router was last included in round ${included.round}.`;
+}
+
+/** Returns an empty string if the table already dates the last result, and the account names the next round. */
+export function describeSchedule({ results, account }: RouterNodeStatus): string {
+  if (!results) return '';
+  return results.last && !results.is_overdue && account?.current.outcomes.waiting ? '' : results.summary;
+}
+
+export function describeMembership(status: RouterNodeStatus, now: number): string {
+  const { standalone, comparisons, participations, results, coordinator } = status;
+  if (standalone && comparisons)
+    return 'It belongs to no fleet. Sampled prompts reach the compared models and the judge.';
+  if (standalone) return 'It learns from your own traffic, and belongs to no fleet.';
+  const inclusion = describeInclusion(participations, results?.last?.round);
+  if (!coordinator.last_contact || coordinator.reachable) return inclusion;
+  return `${inclusion} The coordinator last responded ${formatDuration(now - Date.parse(coordinator.last_contact))} ago.`;
+}

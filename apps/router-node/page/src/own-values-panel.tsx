@@ -1,0 +1,69 @@
+/** Shows the gateway's own values for the models that the fleet has not published. */
+import { type PublishedSignal } from '@secagg/client';
+import { usePolled } from '@secagg/dashboard/api/request';
+import { listColumns, toOwnRow } from '@secagg/dashboard/models/rows';
+import { buildValueColumns } from '@secagg/dashboard/models/value-column';
+import { formatCount, formatDuration } from '@secagg/dashboard/parts/format';
+import { splitPair } from '@secagg/dashboard/parts/measures';
+import { Empty, Footnotes, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { Table } from '@secagg/dashboard/parts/table';
+import { COST_NOTE, HOUR_MS, type OwnValues } from '@secagg/schema/internal';
+import { type JSX } from 'preact';
+
+const POLL_MS = 5000;
+
+interface Props {
+  /** The fleet's latest result, if it has values. The panel then shows only the models that the result lacks. */
+  readonly result?: PublishedSignal;
+}
+
+export function OwnValuesPanel({ result }: Props): JSX.Element | null {
+  const values = usePolled<OwnValues>('/v1/own-values', POLL_MS);
+  const period = values.data && `last ${formatDuration(values.data.hours * HOUR_MS)}`;
+  const published = new Set(Object.keys(result?.signal.reward_signals ?? {}).map((key) => splitPair(key).model));
+  const models = values.data?.models.filter(({ model }) => !published.has(model)) ?? [];
+  if (result && models.length === 0) return null;
+  return (
+    <div class="models">
+      <Panel id="own-values" title="Your own values" aside={period}>
+        <Loaded from={values}>{(known) => <Values {...known} models={models} result={result} />}</Loaded>
+      </Panel>
+    </div>
+  );
+}
+
+function Values({ models, omitted_models: omitted, result }: OwnValues & Props): JSX.Element {
+  if (models.length === 0)
+    return (
+      <Empty title="Your gateway has not reported any requests yet">
+        This table shows your own values until the fleet's first result arrives.
+      </Empty>
+    );
+  const rows = models.map(toOwnRow);
+  const columns = listColumns(rows);
+  return (
+    <>
+      <Table
+        panel="own-values"
+        rows={rows}
+        keyOf={({ name }) => name}
+        columns={[
+          { title: 'Model', kind: 'head', cell: ({ name }) => name },
+          ...buildValueColumns(columns, 'total_samples'),
+        ]}
+      />
+      <p class="note">
+        These values come only from your gateway
+        {result
+          ? ", because the fleet's last result has none under these names."
+          : ", and the fleet's first result will replace them."}
+        {omitted > 0 ? ` Further models that are not listed: ${formatCount(omitted)}.` : ''}
+      </p>
+      <Footnotes>
+        The values are as measured, without noise. Latency covers only successful requests, and success omits outages
+        that have ended.
+        {columns.includes('cost_efficiency') ? ` ${COST_NOTE}` : ''}
+      </Footnotes>
+    </>
+  );
+}

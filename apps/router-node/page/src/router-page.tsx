@@ -1,0 +1,128 @@
+/** The node's page: its status and the fleet's results, with the panels of the features that are in use. */
+import {
+  type PublishedSignal,
+  type RouterNodeStatus,
+  type RoutingDecisions,
+  type UsagePeriod,
+  type UsageReport,
+} from '@secagg/client';
+import { type Recommendations } from '@secagg/comparison';
+import { arrangeProblems, listAccountLines } from '@secagg/conditions';
+import { useNow, usePolled } from '@secagg/dashboard/api/request';
+import { ModelsPanel, REPORT_POLL_MS } from '@secagg/dashboard/models/models-panel';
+import { OtherNotes, PrivacyNotes } from '@secagg/dashboard/parts/notes';
+import { PageHeader, type PageProps } from '@secagg/dashboard/parts/page-header';
+import { Details } from '@secagg/dashboard/parts/panel';
+import { type DueItem, renderInlineCode, Verdict } from '@secagg/dashboard/parts/verdict';
+import { type RegressionReport } from '@secagg/schema/internal';
+import { useEffect, useState } from 'preact/hooks';
+import { AdvicePanel } from './features/advice-panel';
+import { EstimatesPanel } from './features/estimates-panel';
+import { RecommendationPanel } from './features/recommendation-panel';
+import { DecisionsPanel, HealthPanel } from './features/routing-panels';
+import { SavingsPanel } from './features/savings-panel';
+import { TrafficPanel } from './features/traffic-panel';
+import { FleetPanels, SLOW_POLL_MS } from './fleet-panels';
+import { chooseSummaries, describeMembership, describeSchedule } from './headline-wording';
+import { OwnComparisonTable } from './own-comparison';
+import { OwnValuesPanel } from './own-values-panel';
+import './features/features.css';
+
+const STATUS_POLL_MS = 3000;
+
+export function RouterPage({ session, onLogOut, onExpired }: PageProps) {
+  const statusPoll = usePolled<RouterNodeStatus>('/v1/status', STATUS_POLL_MS);
+  const { data: status, problem } = statusPoll;
+  const now = useNow(status?.now);
+  useEffect(() => {
+    if (problem?.code === 'bad_token') onExpired();
+  }, [problem, onExpired]);
+  const latest = status?.signal_round ?? undefined;
+  const signal = usePolled<PublishedSignal>(latest === undefined ? undefined : '/v1/signal', SLOW_POLL_MS, latest);
+  const [period, setPeriod] = useState<UsagePeriod>('month');
+  const usage = usePolled<UsageReport>(`/v1/rank/usage?period=${period}`, STATUS_POLL_MS);
+  const decisions = usePolled<RoutingDecisions>('/v1/rank/decisions?limit=5', STATUS_POLL_MS);
+  const comparisons = status?.comparisons as Recommendations | undefined;
+  const isMember = status !== undefined && !status.standalone;
+  const report = usePolled<RegressionReport>(isMember ? '/v1/regressions' : undefined, REPORT_POLL_MS, latest);
+  // Rounds that withheld every pair can still support a regression report together.
+  const hasReport = report.data?.models.some(({ measures }) => measures.length) === true;
+  // A fleet's first round often precedes its traffic, or leaves every pair closed.
+  const isEmpty = signal.data && !signal.data.vector && Object.keys(signal.data.signal.reward_signals).length === 0;
+  const awaitsValues = isMember && !hasReport && (latest === undefined || isEmpty);
+  const hasEncrypted = status?.due?.some(({ reason }) => reason === 'requests_encrypted');
+  // A node that only compares models or contributes to a fleet has nothing to report about routing.
+  const showsRouting = !(comparisons || isMember) || period !== 'month' || Boolean(usage.data?.requests);
+  const { leading, notes } = arrangeProblems(status ? listDueItems(status, !session.needs_login) : [], status);
+  const leadsWithStatus = leading.length > 0 || problem !== undefined;
+  const headline = status && (
+    <Verdict words={chooseSummaries(status)} due={leading} isAway={problem !== undefined}>
+      {listAccountLines(status).map((line) => (
+        <p key={line} class="since account">
+          {renderInlineCode(line)}
+        </p>
+      ))}
+      <p class="since">
+        {renderInlineCode(describeSchedule(status))} {describeMembership(status, now)}
+      </p>
+      <PrivacyNotes notes={notes} />
+    </Verdict>
+  );
+  return (
+    <>
+      <PageHeader service={session.id} session={session} onLogOut={onLogOut} />
+      <main id="content">
+        {status ? (
+          <>
+            {leadsWithStatus ? headline : null}
+            {comparisons ? <RecommendationPanel report={comparisons} /> : null}
+            {showsRouting ? <SavingsPanel usage={usage} period={period} onPeriod={setPeriod} /> : null}
+            {leadsWithStatus ? null : headline}
+            {awaitsValues ? <OwnValuesPanel /> : null}
+            {isMember && (latest !== undefined || hasReport) ? (
+              <ModelsPanel
+                report={report}
+                signalPath={latest === undefined ? undefined : '/v1/signal'}
+                round={latest}
+                isOutdated={status.results?.is_overdue === true}
+                ownValues={{ Comparison: OwnComparisonTable }}
+                lowerModels={status.below_fleet?.map(({ model }) => model)}
+              />
+            ) : null}
+            {!awaitsValues && hasEncrypted && signal.data ? <OwnValuesPanel result={signal.data} /> : null}
+            <OtherNotes notes={notes} />
+            <div class="grid">
+              {showsRouting ? <TrafficPanel usage={usage} /> : null}
+              <EstimatesPanel latest={signal.data} isStandalone={status.standalone === true} />
+            </div>
+            {showsRouting || status.routing?.models.length || decisions.data?.decisions.length ? (
+              <Details title="Model health and latest decisions">
+                <HealthPanel models={status.routing?.models ?? []} now={now} />
+                <DecisionsPanel decisions={decisions} />
+              </Details>
+            ) : null}
+            {status.standalone ? null : (
+              <Details title="Fleet, rounds and privacy">
+                {showsRouting && status.fleet_advice ? <AdvicePanel advice={status.fleet_advice} /> : null}
+                <FleetPanels status={status} signal={signal} now={now} />
+              </Details>
+            )}
+          </>
+        ) : (
+          <p class="loading">{problem ? 'The node is not responding. Retrying …' : 'Loading …'}</p>
+        )}
+      </main>
+    </>
+  );
+}
+
+/** @param isOpen Whether this page is shown without a login. */
+const listDueItems = ({ due = [] }: RouterNodeStatus, isOpen: boolean): DueItem[] =>
+  isOpen && !due.some(({ reason }) => reason === 'no_token') ? [...due, unauthenticatedNote] : due;
+
+const unauthenticatedNote: DueItem = {
+  reason: 'no_login',
+  severity: 'note',
+  detail: 'Any process that can reach this node can read this data.',
+  action: 'Set tokenFile (SECAGG_TOKEN_FILE) to require a login.',
+};

@@ -1,0 +1,169 @@
+/** Builds and sorts the rows of the table of models, and of a model's table of tasks. */
+import { type PublishedSignal } from '@secagg/coordinator-api';
+import {
+  type DisplayedQuantity,
+  type DisplayedValue,
+  formatRange,
+  isPercentile,
+  LIMITED_SUFFIX,
+  type ModelProfile,
+  type OwnSuccess,
+  readDisplayedValue,
+  readPercentile,
+  type RegressionReport,
+} from '@secagg/schema/internal';
+import { formatCount, formatEstimate, formatNumber } from '../parts/format';
+import { splitPair } from '../parts/measures';
+import { formatCurrent, type Series } from './wording';
+
+export type ColumnName = DisplayedQuantity | 'comparison' | 'own_success';
+
+const isQuantity = (column: ColumnName): column is DisplayedQuantity =>
+  column !== 'comparison' && column !== 'own_success';
+
+interface Definition {
+  readonly title: string;
+  /** Converts a signal's value to the column's unit. */
+  readonly factor?: number;
+  readonly max?: number;
+  readonly isLowerBetter?: true;
+  /** The column's name in the regression report. */
+  readonly measure?: Series['measure'];
+}
+
+export const COLUMNS: Readonly<Record<ColumnName, Definition>> = {
+  total_samples: { title: 'Requests' },
+  success_rate: { title: 'Success (%)', factor: 100, max: 100, measure: 'success' },
+  own_success: { title: 'Your success (%)' },
+  quality_score: { title: 'Quality', max: 1, measure: 'quality' },
+  latency_p50: { title: 'Median latency (s)', isLowerBetter: true },
+  latency_p95: { title: 'p95 (s)', isLowerBetter: true },
+  avg_latency: { title: 'Mean latency (s)', isLowerBetter: true, measure: 'latency' },
+  cost_efficiency: { title: 'USD/1M tokens', factor: 1e6, isLowerBetter: true },
+  speed_p50: { title: 'Tokens/s' },
+  comparison: { title: 'Net win rate', measure: 'comparison' },
+};
+const NAMES = Object.keys(COLUMNS) as ColumnName[];
+
+export interface Cell {
+  readonly text: string;
+  readonly detail?: string;
+  readonly sortValue: number;
+}
+
+export interface Row {
+  readonly name: string;
+  readonly cells: Partial<Record<ColumnName, Cell>>;
+}
+
+export interface Order {
+  readonly by: ColumnName | 'name';
+  readonly isAscending: boolean;
+}
+
+function toCell(column: ColumnName, shown: DisplayedValue | undefined): Cell | undefined {
+  if (!shown || shown.isWithheld) return undefined;
+  const { value, error, low, high } = shown;
+  const suffix = shown.unlimited ? LIMITED_SUFFIX : '';
+  if (high === Infinity) return { text: formatRange(shown) + suffix, sortValue: low };
+  if (error === undefined) return { text: formatRange(shown), sortValue: value };
+  const { factor = 1, max } = COLUMNS[column];
+  const text = formatEstimate({ value: factor * value, error: factor * error }, Infinity, max);
+  return { text: text + suffix, sortValue: value };
+}
+
+function readProfile(profile: ModelProfile, quantity: DisplayedQuantity): DisplayedValue | undefined {
+  if (isPercentile(quantity)) return readPercentile(profile, quantity);
+  const estimate = profile.estimates?.[quantity];
+  return estimate && { ...estimate, high: estimate.high ?? Infinity };
+}
+
+function toReportCell(series: Series | undefined): Cell | undefined {
+  if (!series) return undefined;
+  const { value: text, detail } = formatCurrent(series);
+  return { text, detail, sortValue: series.measure === 'latency' ? series.current.low : series.current.value };
+}
+
+const buildRow = (name: string, read: (column: ColumnName) => Cell | undefined): Row => ({
+  name,
+  cells: Object.fromEntries(NAMES.map((column) => [column, read(column)])),
+});
+
+export const toProfileRow = (profile: ModelProfile): Row =>
+  buildRow(profile.model, (column) => (isQuantity(column) ? toCell(column, readProfile(profile, column)) : undefined));
+
+/** A gateway's own values contain no noise, so they are shown as measured, without an interval. */
+export const toOwnRow = (profile: ModelProfile): Row =>
+  buildRow(profile.model, (column) => {
+    const shown = isQuantity(column) ? readProfile(profile, column) : undefined;
+    if (!shown) return undefined;
+    const value = (COLUMNS[column].factor ?? 1) * shown.value;
+    const text = column === 'total_samples' ? formatCount(value) : formatOwnValue(column, value);
+    return { text: text + (shown.unlimited ? LIMITED_SUFFIX : ''), sortValue: shown.value };
+  });
+
+/** Never rounds a rate with failures to 100%. */
+const formatOwnValue = (column: ColumnName, value: number): string =>
+  column === 'success_rate' && value > 99.9 && value < 100 - 1e-6 ? '99.9' : formatNumber(value);
+
+/** @param profiles Absent if the rounds have no sums, in which case all values come from the report. */
+export function listModelRows({ models }: RegressionReport, profiles: readonly ModelProfile[] | undefined): Row[] {
+  const profilesByModel = new Map(profiles?.map((profile) => [profile.model, profile]));
+  const seriesByModel = new Map(models.map(({ model, measures }) => [model, measures]));
+  return [...new Set([...seriesByModel.keys(), ...profilesByModel.keys()])].map((model) =>
+    buildRow(model, (column) => {
+      if (!isQuantity(column) || !profiles)
+        return toReportCell(seriesByModel.get(model)?.find(({ measure }) => measure === COLUMNS[column].measure));
+      const profile = profilesByModel.get(model);
+      return toCell(column, profile && readProfile(profile, column));
+    }),
+  );
+}
+
+/** The cell includes the number of requests, because an own value has no interval. */
+export function addOwnSuccess(row: Row, own: OwnSuccess | undefined): Row {
+  const entry = own?.models.find(({ model }) => model === row.name);
+  if (!entry) return row;
+  const text = formatOwnValue('success_rate', 100 * entry.success_rate);
+  const cell = { text, detail: ` of ${formatCount(entry.requests)}`, sortValue: entry.success_rate };
+  return { ...row, cells: { ...row.cells, own_success: cell } };
+}
+
+export const listTaskRows = (result: PublishedSignal, model: string): Row[] =>
+  Object.keys(result.signal.reward_signals)
+    .filter((key) => splitPair(key).model === model)
+    .map((key) =>
+      buildRow(splitPair(key).task, (column) =>
+        isQuantity(column) ? toCell(column, readDisplayedValue(result, key, column)) : undefined,
+      ),
+    );
+
+/** Lists the columns in which at least one row has a value. */
+export const listColumns = (rows: readonly Row[]): ColumnName[] =>
+  NAMES.filter((column) => rows.some(({ cells }) => cells[column]));
+
+const LATENCIES: readonly ColumnName[] = ['latency_p50', 'avg_latency'];
+
+export const findLatency = (columns: readonly ColumnName[]): ColumnName | undefined =>
+  LATENCIES.find((column) => columns.includes(column));
+
+/** Lists the columns that a phone shows: the chosen one, success, and the member's own success or else a latency. */
+export function listPhoneColumns(columns: readonly ColumnName[], chosen: ColumnName): ColumnName[] {
+  const third = columns.includes('own_success') ? 'own_success' : findLatency(columns);
+  return [chosen, 'success_rate', ...(third ? [third] : [])];
+}
+
+/** Returns the column by which the rows are sorted, or else the first column. */
+export const findPrimary = (columns: readonly ColumnName[], { by }: Order): ColumnName =>
+  columns.find((column) => column === by) ?? columns[0];
+
+/** Rows without a value come last in both directions. */
+export function sortRows(rows: readonly Row[], { by, isAscending }: Order): Row[] {
+  const sign = isAscending ? 1 : -1;
+  return [...rows].sort((a, b) => {
+    if (by === 'name') return sign * a.name.localeCompare(b.name, 'en', { numeric: true });
+    const first = a.cells[by];
+    const second = b.cells[by];
+    return first && second ? sign * (first.sortValue - second.sortValue) : Number(!first) - Number(!second);
+  });
+}

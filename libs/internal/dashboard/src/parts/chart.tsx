@@ -1,0 +1,129 @@
+/** A line chart drawn on a canvas. Screen readers cannot read a canvas, so pages also state its key facts in text. */
+import { useEffect, useRef } from 'preact/hooks';
+import UPlot from 'uplot';
+
+export interface ChartLine {
+  /** One value per position, or null for a gap. */
+  readonly values: readonly (number | null)[];
+  /** Standard errors. The band extends two standard errors to each side of the line. */
+  readonly errors?: readonly (number | null)[];
+  /** The edges of an asymmetric band, instead of `errors`. */
+  readonly band?: { readonly lows: readonly number[]; readonly highs: readonly number[] };
+  /** One-based index into the style sheet's series colours. */
+  readonly colour: number;
+  readonly isDashed?: boolean;
+}
+
+interface Props {
+  /** A one-sentence description for screen readers. */
+  readonly label: string;
+  readonly positions: readonly number[];
+  readonly lines: readonly ChartLine[];
+  readonly from?: number;
+  readonly to?: number;
+  /** The smallest possible value. The default is 0. */
+  readonly min?: number;
+  /** The largest possible value, such as 1 for a rate. Error bands and the axis end there. */
+  readonly max?: number;
+  /** The possible distances between labels on the x axis. */
+  readonly xSteps?: readonly number[];
+  readonly xText: (position: number, step: number) => string;
+  readonly yText: (value: number) => string;
+}
+
+const HEIGHT = 200;
+const DEFAULT_STEPS = [1, 2, 5, 10, 20, 50, 100];
+
+export function Chart(props: Props) {
+  const container = useRef<HTMLDivElement>(null);
+  // Compare by content so that polling does not redraw an unchanged chart.
+  const content = JSON.stringify([props.positions, props.lines, props.from, props.to]);
+  useEffect(() => {
+    const element = container.current as HTMLDivElement;
+    const plot = new UPlot(buildOptions(props, element), buildData(props), element);
+    const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: HEIGHT }));
+    observer.observe(element);
+    const scheme = matchMedia('(prefers-color-scheme: dark)');
+    scheme.onchange = () => plot.redraw(true, true);
+    return () => {
+      scheme.onchange = null;
+      observer.disconnect();
+      plot.destroy();
+    };
+  }, [content]);
+  return <div class="chart" ref={container} role="img" aria-label={props.label} />;
+}
+
+/** Converts each line to three uPlot series: the values, and the upper and lower edges of the error band. */
+const buildData = ({ positions, lines, max = Infinity }: Props): UPlot.AlignedData => [
+  [...positions],
+  ...lines.flatMap(({ values, errors, band }) => {
+    if (band) return [[...values], [...band.highs], [...band.lows]];
+    const side = (sign: number) =>
+      values.map((value, i) =>
+        value === null || !errors ? null : Math.min(max, Math.max(0, value + 2 * sign * (errors[i] ?? 0))),
+      );
+    return [[...values], side(1), side(-1)];
+  }),
+];
+
+function buildOptions(
+  { lines, from, to, min = 0, max = Infinity, xSteps = DEFAULT_STEPS, xText, yText }: Props,
+  element: HTMLElement,
+): UPlot.Options {
+  const style = getComputedStyle(element);
+  // uPlot reads the colours whenever it draws, so that they follow the colour scheme.
+  const colour =
+    (name: string, alpha = '') =>
+    () =>
+      style.getPropertyValue(`--${name}`).trim() + alpha;
+  const axis: UPlot.Axis = {
+    stroke: colour('soft'),
+    font: `12px ${style.fontFamily}`,
+    grid: { stroke: colour('line'), width: 1 },
+    ticks: { show: false },
+  };
+  return {
+    width: element.clientWidth,
+    height: HEIGHT,
+    legend: { show: false },
+    cursor: { show: false },
+    padding: [8, 24, 0, 0],
+    scales: {
+      x: { time: false },
+      y: { range: (_plot, lowest, highest) => padRange(from ?? lowest, to ?? highest, min, max) },
+    },
+    axes: [
+      {
+        ...axis,
+        grid: { show: false },
+        size: 28,
+        incrs: [...xSteps],
+        // A narrow chart needs a smaller distance to have at least two labels.
+        space: (_plot, _axis, _min, _max, width) => Math.min(90, width / 3),
+        values: (_plot, at, _axis, _space, step) => at.map((position) => xText(position, step)),
+      },
+      { ...axis, size: 52, space: 36, values: (_plot, at) => at.map(yText) },
+    ],
+    series: [
+      {},
+      ...lines.flatMap(({ colour: number, isDashed, values }): UPlot.Series[] => {
+        const stroke = colour(`series-${number}`);
+        const isAlone = values.filter((value) => value !== null).length === 1;
+        const points = isAlone ? { show: true, size: 7, fill: stroke } : { show: false };
+        const side: UPlot.Series = { points: { show: false } };
+        return [{ stroke, width: 2, points, ...(isDashed === true ? { dash: [4, 4] } : {}) }, side, side];
+      }),
+    ],
+    bands: lines.map(({ colour: number }, i) => ({
+      series: [3 * i + 2, 3 * i + 3],
+      fill: colour(`series-${number}`, '22'),
+    })),
+  };
+}
+
+/** Pads the range of the y axis, so that a flat line is centred. */
+const padRange = (min: number, max: number, floor: number, limit: number): [number, number] => {
+  const margin = (max - min) * 0.05 || Math.abs(max) * 0.1 || 1;
+  return [Math.max(floor, min - margin), Math.min(limit, max + margin)];
+};

@@ -1,0 +1,122 @@
+import { type PublishedSignal, type Trends } from '@secagg/coordinator-api';
+import { rateError } from '@secagg/schema/internal';
+import { formatEstimate } from './format';
+import { combineEstimates, listSeries, qualifyLatency, readEstimate } from './measures';
+
+describe('combineEstimates', () => {
+  it('halves the error with four rounds that agree', () => {
+    expect(combineEstimates(Array(4).fill({ value: 0.8, error: 0.1 }))).toEqual({
+      value: expect.closeTo(0.8, 9),
+      error: expect.closeTo(0.05, 9),
+    });
+  });
+
+  it('gives a noisy round little weight', () => {
+    const combined = combineEstimates([
+      { value: 0.8, error: 0.01 },
+      { value: 0, error: 1 },
+    ]);
+    expect(combined?.value).toBeCloseTo(0.8, 3);
+  });
+
+  it('uses the scatter of rounds without noise as their error', () => {
+    expect(combineEstimates([0.7, 0.9].map((value) => ({ value, error: 0 })))).toEqual({
+      value: expect.closeTo(0.8, 9),
+      error: expect.closeTo(0.1, 9),
+    });
+  });
+
+  it('returns nothing without rounds', () => {
+    expect(combineEstimates([])).toBeUndefined();
+  });
+});
+
+describe('rateError', () => {
+  /** Returns the probability of each number of successes, starting at 0. */
+  function binomial(requests: number, rate: number): number[] {
+    let log = requests * Math.log(1 - rate);
+    return Array.from({ length: requests + 1 }, (_, successes) => {
+      if (successes > 0) log += Math.log(((requests - successes + 1) / successes) * (rate / (1 - rate)));
+      return Math.exp(log);
+    });
+  }
+
+  /** Evenly spaced z-scores. With `weights`, they approximate a standard normal distribution. */
+  const deviations = Array.from({ length: 41 }, (_, i) => (i - 20) / 5);
+  const weights = deviations.map((z) => Math.exp((-z * z) / 2));
+  const all = weights.reduce((sum, weight) => sum + weight, 0);
+
+  it.each([
+    [20, 0.9],
+    [330, 0.94],
+    [5000, 0.94],
+  ])('covers the true rate for %i requests with probability above %p', (requests, least) => {
+    for (const truth of [0.01, 0.5, 0.742, 0.99])
+      for (const noise of [0, 0.02]) {
+        const held = binomial(requests, truth).reduce((sum, likely, successes) => {
+          const within = deviations.reduce((part, z, i) => {
+            const rate = Math.min(1, Math.max(0, successes / requests + noise * z));
+            return Math.abs(rate - truth) <= 2 * rateError(rate, noise, requests) ? part + weights[i] / all : part;
+          }, 0);
+          return sum + likely * within;
+        }, 0);
+        expect(held).toBeGreaterThan(least);
+      }
+  });
+});
+
+describe('when the latency is a placeholder', () => {
+  const placeholder = { avg_latency: 4096 };
+  const details = { 'm:t': { unclamped: placeholder, standard_errors: placeholder, latency_withheld: true } };
+  const read = (noisy?: object) =>
+    readEstimate(
+      { signal: { reward_signals: { 'm:t': placeholder } }, details, noisy } as unknown as PublishedSignal,
+      'm:t',
+      'avg_latency',
+    );
+
+  it('returns no estimate if nothing was measured', () => {
+    expect(read()).toBeUndefined();
+  });
+
+  it('returns the noisy estimate with its error', () => {
+    expect(read({ 'm:t': { unclamped: { avg_latency: 2 }, standard_errors: { avg_latency: 1 } } })).toEqual({
+      value: 2,
+      error: 1,
+    });
+  });
+});
+
+it('shows only the lower bound of a mean with a hidden tail', () => {
+  const details = {
+    unclamped: { avg_latency: 3 },
+    standard_errors: { avg_latency: 2 },
+    highest_knots: { avg_latency: 8 },
+    latency_intervals: { mean: { low: 2.18, high: null } },
+  };
+  const published = { signal: { reward_signals: { 'm:t': details.unclamped } }, details: { 'm:t': details } };
+  const estimate = readEstimate(published as unknown as PublishedSignal, 'm:t', 'avg_latency');
+  expect(estimate && formatEstimate(estimate, 0)).toBe('at least 2.1');
+});
+
+describe('when the mean latency is limited', () => {
+  const details = {
+    unclamped: { avg_latency: 90 },
+    standard_errors: { avg_latency: 0.1 },
+    highest_knots: { avg_latency: 2048 },
+    latency_limit_s: 16,
+    latency_intervals: { mean: { low: 2.8, high: 3.2 } },
+  };
+  const signal = { reward_signals: { 'm:t': { avg_latency: 3 } } };
+  const published = { signal, details: { 'm:t': details } } as unknown as PublishedSignal;
+  const trends = { measure: 'avg_latency', keys: { 'm:t': [[3, 0.1]] }, limited: ['m:t'] } as unknown as Trends;
+
+  it.each([
+    ['a result', () => readEstimate(published, 'm:t', 'avg_latency')],
+    ['a prior', () => qualifyLatency({ value: 3, error: 0.1 }, published, 'm:t')],
+    ['a trend', () => listSeries(trends)[0].series[0]],
+  ])('marks the estimate of %s', (_, read) => {
+    const estimate = read();
+    expect(estimate && formatEstimate(estimate, 1)).toBe('3.0 ± 0.2*');
+  });
+});

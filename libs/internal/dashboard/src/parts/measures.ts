@@ -1,0 +1,99 @@
+/** Converts published measures to the estimates that tables, charts and heat maps show. */
+import { type PublishedSignal, type TrendMeasure, type Trends } from '@secagg/coordinator-api';
+import { type DisplayedValue, rateError, readDisplayedValue } from '@secagg/schema/internal';
+import { type Estimate, isKnown, RATE_LIMIT } from './format';
+
+export type Quantity = TrendMeasure | 'total_samples';
+
+export const MEASURE_LABELS: Readonly<Record<TrendMeasure, string>> = {
+  quality_score: 'Quality',
+  success_rate: 'Success (%)',
+  avg_latency: 'Mean latency (s)',
+  cost_efficiency: 'USD per 1M tokens',
+};
+
+/** Returns whether a measure has a maximum. For these measures, a higher value is better. */
+export const isRate = (measure: Quantity): boolean => measure === 'success_rate' || measure === 'quality_score';
+
+/** The pages show a success rate in percent. */
+export const SUCCESS_BOUNDS = { max: 100, limit: 100 * RATE_LIMIT };
+
+/** Splits at the last colon, because model names may contain colons but task names may not. */
+export function splitPair(key: string): { model: string; task: string } {
+  const at = key.lastIndexOf(':');
+  return { model: key.slice(0, at), task: key.slice(at + 1) };
+}
+
+/**
+ * Returns the largest possible value, and the widest margin that is displayed. For an unbounded quantity, that margin
+ * is the largest value that is at least twice its own standard error.
+ */
+export function getBounds(measure: Quantity, estimates: readonly (Estimate | null | undefined)[]) {
+  if (measure === 'success_rate') return SUCCESS_BOUNDS;
+  if (measure === 'quality_score') return { max: 1, limit: RATE_LIMIT };
+  const known = estimates.map((item) => (item && isKnown(item, item.value) ? item.value : 0));
+  return { max: Infinity, limit: Math.max(0, ...known) };
+}
+
+/** Lists each model–task pair with its estimate in every round, or null if the round has none. */
+export const listSeries = ({ measure, keys, requests, limited }: Trends) =>
+  Object.entries(keys).map(([key, points]) => {
+    const limitFlag = limited?.includes(key) && { isLimited: true };
+    const series = points.map(
+      (point, i): Estimate | null => point && { ...toEstimate(measure, point, requests?.[key]?.[i]), ...limitFlag },
+    );
+    return { ...splitPair(key), series };
+  });
+
+/** Converts a value and its error to the displayed unit. With `requests`, a success rate includes sampling error. */
+export function toEstimate(
+  measure: Quantity,
+  [value, error]: readonly [number, number],
+  requests: number | null = null,
+): Estimate {
+  if (measure === 'success_rate')
+    return { value: 100 * value, error: 100 * (requests === null ? error : rateError(value, error, requests)) };
+  return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
+}
+
+const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited'> =>
+  shown?.unlimited === undefined ? {} : { isLimited: true };
+
+/**
+ * Reads a published pair's estimate, which is never a placeholder. The pages show margins, so they can also use a value
+ * that the signal withholds as mostly noise. Only the error of a success rate includes sampling error.
+ */
+export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
+  const shown = readDisplayedValue(published, key, measure);
+  if (!shown) return undefined;
+  const estimate = { ...toEstimate(measure, [shown.value, shown.error ?? 0]), ...getLimitFlag(shown) };
+  return shown.high === Infinity ? { ...estimate, atLeast: shown.low } : estimate;
+}
+
+/**
+ * Reduces a mean latency that was derived from single rounds, such as a prior, to its lower bound, unless the pair's
+ * latency has an upper bound in the latest round. Also sets `isLimited` if that round's mean is limited.
+ */
+export function qualifyLatency(latency: Estimate, latest: PublishedSignal | undefined, key: string): Estimate {
+  const shown = latest && readDisplayedValue(latest, key, 'avg_latency');
+  const flagged = { ...latency, ...getLimitFlag(shown) };
+  if (shown && shown.high < Infinity) return flagged;
+  return { ...flagged, atLeast: Math.max(0, latency.value - 2 * latency.error) };
+}
+
+/**
+ * Combines the estimates of several rounds, weighting each by the inverse of its variance. If the rounds disagree more
+ * than their errors explain, the error grows by the Birge ratio (Birge, Physical Review 40, 1932). That also covers
+ * sampling error, which most published errors omit.
+ */
+export function combineEstimates(estimates: readonly Estimate[]): Estimate | undefined {
+  if (estimates.length <= 1) return estimates.at(0);
+  // Rounds without noise have an error of 0, and get equal weights.
+  const weights = estimates.map(({ error }) => 1 / Math.max(error, 1e-9) ** 2);
+  const total = weights.reduce((sum, weight) => sum + weight, 0);
+  const value = estimates.reduce((sum, estimate, i) => sum + (weights[i] / total) * estimate.value, 0);
+  const scatter = estimates.reduce((sum, estimate, i) => sum + weights[i] * (estimate.value - value) ** 2, 0);
+  const error = Math.sqrt(Math.max(1, scatter / (estimates.length - 1)) / total);
+  const limitFlag = estimates.some(({ isLimited }) => isLimited) && { isLimited: true };
+  return { value, error: error < 1e-9 ? 0 : error, ...limitFlag };
+}
