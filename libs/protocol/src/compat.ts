@@ -343,7 +343,7 @@ export {
   verifyVote,
 } from './core/round/decision';
 export {
-  allowIn,
+  createPolicyCheck as allowIn,
   chargeEndMs,
   checkClipNorm,
   honestQuorum,

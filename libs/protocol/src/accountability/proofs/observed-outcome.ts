@@ -81,15 +81,15 @@ export function checkReach(
     throw new SecaggError('wrong_config', 'the outcome is for a different round', { round });
   const at = { round };
   const highest = Math.max(highestHeld, state.highestRound.get(cluster) ?? 0);
-  const allow = (check: CheckName, allowed: boolean, what: string) => ensure(check, allowed, 'policy', what, at);
-  allow(
+  const rejectUnless = (check: CheckName, allowed: boolean, what: string) => ensure(check, allowed, 'policy', what, at);
+  rejectUnless(
     'round.once',
     isWithinReach(round, highest),
     `round ${round} is too far above the highest known round (${highest})`,
   );
   checkEpochSeen(highestEpoch, config.epoch, at);
   const isPast = config.round_time_ms <= nowMs + view.policy.clock_tolerance_ms;
-  allow('round.times', isPast, 'the round time is in the future');
+  rejectUnless('round.times', isPast, 'the round time is in the future');
 }
 
 /**

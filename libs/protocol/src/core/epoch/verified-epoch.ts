@@ -82,31 +82,31 @@ export const minCommitteeSize = ({ size, threshold }: Pick<VerifiedEpoch, 'size'
 export function checkEpochTerms(view: FleetView, epoch: Epoch, atMs: number): void {
   const { committee, clock_tolerance_ms } = view.policy;
   const { members, threshold } = epoch;
-  const allow = (check: CheckName, allowed: boolean, what: string): void =>
+  const rejectUnless = (check: CheckName, allowed: boolean, what: string): void =>
     ensure(check, allowed, 'policy', `epoch ${epoch.epoch}: ${what}`, { epoch: epoch.epoch });
-  allow('epoch.committee', epoch.fleet === view.fleet, 'belongs to a different fleet');
-  allow('epoch.committee', allowsVersion(view, epoch.v), `protocol version ${epoch.v} is not allowed`);
+  rejectUnless('epoch.committee', epoch.fleet === view.fleet, 'belongs to a different fleet');
+  rejectUnless('epoch.committee', allowsVersion(view, epoch.v), `protocol version ${epoch.v} is not allowed`);
   const isSizeAllowed = members.length >= minCommitteeSize(committee) && members.length <= committee.size;
   const asPolicy = isSizeAllowed && threshold === committee.threshold;
-  allow('epoch.committee', asPolicy, 'the committee size or threshold does not match the policy');
-  allow('epoch.committee', isSuiteAllowed(view, epoch), 'the sealing suite does not match the policy');
+  rejectUnless('epoch.committee', asPolicy, 'the committee size or threshold does not match the policy');
+  rejectUnless('epoch.committee', isSuiteAllowed(view, epoch), 'the sealing suite does not match the policy');
   const isShort = epoch.not_after_ms <= atMs + committee.max_epoch_ms + clock_tolerance_ms;
-  allow('epoch.lifetime', isShort, 'lasts longer than the policy allows');
+  rejectUnless('epoch.lifetime', isShort, 'lasts longer than the policy allows');
   // Comparing the first bytes avoids a native call for nearly every pair of keys.
   const distinct = (keys: Bytes[]): boolean =>
     keys.every((key, i) => keys.findIndex((other) => other[0] === key[0] && sameBytes(other, key)) === i);
   // A member that copied another member's key could present that member's boxes or votes as its own.
   const keysDiffer =
     distinct(members.map((member) => member.kem_key)) && distinct(members.map((member) => member.vote_key));
-  allow('epoch.distinct_keys', keysDiffer, 'two members have the same key');
+  rejectUnless('epoch.distinct_keys', keysDiffer, 'two members have the same key');
   const ids = members.map(({ id }) => id);
   for (const id of ids) {
-    allow('epoch.committee', committee.candidates.includes(id), `${id} is not a committee candidate`);
+    rejectUnless('epoch.committee', committee.candidates.includes(id), `${id} is not a committee candidate`);
     under('epoch.committee', () => certificateOf(view, id, 'committee', atMs));
   }
   const together = serveTogether(view, ids).length === ids.length;
   const { max_per_organisation: most } = committee;
-  allow('epoch.organisations', together, `more than ${most} members belong to one organisation`);
+  rejectUnless('epoch.organisations', together, `more than ${most} members belong to one organisation`);
   const suite = sealingSuite(epoch.sealing_suite);
   // Reject unusable KEM keys, which would prevent every router from contributing in this epoch.
   for (const { kem_key } of members) suite.recipient(kem_key);

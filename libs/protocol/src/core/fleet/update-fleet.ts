@@ -29,10 +29,13 @@ export function updateFleet(view: FleetView, documents: FleetDocuments, nowMs?: 
   const compare = (name: 'policy' | 'roster') => {
     const known = view[name].version;
     const offered = next[name].version;
-    const allow = (holds: boolean, problem: string): void => ensure('fleet.newest', holds, 'policy', problem);
-    allow(offered >= known, `the ${name} (version ${offered}) is older than the latest known (version ${known})`);
+    const rejectUnless = (holds: boolean, problem: string): void => ensure('fleet.newest', holds, 'policy', problem);
+    rejectUnless(
+      offered >= known,
+      `the ${name} (version ${offered}) is older than the latest known (version ${known})`,
+    );
     const same = sameBytes(documents[name].body, view.documents[name].body);
-    allow(offered !== known || same, `two different ${name} documents have version ${known}`);
+    rejectUnless(offered !== known || same, `two different ${name} documents have version ${known}`);
     return same;
   };
   const policySame = compare('policy');

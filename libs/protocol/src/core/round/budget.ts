@@ -18,7 +18,7 @@ import {
 import { type Bytes, type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import { type PrivacyUnit } from '@secagg/schema/internal';
 import { hex } from '../wire/documents';
-import { allowIn, honestQuorum, LONGEST_CHARGE_DAYS, withNoise, worstCaseUnits } from './privacy';
+import { createPolicyCheck, honestQuorum, LONGEST_CHARGE_DAYS, withNoise, worstCaseUnits } from './privacy';
 
 /** Limits that a router or committee member sets in addition to the fleet policy. The stricter limit applies. */
 export interface RoundLimits {
@@ -46,13 +46,17 @@ export interface RouterLimits extends RoundLimits {
 
 /** Throws `policy` if a round exceeds these limits. */
 export function checkLimits({ config }: { readonly config: RoundConfig }, limits: RoundLimits): void {
-  const allow = allowIn(config);
+  const rejectUnless = createPolicyCheck(config);
   const isHonest = honestQuorum(config) >= limits.minHonestPerGroup;
-  allow('limits.honest_quorum', isHonest, "the honest quorum is below this party's limit");
+  rejectUnless('limits.honest_quorum', isHonest, "the honest quorum is below this party's limit");
   if (!withNoise(config))
-    return allow('limits.noise', limits.unsafeNoNoise, 'the round has no noise, which this party does not allow');
+    return rejectUnless(
+      'limits.noise',
+      limits.unsafeNoNoise,
+      'the round has no noise, which this party does not allow',
+    );
   const isCheap = worstCaseUnits(config) <= limits.maxRoundRhoUnits;
-  allow('limits.round_cost', isCheap, "the privacy cost exceeds this party's limit per round");
+  rejectUnless('limits.round_cost', isCheap, "the privacy cost exceeds this party's limit per round");
 }
 
 type BudgetPolicy = Pick<

@@ -6,7 +6,7 @@ import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import { findConflict, getModes } from '@secagg/schema/internal';
 import { type FleetView } from '../fleet/fleet-view';
 import { checkModes } from './modes';
-import { allowIn } from './privacy';
+import { createPolicyCheck } from './privacy';
 
 /** Returns how many of a cluster's routers must take part in a round with a period. */
 export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * routers) / 4);
@@ -31,15 +31,16 @@ export const getPeriodMinimum = (view: FleetView, policy: ClusterPolicy): number
 
 /** Throws `policy` unless the round has the period and the minimum of participants that the policy requires. */
 export function checkPeriodTerms(view: FleetView, policy: ClusterPolicy, config: RoundConfig): void {
-  const allow = allowIn(config);
+  const rejectUnless = createPolicyCheck(config);
   const { start_ms: startMs, min_participants_per_group: announced } = config;
-  if (!policy.periods) return allow('period.length', startMs === undefined, 'it has a period, but the policy has none');
+  if (!policy.periods)
+    return rejectUnless('period.length', startMs === undefined, 'it has a period, but the policy has none');
   const { min_ms: minMs } = policy.periods;
   const lengthMs = startMs === undefined ? 0 : config.round_time_ms - startMs;
-  allow('period.length', lengthMs >= minMs, `expected a period of at least ${minMs} ms, got ${lengthMs} ms`);
+  rejectUnless('period.length', lengthMs >= minMs, `expected a period of at least ${minMs} ms, got ${lengthMs} ms`);
   checkModes('period.participants', config, 'periods');
   const minimum = getPeriodMinimum(view, policy);
-  allow(
+  rejectUnless(
     'period.participants',
     announced >= minimum,
     `periods require a minimum of ${minimum} routers, got ${announced}`,

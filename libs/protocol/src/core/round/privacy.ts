@@ -11,7 +11,7 @@ import { type CheckName } from '../checks/names';
 import { truncationDelta } from '../verified-inputs/terms';
 
 /** Returns an assertion function that rejects this round with a `policy` error if a condition is false. */
-export const allowIn =
+export const createPolicyCheck =
   ({ round }: RoundConfig) =>
   (check: CheckName, allowed: boolean, what: string): void =>
     ensure(check, allowed, 'policy', `round ${round}: ${what}`, { round });

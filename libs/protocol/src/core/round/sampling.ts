@@ -18,7 +18,15 @@ import {
 import { allowsVersion, type FleetView } from '../fleet/fleet-view';
 import { clusterBudget, type RouterLimits, type SampledRounds } from './budget';
 import { checkModes } from './modes';
-import { allowIn, getSampling, PPM, unamplifiedUnits, withNoise, withPrivacyErrors, worstCaseRho } from './privacy';
+import {
+  createPolicyCheck,
+  getSampling,
+  PPM,
+  unamplifiedUnits,
+  withNoise,
+  withPrivacyErrors,
+  worstCaseRho,
+} from './privacy';
 
 /** A larger delta would let a coordinator announce less noise for the same charge. */
 const MIN_DELTA_INVERSE = 1_000_000;
@@ -50,27 +58,31 @@ export function checkSampling(policy: ClusterPolicy, config: RoundConfig): void 
   const { unit, delta_inverse: deltaInverse } = config.privacy;
   checkModes('policy.sampling', config, 'sampled');
   const obstacle = findSamplingObstacle(policy, { unit, hasNoise: withNoise(config), deltaInverse });
-  allowIn(config)('policy.sampling', obstacle === undefined, obstacle ?? '');
+  createPolicyCheck(config)('policy.sampling', obstacle === undefined, obstacle ?? '');
 }
 
 /** Throws `policy` if the charge of a sampled round understates its cost, or the router does not accept that cost. */
 export function checkOwnSampling(config: RoundConfig, { sampling: own }: RouterLimits, budget: Budget): void {
   const announced = getSampling(config);
   if (!announced) return;
-  const allow = (isMet: boolean, problem: string): void => allowIn(config)('limits.sampling', isMet, problem);
-  if (!own) return allow(false, 'this router does not accept sampled rounds');
+  const rejectUnless = (isMet: boolean, problem: string): void =>
+    createPolicyCheck(config)('limits.sampling', isMet, problem);
+  if (!own) return rejectUnless(false, 'this router does not accept sampled rounds');
   const rate = own.ppm / PPM;
-  allow(announced.rate >= rate, `the announced sampling rate ${announced.rate} is below this router's rate of ${rate}`);
+  rejectUnless(
+    announced.rate >= rate,
+    `the announced sampling rate ${announced.rate} is below this router's rate of ${rate}`,
+  );
   const { delta, maxDrawnEpsilon = Infinity } = own;
   const epsilon = withPrivacyErrors(() => sampledEpsilon(unitsToRho(unamplifiedUnits(config)), { rate, delta }));
   // At a smaller delta, a valid worst-case charge is not enough, because the ledger later lowers it to the actual cost.
-  allow(
+  rejectUnless(
     delta >= announced.delta && epsilon <= rhoToEpsilon(worstCaseRho(config), delta),
     `the charge of the sampled round is valid at delta ${announced.delta}, but not at this router's delta of ${delta}`,
   );
-  allow(isCovered(budget, delta), SMALL_BUDGET);
+  rejectUnless(isCovered(budget, delta), SMALL_BUDGET);
   const drawn = rhoToEpsilon(unitsToRho(unamplifiedUnits(config)), delta);
-  allow(
+  rejectUnless(
     drawn <= maxDrawnEpsilon,
     `the sampled round has epsilon ${roundUp(drawn)} for a request that is known to be drawn, but this router's ` +
       `maxDrawnEpsilon is ${maxDrawnEpsilon}`,

@@ -10,7 +10,7 @@ import {
 import { sameBytes } from '../wire/documents';
 import { checkModes } from './modes';
 import { type LayoutPlan } from './planned-layout';
-import { allowIn } from './privacy';
+import { createPolicyCheck } from './privacy';
 
 /** Replaces what the policy signs in a plan, so that a new policy alone switches a cluster. */
 export function applySignedLayout<Plan extends LayoutPlan>(
@@ -40,37 +40,41 @@ const formatMinimum = (minimum: PairMinimum | undefined): string =>
 /** Throws `policy` unless the round has exactly the layout that the policy signs. */
 export function checkSignedLayout({ layout: signed }: ClusterPolicy, config: RoundConfig): void {
   const { layout, privacy } = config;
-  const allow = (isMet: boolean, problem: string): void => allowIn(config)('policy.layout', isMet, problem);
-  allow(
+  const rejectUnless = (isMet: boolean, problem: string): void =>
+    createPolicyCheck(config)('policy.layout', isMet, problem);
+  rejectUnless(
     layout.input === signed?.input,
     `its input is ${layout.input ?? 'absent'}, but the policy signs ${signed?.input ?? 'none'}`,
   );
   const limit = layout.max_requests_per_pair;
   const signedLimit = signed?.pairs?.max_requests;
-  allow(
+  rejectUnless(
     limit === signedLimit,
     `its limit per pair is ${limit ?? 'absent'}, but the policy signs ${signedLimit ?? 'none'}`,
   );
   const [minimum, signedMinimum] = [layout.pair_minimum, signed?.pairs?.minimum].map(formatMinimum);
-  allow(minimum === signedMinimum, `its minimum per pair is ${minimum}, but the policy signs ${signedMinimum}`);
-  allow(
+  rejectUnless(minimum === signedMinimum, `its minimum per pair is ${minimum}, but the policy signs ${signedMinimum}`);
+  rejectUnless(
     layout.version === signed?.version,
     `its layout has version ${layout.version ?? 1}, but the policy signs version ${signed?.version ?? 1}`,
   );
   if (!signed) return;
   const expected = buildSignedFields(signed, privacy.sampling_ppm !== undefined);
-  allow(
+  rejectUnless(
     sameBytes(encodeCanonical(layout.fields), encodeCanonical(expected)),
     'its fields differ from the measures and bounds that the policy signs',
   );
   checkModes('policy.layout', config, 'layout', 'pairs', 'minimum');
   if (!signed.pairs) return;
   // A key cannot contain a line break, so the joined lists are unambiguous.
-  allow(
+  rejectUnless(
     layout.keys.filter((key) => !isWatchKey(key)).join('\n') === listSignedKeys(signed.pairs).join('\n'),
     'its pairs differ from the models and tasks that the policy signs',
   );
   const total = layout.max_requests_per_router;
   const expectedTotal = sumPairLimits(layout.keys, signed.pairs.max_requests);
-  allow(total === expectedTotal, `expected ${expectedTotal} requests per router, the sum of the limits, got ${total}`);
+  rejectUnless(
+    total === expectedTotal,
+    `expected ${expectedTotal} requests per router, the sum of the limits, got ${total}`,
+  );
 }

@@ -40,7 +40,7 @@ import { createPad } from '../wire/bindings';
 import { sameBytes } from '../wire/documents';
 import { checkModes } from './modes';
 import { checkPeriodTerms } from './periods';
-import { allowIn, checkClipNorm, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
+import { checkClipNorm, createPolicyCheck, noiseStdDevUnits, withNoise, worstCaseRho } from './privacy';
 import { allowsSampledRounds, checkSampling } from './sampling';
 import { checkSignedLayout } from './signed-layout';
 
@@ -189,35 +189,35 @@ const createCipher = (config: RoundConfig, hash: Bytes, dimension: number): Vect
 function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig, epochEndMs: number): void {
   const { privacy, layout, groups, min_participants_per_group: least, max_participants: most } = config;
   const { unit, assumed_colluders: colluders } = privacy;
-  const allow = allowIn(config);
-  allow('policy.protocol', allowsVersion(view, config.v), `protocol version ${config.v} is not allowed`);
+  const rejectUnless = createPolicyCheck(config);
+  rejectUnless('policy.protocol', allowsVersion(view, config.v), `protocol version ${config.v} is not allowed`);
   const isSampled = privacy.sampling_ppm !== undefined;
-  allow('policy.protocol', !isSampled || allowsSampledRounds(view), 'sampled rounds require protocol version 2');
-  allow('policy.protocol', config.fleet === view.fleet, 'belongs to a different fleet');
-  allow('policy.protocol', view.policy.suites.includes(config.suite), `suite ${config.suite} is not allowed`);
+  rejectUnless('policy.protocol', !isSampled || allowsSampledRounds(view), 'sampled rounds require protocol version 2');
+  rejectUnless('policy.protocol', config.fleet === view.fleet, 'belongs to a different fleet');
+  rejectUnless('policy.protocol', view.policy.suites.includes(config.suite), `suite ${config.suite} is not allowed`);
   const inOrder =
     config.round_time_ms <= config.send_from_ms &&
     config.round_time_ms < config.deadline_ms &&
     config.send_from_ms < config.deadline_ms;
-  allow('round.times', inOrder, 'the round time, send time and deadline are out of order');
-  allow('round.times', config.deadline_ms <= epochEndMs, 'the deadline is after the end of the epoch');
+  rejectUnless('round.times', inOrder, 'the round time, send time and deadline are out of order');
+  rejectUnless('round.times', config.deadline_ms <= epochEndMs, 'the deadline is after the end of the epoch');
   const isDelta = privacy.delta_inverse >= policy.min_delta_inverse;
-  allow('policy.delta', isDelta, 'delta is larger than the policy allows');
-  allow('policy.privacy_unit', policy.privacy_units.includes(unit), `privacy unit ${unit} is not allowed`);
+  rejectUnless('policy.delta', isDelta, 'delta is larger than the policy allows');
+  rejectUnless('policy.privacy_unit', policy.privacy_units.includes(unit), `privacy unit ${unit} is not allowed`);
   const areEnough = least >= policy.min_participants_per_group;
-  allow('policy.min_participants', areEnough, 'the minimum group size is smaller than the policy requires');
-  allow('policy.groups', groups <= policy.max_groups, 'it has more groups than the policy allows');
+  rejectUnless('policy.min_participants', areEnough, 'the minimum group size is smaller than the policy requires');
+  rejectUnless('policy.groups', groups <= policy.max_groups, 'it has more groups than the policy allows');
   const withstands = config.combination === 'sum' || groups >= MIN_ROBUST_GROUPS;
   const robust = `a ${config.combination} needs at least ${MIN_ROBUST_GROUPS} groups to tolerate a malicious router`;
-  allow('policy.groups', withstands, robust);
+  rejectUnless('policy.groups', withstands, robust);
   checkModes('policy.groups', config, 'vectors');
   const required = policy.min_assumed_colluders;
   const few = `the policy requires at least ${required} assumed colluders per group, got ${colluders}`;
-  allow('policy.colluders', colluders >= required, few);
-  allow('policy.colluders', colluders < least, 'the assumed colluders leave no honest router in a group');
+  rejectUnless('policy.colluders', colluders >= required, few);
+  rejectUnless('policy.colluders', colluders < least, 'the assumed colluders leave no honest router in a group');
   const isSame = most === layout.max_participants;
-  allow('policy.capacity', isSame, 'the layout and the round disagree on the maximum number of participants');
-  allow(
+  rejectUnless('policy.capacity', isSame, 'the layout and the round disagree on the maximum number of participants');
+  rejectUnless(
     'policy.capacity',
     most >= groups * least,
     'the participant limit is too low for every group to reach the minimum size',
@@ -227,10 +227,10 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
     denominator: privacy.noise_variance_denominator,
   });
   const wide = layout.word_bits >= wordBitsFor({ noiseStdDevUnits: noise, ...layout });
-  allow('policy.word_width', wide, 'the word size is too small for the noise, so sums could wrap around');
+  rejectUnless('policy.word_width', wide, 'the word size is too small for the noise, so sums could wrap around');
   const dimension = layoutDimension(layout);
   const fitsSuite = suiteHasRoom(config.suite, dimension, layout.word_bits, most);
-  allow(
+  rejectUnless(
     'policy.word_width',
     fitsSuite,
     `suite ${config.suite} does not support this word size or number of participants`,
@@ -241,15 +241,15 @@ function checkPolicy(view: FleetView, policy: ClusterPolicy, config: RoundConfig
   checkSampling(policy, config);
   checkInputTerms(policy, config);
   if (!withNoise(config)) {
-    allow('policy.noise', policy.unsafe_no_noise, 'it has no noise, which the policy does not allow');
+    rejectUnless('policy.noise', policy.unsafe_no_noise, 'it has no noise, which the policy does not allow');
     return;
   }
   const corrupt = leastColluders(view.policy.committee, policy);
   const members = `its routers may include ${corrupt} corrupt committee members`;
-  allow('policy.colluders', colluders >= corrupt, `it assumes ${colluders} colluders per group, but ${members}`);
+  rejectUnless('policy.colluders', colluders >= corrupt, `it assumes ${colluders} colluders per group, but ${members}`);
   const rho = under('policy.noise_floor', () => worstCaseRho(config));
   const isCheap = rho <= policy.max_round_rho_units / 2 ** 40;
-  allow('policy.noise_floor', isCheap, "the noise is below the policy's noise floor");
+  rejectUnless('policy.noise_floor', isCheap, "the noise is below the policy's noise floor");
 }
 
 /**

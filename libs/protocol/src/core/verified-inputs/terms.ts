@@ -59,29 +59,29 @@ const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
 export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): void {
   const limits = policy.verified_inputs;
   const { round, layout, privacy } = config;
-  const allow = (isAllowed: boolean, problem: string): void =>
+  const rejectUnless = (isAllowed: boolean, problem: string): void =>
     ensure('policy.verified_inputs', isAllowed, 'policy', `round ${round}: ${problem}`, { round });
   const terms = readInputTerms(config);
   if (!requiresProofs(policy))
-    return allow(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
-  if (!terms) return allow(false, 'the policy requires verified inputs, but the round does not verify them');
+    return rejectUnless(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
+  if (!terms) return rejectUnless(false, 'the policy requires verified inputs, but the round does not verify them');
   checkModes('policy.verified_inputs', config, 'verified', 'proofs');
   const requests = layout.max_requests_per_router;
   const scored = terms.maxScored;
   if (limits) {
-    allow(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
+    rejectUnless(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
     const maxRequests = limits.max_requests_per_router;
-    allow(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
+    rejectUnless(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
     const maxScored = Math.min(requests, limits.max_scored_per_router);
-    allow(scored <= maxScored, `expected at most ${maxScored} scored requests per router, got ${scored}`);
-  } else allow(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
+    rejectUnless(scored <= maxScored, `expected at most ${maxScored} scored requests per router, got ${scored}`);
+  } else rejectUnless(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
   const problem = findTermsProblem(terms);
-  if (problem) return allow(false, problem);
+  if (problem) return rejectUnless(false, problem);
   const bits = verifiedWordBits(terms);
-  allow(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
+  rejectUnless(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
   if (!limits) return;
   const norm = verifiedRequestNorm(terms);
-  allow(privacy.clip_norm >= norm, `the limit on scores needs a clip norm of ${norm}, got ${privacy.clip_norm}`);
+  rejectUnless(privacy.clip_norm >= norm, `the limit on scores needs a clip norm of ${norm}, got ${privacy.clip_norm}`);
 }
 
 interface InputPlan {
