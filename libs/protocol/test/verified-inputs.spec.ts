@@ -30,7 +30,7 @@ import {
 } from '../src';
 import { implausibility } from '../src/accountability/robust/plausibility';
 import { disputedRouters } from '../src/core/coordinator/disputes';
-import { provenDeviation } from '../src/core/verified-inputs/terms';
+import { computeProvenDeviation } from '../src/core/verified-inputs/terms';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 
 const verified_inputs = { max_requests_per_router: 100, max_scored_per_router: 10 };
@@ -128,7 +128,7 @@ describe('with honest routers', () => {
   it('never finds a sum of valid contributions implausible', () => {
     const { config, dimension } = start({ privacy: noisy, minParticipantsPerGroup: 5 });
     const values = new Float64Array(dimension);
-    values[0] = -(provenDeviation(config, 9) as number);
+    values[0] = -(computeProvenDeviation(config, 9) as number);
     expect(implausibility(config, { group: 0, size: 9, values })).toBeUndefined();
     expect(implausibility({ ...config, verified_inputs: undefined }, { group: 0, size: 9, values })).toBeDefined();
   });

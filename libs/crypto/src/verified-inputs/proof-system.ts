@@ -19,7 +19,7 @@ import { domainHash } from '../transcript/hashing';
 import { wipe } from '../wipe';
 import { findTermsProblem, hasSignedPairs, type InputTerms } from './bounds';
 import { challengeSeed, digestPart, listParts, type ProofContext } from './challenges';
-import { fieldCipher } from './cipher';
+import { createFieldCipher } from './cipher';
 import { Field, MODULUS, WORD, WORD_BYTES } from './field';
 import { buildPairStatement, type PairStatement } from './pair-statement';
 import { proveMasked } from './prover';
@@ -85,7 +85,7 @@ export class InputProofs {
   ) {
     this.shape = buildShape(statement);
     this.ciphertextWords = this.shape.length + committee.pieces.length * this.shape.shareLength;
-    this.cipher = fieldCipher(field, this.shape, this.ciphertextWords, bits);
+    this.cipher = createFieldCipher(field, this.shape, this.ciphertextWords, bits);
   }
 
   /** Returns whether a router may use this noise. If not, the router must draw the whole noise vector again. */

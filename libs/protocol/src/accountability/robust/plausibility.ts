@@ -10,7 +10,7 @@ import {
   separatesComparisons,
 } from '@secagg/schema/internal';
 import { noiseVariance } from '../../core/round/privacy';
-import { provenDeviation } from '../../core/verified-inputs/terms';
+import { computeProvenDeviation } from '../../core/verified-inputs/terms';
 
 /** The opened sum of a group of `size` contributions, as d signed integers. */
 export interface GroupSums {
@@ -65,7 +65,7 @@ export function implausibility(config: RoundConfig, { size, values }: GroupSums)
   // Every contribution has proven these checks with its own allowance, so repeating them could only void a valid sum.
   if (hasPairs && config.verified_inputs) return undefined;
   // With verified inputs, use the bound that the proofs enforce, so that a sum of valid inputs is never implausible.
-  const noise = provenDeviation(config, size) ?? NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
+  const noise = computeProvenDeviation(config, size) ?? NOISE_TAIL_STD_DEVS * Math.sqrt(noiseVariance(config, size));
   if (layout.vector) {
     // The norm of the noise is concentrated around sigma * sqrt(d). The last factor allows for floating-point error.
     const longest =

@@ -8,7 +8,7 @@ import { type Epoch, layoutDimension, requestNorm, type RoundConfig, SecaggError
 import { DAY_MS, getVectorSensitivity, type PrivacyUnit } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
 import { type CheckName } from '../checks/names';
-import { truncationDelta } from '../verified-inputs/terms';
+import { computeTruncationDelta } from '../verified-inputs/terms';
 
 /** Returns an assertion function that rejects this round with a `policy` error if a condition is false. */
 export const createPolicyCheck =
@@ -139,7 +139,7 @@ export function roundCost(config: RoundConfig, groupSizes: readonly number[]): R
   const units = amplify(config, drawn.units);
   const rho = unitsToRho(units);
   const epsilon = rhoToEpsilon(rho, delta);
-  const truncation = truncationDelta(config, epsilon, Math.max(...groupSizes));
+  const truncation = computeTruncationDelta(config, epsilon, Math.max(...groupSizes));
   const cost = { unit, units, rho, epsilon, delta: Math.min(1, delta + truncation) };
   const rate = getSampling(config)?.rate;
   if (rate === undefined) return cost;

@@ -1,6 +1,16 @@
 /**
- * Plans and checks the terms of a round with verified inputs (docs/design/verified-inputs.md). This directory connects
- * the proof system in libs/crypto to the protocol. Rounds without `verified_inputs` do not depend on it.
+ * Plans and checks the terms of a round with verified inputs (docs/design/verified-inputs.md). In such a round, each
+ * router proves a statement about its encrypted vector. The terms are the values of the announcement that determine
+ * this statement: the layout, the limit on requests with a quality score, and the variance of the noise.
+ *
+ * A cluster's policy can require one of two statements:
+ *
+ * - If the policy has `verified_inputs`, the statement limits the requests per router ("The statement").
+ * - If the policy has `layout.pairs.proofs`, the statement limits the requests per model–task pair ("The statement for
+ *   signed pairs").
+ *
+ * This directory connects the proof system in libs/crypto to the protocol. Rounds without `verified_inputs` do not
+ * depend on it.
  */
 import {
   coarsenFields,
@@ -49,41 +59,61 @@ export function createProofs(config: RoundConfig, committee: ProofCommittee): In
   return terms && InputProofs.create(terms, committee, config.layout.word_bits);
 }
 
-/** The field of a plan that selects each mode that proofs exclude. */
+/** Proofs exclude these modes. An error's `path` names the field of the plan that selected the mode. */
 const PLAN_FIELDS: Partial<Record<Mode, string>> = { vectors: 'vector', otherUnit: 'privacy.unit', lattice: 'suite' };
 
 const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
   verified_inputs !== undefined || layout?.pairs?.proofs === true;
 
-/** Throws `policy` unless the round verifies inputs exactly if the policy requires it, and within the policy's limits. */
+/**
+ * Checks an announced round against the cluster's policy. The numbers of the checks refer to
+ * docs/design/verified-inputs.md, "Parameters". Signed pairs have checks with the same numbers in
+ * docs/design/verified-inputs.md, "Checks of an announcement".
+ *
+ * @throws SecaggError `policy` if the round omits the required proofs, adds proofs that the policy does not enable, or
+ * exceeds a limit of the policy or of the proof system.
+ */
 export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): void {
-  const limits = policy.verified_inputs;
+  const routerLimits = policy.verified_inputs;
   const { round, layout, privacy } = config;
+  // A false condition throws, unless an adversary test has disabled this check (see ../checks/check.ts).
   const rejectUnless = (isAllowed: boolean, problem: string): void =>
     ensure('policy.verified_inputs', isAllowed, 'policy', `round ${round}: ${problem}`, { round });
   const terms = readInputTerms(config);
+
+  // Check 1: the round verifies inputs if and only if the policy requires it.
   if (!requiresProofs(policy))
     return rejectUnless(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
   if (!terms) return rejectUnless(false, 'the policy requires verified inputs, but the round does not verify them');
+
+  // Check 2: the privacy unit is `request`, and the suite is `pad`.
   checkModes('policy.verified_inputs', config, 'verified', 'proofs');
+
+  // Check 3: the announced limits are within those of the policy. A policy for signed pairs has no limits per router.
   const requests = layout.max_requests_per_router;
   const scored = terms.maxScored;
-  if (limits) {
+  if (routerLimits) {
     rejectUnless(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
-    const maxRequests = limits.max_requests_per_router;
+    const maxRequests = routerLimits.max_requests_per_router;
     rejectUnless(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
-    const maxScored = Math.min(requests, limits.max_scored_per_router);
+    const maxScored = Math.min(requests, routerLimits.max_scored_per_router);
     rejectUnless(scored <= maxScored, `expected at most ${maxScored} scored requests per router, got ${scored}`);
   } else rejectUnless(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
+
+  // Checks 4 to 6: the proof system supports a vector of this size, and no sum of valid contributions wraps around.
   const problem = findTermsProblem(terms);
   if (problem) return rejectUnless(false, problem);
   const bits = verifiedWordBits(terms);
   rejectUnless(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
-  if (!limits) return;
+
+  // Check 7 applies only to limits per router. Removing one scored request can admit the score of another request, so
+  // the clip norm must cover both changes (docs/design/verified-inputs.md, "Selecting requests").
+  if (!routerLimits) return;
   const norm = verifiedRequestNorm(terms);
   rejectUnless(privacy.clip_norm >= norm, `the limit on scores needs a clip norm of ${norm}, got ${privacy.clip_norm}`);
 }
 
+/** The parts of the coordinator's plan for a round that proofs depend on. */
 interface InputPlan {
   readonly keys: readonly string[];
   readonly fields: readonly FieldSpec[];
@@ -99,7 +129,9 @@ interface InputPlan {
 export interface PlannedInputs {
   /** The values that replace those of the plan. */
   readonly changes: Pick<InputPlan, 'fields' | 'maxRequestsPerRouter' | 'suite'>;
+  // The sensitivity for which the round's noise is planned.
   readonly clipNorm: number;
+  // The value of `verified_inputs` in the announcement.
   readonly announced: NonNullable<RoundConfig['verified_inputs']>;
   /**
    * Returns the smallest word size for the given noise.
@@ -108,7 +140,13 @@ export interface PlannedInputs {
   wordBits(variance: InputTerms['variance'], committee: ProofCommittee): number;
 }
 
-/** Signed pairs retain their fields and limits. `planRound` fits the participants, because it knows the roster. */
+/**
+ * Plans the proofs for signed pairs (docs/design/verified-inputs.md, "The statement for signed pairs"). The fields
+ * retain their resolution, and scores have no separate limit.
+ *
+ * This function does not check that the contributions fit in a transcript. `planRound` does, because it knows the
+ * number of routers on the roster.
+ */
 function planPairInputs(plan: InputPlan): PlannedInputs {
   const { fields, maxRequestsPerRouter } = plan;
   const layout = {
@@ -143,15 +181,21 @@ export function planInputs(
   plan: InputPlan,
 ): PlannedInputs | undefined {
   if (!requiresProofs(policy)) return undefined;
+
+  // Reject a plan that selects a mode which the policy excludes (docs/reference/rounds.md, "Conflicting modes").
   const { vectors, otherUnit, lattice } = getModes({ ...plan, suites });
   const { layout: hasLayout, verified, proofs } = getModes(policy);
   const conflict = listConflicts({ layout: hasLayout, verified, proofs, vectors, otherUnit, lattice }).at(0);
   if (conflict) throw new SecaggError('invalid', describeConflict(conflict), { path: PLAN_FIELDS[conflict.excluded] });
-  const limits = policy.verified_inputs;
-  if (!limits) return planPairInputs(plan);
+
+  const routerLimits = policy.verified_inputs;
+  if (!routerLimits) return planPairInputs(plan);
+
+  // The statement with limits per router does not support `latency_samples`. Coarser fields make its proof shorter
+  // (docs/design/verified-inputs.md, "Resolution").
   const fields = coarsenFields(omitLatencyCount(plan.fields));
-  const maxRequests = Math.min(plan.maxRequestsPerRouter, limits.max_requests_per_router);
-  const maxScored = Math.min(maxRequests, limits.max_scored_per_router);
+  const maxRequests = Math.min(plan.maxRequestsPerRouter, routerLimits.max_requests_per_router);
+  const maxScored = Math.min(maxRequests, routerLimits.max_scored_per_router);
   const { keys, maxParticipants } = plan;
   const layout = { keys: [...keys], fields, max_requests_per_router: maxRequests, max_participants: maxParticipants };
   return {
@@ -160,6 +204,7 @@ export function planInputs(
     announced: { max_scored_per_router: maxScored },
     wordBits(variance, committee) {
       const terms = { layout, maxScored, variance };
+      // Every planned participant is required, so this call throws instead of lowering their number.
       fitParticipants(terms, committee, maxParticipants);
       return verifiedWordBits(terms);
     },
@@ -168,20 +213,22 @@ export function planInputs(
 
 /**
  * Returns the amount by which truncating the noise of this many contributions increases delta, or 0 if the round does
- * not verify inputs.
+ * not verify inputs. A proof bounds the noise, so a router draws its noise again in the rare case that the noise
+ * exceeds the bounds. The formula is from docs/design/verified-inputs.md, "Truncated noise".
  */
-export function truncationDelta(config: RoundConfig, epsilon: number, contributions: number): number {
+export function computeTruncationDelta(config: RoundConfig, epsilon: number, contributions: number): number {
   if (!config.verified_inputs) return 0;
   const hasPairs = config.layout.max_requests_per_pair !== undefined;
-  const probability = hasPairs ? getPairTruncationProbability(config.layout) : TRUNCATION_PROBABILITY;
-  return (1 + Math.exp(epsilon)) * contributions * probability;
+  const redrawProbability = hasPairs ? getPairTruncationProbability(config.layout) : TRUNCATION_PROBABILITY;
+  return (1 + Math.exp(epsilon)) * contributions * redrawProbability;
 }
 
 /**
  * Returns how far a sum of this many valid contributions can be from a sum of requests, in the Euclidean norm. Returns
- * undefined if the round does not verify inputs.
+ * undefined if the round does not verify inputs. This is the allowance n·nu in
+ * docs/design/verified-inputs.md, "Auditing".
  */
-export function provenDeviation(config: RoundConfig, contributions: number): number | undefined {
+export function computeProvenDeviation(config: RoundConfig, contributions: number): number | undefined {
   const terms = readInputTerms(config);
   return terms && contributions * offsetBounds(terms).norm;
 }
