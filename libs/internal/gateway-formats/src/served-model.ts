@@ -1,4 +1,12 @@
-/** Reads the model behind a call's label. It uses only what a report also contains if the call fails. */
+/**
+ * Finds the model behind a call's label (docs/reference/connect-your-router.md, "Names with signed pairs").
+ *
+ * A label is the name under which a gateway reports a call, such as a LiteLLM model group. A label can hide any model,
+ * so rounds with signed pairs count the call under the model that served it.
+ *
+ * The served model comes from fields that a report also contains if the call fails. Otherwise, a model's successes and
+ * failures would count under different names.
+ */
 import { type Aliases } from './aliases';
 import { asObject, asText, type JsonObject } from './fields';
 import { isAmbiguousModel } from './normalise-name';
@@ -6,66 +14,120 @@ import { NAMES } from './otlp/conventions';
 import { type Attributes, findScalar, readStructure } from './otlp/format';
 import { type ObservationRow } from './rows';
 
-/** Returns the model of a LiteLLM call's deployment, or undefined if the call counts under its group. */
+/** Each list contains the span attributes that tracers use for one fact, in order of precedence. */
+const PROVIDER_ATTRIBUTES = ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system'];
+const REQUESTED_MODEL_ATTRIBUTES = ['gen_ai.request.model', 'llm.request.model'];
+const ANSWERING_MODEL_ATTRIBUTES = [
+  'gen_ai.response.model',
+  'llm.response.model',
+  'ai.response.model',
+  'llm.model_name',
+];
+
+const OLLAMA_PROVIDER = /^ollama/i;
+const AZURE_MODEL_PREFIX = /^azure(_text)?\//;
+/** Matches the name of a provider's own router, which selects a model for each request. */
+const PROVIDER_ROUTER = /model[-_]router|\/routers\//;
+
+/**
+ * Returns the model that served a LiteLLM call, with the aliases applied. Returns undefined if the call counts under its
+ * label.
+ *
+ * A LiteLLM client requests a model group, and LiteLLM sends the call to one of that group's deployments.
+ */
 export function readServedModel(payload: JsonObject, aliases: Aliases): string | undefined {
+  const provider = payload.custom_llm_provider;
   const group = asText(payload.model_group);
-  if (group === undefined) {
-    const label = asText(payload.model);
-    return label && nameModel(label, payload.custom_llm_provider, aliases);
-  }
+  if (group === undefined) return resolveName(asText(payload.model), provider, aliases);
+
+  // The owner's alias for the group takes precedence, and has already been applied to the label.
   if (aliases.hasModel(group)) return undefined;
+
+  // The owner can state a deployment's real model in LiteLLM's setting `base_model`, which only the hook reports.
   const baseModel = asText(payload.base_model);
   if (baseModel !== undefined) return aliases.model(baseModel);
-  const model = readDeploymentModel(payload);
-  return model && nameModel(model, payload.custom_llm_provider, aliases);
+
+  const deploymentModel = readDeploymentModel(payload);
+  // The name of an Azure deployment is just another label, so the call stays under its group.
+  if (isAzureDeployment(deploymentModel, provider)) return undefined;
+  return resolveName(deploymentModel, provider, aliases);
 }
 
-/** Returns the model that a span requested, under which signed rounds count the call, and the one that answered. */
+function readDeploymentModel(payload: JsonObject): string | undefined {
+  const isFromHook = asObject(payload.secagg) !== undefined;
+  // In the hook's row of a failed stream, `model` can be the group, so only `deployment_model` is reliable. Earlier
+  // hooks do not send that field, and their calls stay under the group.
+  return isFromHook ? asText(payload.deployment_model) : readLoggedModel(payload);
+}
+
+/** Returns the deployment's model from a row of LiteLLM's own log. */
+function readLoggedModel(payload: JsonObject): string | undefined {
+  const requestedModel = asText(asObject(payload.hidden_params)?.litellm_model_name);
+  // If a provider's own router answers, LiteLLM replaces `model` with that router's choice. A failed call has no such
+  // choice, so all calls count under the router's name.
+  const isProviderRouter = requestedModel !== undefined && PROVIDER_ROUTER.test(requestedModel);
+  return isProviderRouter ? requestedModel : asText(payload.model);
+}
+
+const isAzureDeployment = (model: string | undefined, provider: unknown): boolean =>
+  provider === 'azure' || AZURE_MODEL_PREFIX.test(model ?? '');
+
+/**
+ * Returns the models of a span, with the aliases applied. The served model is the one that the span requested, because
+ * a failed call names no other. The answering model is the one that the response names.
+ */
 export function readSpanModels(
   attributes: Attributes,
   aliases: Aliases,
 ): Pick<ObservationRow, 'servedModel' | 'answeringModel'> {
-  const provider = findScalar(attributes, ['gen_ai.provider.name', 'gen_ai.system', 'llm.provider', 'llm.system']);
-  const name = (model: string | undefined) => model && nameModel(model, provider, aliases);
+  const provider = findScalar(attributes, PROVIDER_ATTRIBUTES);
   const label = asText(findScalar(attributes, NAMES.model));
-  const requested = readRequestedModel(attributes) ?? label;
-  const answeringModel = name(readAnsweringModel(attributes));
-  if (requested === undefined || !lacksOllamaTag(requested, provider, aliases))
-    return { servedModel: name(requested), answeringModel };
-  // LiteLLM's span can name the group as the requested model, and a group needs no tag.
-  const servedModel = name(asText(attributes.get('litellm.provider.model')) ?? requested);
-  // With an answering model, the store would mistake the label for an answer, and a later alias would move only failures.
-  return label === requested ? { servedModel } : { servedModel, answeringModel };
+  const requestedModel = readRequestedModel(attributes) ?? label;
+  const answeringModel = resolveName(readAnsweringModel(attributes), provider, aliases);
+
+  if (requestedModel === undefined || !isUntaggedOllamaModel(requestedModel, provider, aliases))
+    return { servedModel: resolveName(requestedModel, provider, aliases), answeringModel };
+
+  // The name may lack a tag only because it is a LiteLLM group. LiteLLM's span then also names the deployment's model.
+  const ollamaModel = asText(attributes.get('litellm.provider.model')) ?? requestedModel;
+  const servedModel = resolveName(ollamaModel, provider, aliases);
+
+  // The served model can now differ from a label that is the requested model. If the row also had an answering model,
+  // the node's store would assume that the label came from the response. A later alias of the label would then rename
+  // the failed calls, but not the successful ones.
+  if (label === requestedModel) return { servedModel };
+  return { servedModel, answeringModel };
 }
 
-const lacksOllamaTag = (model: string, provider: unknown, aliases: Aliases): boolean =>
-  /^ollama/i.test(asText(provider) ?? '') && !model.includes(':') && !aliases.hasModel(model);
+/** Returns the model that a span requested, without applying the aliases. */
+export function readRequestedModel(attributes: Attributes): string | undefined {
+  const statedModel = asText(findScalar(attributes, REQUESTED_MODEL_ATTRIBUTES));
+  if (statedModel !== undefined) return statedModel;
 
-/** Applies the aliases. An Ollama model without a tag or an alias gets a prefix, because its name is ambiguous. */
-function nameModel(model: string, provider: unknown, aliases: Aliases): string {
-  const needsPrefix = lacksOllamaTag(model, provider, aliases) && !isAmbiguousModel(model);
+  // OpenInference has the requested model only in the parameters, because its `llm.model_name` follows the response.
+  const parameters = asObject(readStructure(attributes, 'llm.invocation_parameters'));
+  return asText(parameters?.model);
+}
+
+const readAnsweringModel = (attributes: Attributes): string | undefined =>
+  asText(findScalar(attributes, ANSWERING_MODEL_ATTRIBUTES));
+
+/**
+ * Applies the aliases to a reported model.
+ *
+ * An Ollama name without a tag does not identify a model: Ollama's `deepseek-r1` is a small distilled model, and not
+ * DeepSeek-R1. Such a name first gets the prefix `ollama/`, so that it cannot match the fleet's model of the same name.
+ */
+function resolveName(model: string | undefined, provider: unknown, aliases: Aliases): string | undefined {
+  if (model === undefined) return undefined;
+  // `isAmbiguousModel` is already true for a name that has Ollama's prefix.
+  const needsPrefix = isUntaggedOllamaModel(model, provider, aliases) && !isAmbiguousModel(model);
   return aliases.model(needsPrefix ? `ollama/${model}` : model);
 }
 
-function readDeploymentModel(payload: JsonObject): string | undefined {
-  // In the hook's row of a failed stream, `model` can be the group. Earlier hooks send no `deployment_model`.
-  const model = asObject(payload.secagg) ? asText(payload.deployment_model) : readLoggedModel(payload);
-  // The name of an Azure deployment is just another label.
-  return payload.custom_llm_provider === 'azure' || /^azure(_text)?\//.test(model ?? '') ? undefined : model;
+/** Returns true for an Ollama name that neither a tag, as in `llama3:8b`, nor one of the owner's aliases identifies. */
+function isUntaggedOllamaModel(model: string, provider: unknown, aliases: Aliases): boolean {
+  const isOllama = OLLAMA_PROVIDER.test(asText(provider) ?? '');
+  const hasTag = model.includes(':');
+  return isOllama && !hasTag && !aliases.hasModel(model);
 }
-
-/** If a provider's own router answers, LiteLLM replaces `model` with that router's choice. */
-function readLoggedModel({ model, hidden_params: hidden }: JsonObject): string | undefined {
-  const requested = asText(asObject(hidden)?.litellm_model_name);
-  return requested !== undefined && /model[-_]router|\/routers\//.test(requested) ? requested : asText(model);
-}
-
-/** OpenInference has the requested model only in the parameters, because its `llm.model_name` follows the answer. */
-export const readRequestedModel = (attributes: Attributes): string | undefined =>
-  asText(findScalar(attributes, ['gen_ai.request.model', 'llm.request.model'])) ??
-  asText(asObject(readStructure(attributes, 'llm.invocation_parameters'))?.model);
-
-const readAnsweringModel = (attributes: Attributes): string | undefined =>
-  asText(
-    findScalar(attributes, ['gen_ai.response.model', 'llm.response.model', 'ai.response.model', 'llm.model_name']),
-  );
