@@ -1,21 +1,32 @@
-/** The estimates from which both scorers order the candidates (docs/reference/routing.md, "Utility"). */
+/**
+ * Estimates each candidate model of a request, and orders the candidates (docs/reference/routing.md, "Utility"). The
+ * utility scorer and the custom scorer both build on these functions.
+ *
+ * A candidate's `score` is the number by which it is ranked. A quality score is a rating of one answer, and a model is
+ * "scored" if its answers have such ratings.
+ */
 import { summariseBeta } from '@secagg/priors';
 import { estimateQualities, type Estimates, type QualityBelief } from '@secagg/priors/internal';
 import { type CandidateCost, estimateCosts, type Forecast } from '../cost/cost';
 import { type ParsedRequest, type RouteEntry, type RuleName } from '../schemas';
 
-/** A model is assumed to have this success rate unless its estimate is lower by this many standard deviations. */
+/** A model is assumed to have this success rate unless its estimate is clearly lower. */
 const NORMAL_SUCCESS_RATE = 0.99;
+/** An estimate is clearly lower if the gap exceeds this many standard deviations. */
 const UNRELIABLE_DEVIATIONS = 3;
+/** The beta distribution under which every success rate is equally likely. It stands in for a missing prior. */
+const UNIFORM_SUCCESS_PRIOR = { alpha: 1, beta: 1 };
 /** Scores that differ by less than this differ only by rounding. */
 export const TIE_TOLERANCE = 1e-9;
 
 /** The estimates for one candidate. */
 export interface Assessment {
+  /** The candidate as the response lists it. The scorers update its `score` and `quality` in place. */
   readonly entry: RouteEntry;
   readonly prior: Estimates | undefined;
   readonly success: ReturnType<typeof summariseBeta>;
   readonly quality: QualityBelief;
+  /** The success rate that the utility assumes. See {@link estimateReliability}. */
   readonly reliability: number;
   readonly cost: CandidateCost;
 }
@@ -27,41 +38,62 @@ export interface Prospect {
   readonly sd: number;
 }
 
+/** A scorer's result for one request. */
 export interface Scores {
-  /** Best first. */
+  /** The candidates, best first. */
   readonly ranking: RouteEntry[];
-  /** In the order of the request. */
+  /** The estimates, in the order of the request's candidates. */
   readonly assessments: readonly Assessment[];
   /** True if the default model is first only because the evidence against it is insufficient. */
   isDefault: boolean;
-  /** True if the node's own scores have overruled the fleet's choice. */
+  /** True if the node's own quality scores have overruled the fleet's choice. */
   isVetoed: boolean;
-  /** In the order of the request. Undefined if the request defines its own score or exploration. */
+  /**
+   * Lists the prospects in the order of the request's candidates. It is undefined if the request defines its own score
+   * or exploration.
+   */
   listProspects: (() => Prospect[]) | undefined;
   /** Names the rule that put a model behind one with a lower score. */
   readonly explainLoss: (loser: string, winner: string) => RuleName;
 }
 
+/** Describes how a scorer computes utilities. */
+interface UtilityOptions {
+  /**
+   * The factor by which costs are multiplied. Under a spending ceiling, it is the shadow price, which rises until
+   * routing spends no more than the ceiling allows. Otherwise, it is 1.
+   */
+  readonly costWeight: number;
+  /** Reduces a belief to one quality, such as its mean or a random draw. It is called once for each candidate. */
+  readonly getQuality: (belief: QualityBelief) => number;
+}
+
+/** Returns true if the evidence justifies ranking the candidate ahead of the default model. */
+type BeatsDefault = (candidate: Assessment, defaultCandidate: Assessment) => boolean;
+
+/** Returns true if the prior's quality rests on quality scores of the model itself. */
 export const isModelScored = (prior: Estimates | undefined): boolean =>
   Boolean(prior?.quality) && !prior?.model_unscored;
 
-/** Returns the candidates in the order of the request, with their success rates as scores. */
+/**
+ * Returns the estimates for the request's candidates, in the same order. Each `score` starts as the success rate.
+ * @param priors one prior for each candidate, in the same order
+ */
 export function assess(
   request: ParsedRequest,
   priors: readonly (Estimates | undefined)[],
   forecasts: readonly Forecast[],
 ): Assessment[] {
-  const hasScores = priors.some(isModelScored);
+  const isAnyModelScored = priors.some(isModelScored);
   const costs = estimateCosts(request, priors, forecasts);
   const prices = costs.map(({ usdPerToken }) => usdPerToken);
-  return estimateQualities(priors, prices).map((quality, i) => {
-    const prior = priors[i];
-    const cost = costs[i];
-    const success = summariseBeta(prior?.success ?? { alpha: 1, beta: 1 });
-    // A rarely used model has a wide prior for its success rate, which must not count against it.
-    const highestRate = success.mean + UNRELIABLE_DEVIATIONS * success.standard_deviation;
+  const qualities = estimateQualities(priors, prices);
+  return qualities.map((quality, index) => {
+    const prior = priors[index];
+    const cost = costs[index];
+    const success = summariseBeta(prior?.success ?? UNIFORM_SUCCESS_PRIOR);
     const entry: RouteEntry = {
-      model: request.candidates[i],
+      model: request.candidates[index],
       state: prior?.state ?? 'no_evidence',
       success: success.mean,
       quality: prior?.quality?.mean ?? null,
@@ -71,17 +103,32 @@ export function assess(
       health: 'healthy',
       expected_cost_usd: cost.expectedUsd,
       expected_conversation_cost_usd: cost.conversationUsd,
-      expected_quality: hasScores ? quality.mean : null,
-      expected_quality_sd: hasScores ? quality.sd : null,
+      expected_quality: isAnyModelScored ? quality.mean : null,
+      expected_quality_sd: isAnyModelScored ? quality.sd : null,
     };
-    return { entry, prior, success, quality, reliability: Math.min(NORMAL_SUCCESS_RATE, highestRate), cost };
+    return { entry, prior, success, quality, reliability: estimateReliability(success), cost };
   });
 }
 
-/** Without scores, cost alone would always select the cheapest model. Prices then count only if there is no default. */
-export const canUseUtility = (request: ParsedRequest, assessments: readonly Assessment[]): boolean =>
-  assessments.some(({ prior }) => isModelScored(prior)) ||
-  (!request.candidates.includes(request.default_model ?? '') && Object.keys(request.prices ?? {}).length > 0);
+/**
+ * Returns the normal success rate, or the highest plausible rate if that is lower. The mean would penalise a rarely used
+ * model merely because its prior is wide.
+ */
+function estimateReliability(success: Assessment['success']): number {
+  const highestPlausibleRate = success.mean + UNRELIABLE_DEVIATIONS * success.standard_deviation;
+  return Math.min(NORMAL_SUCCESS_RATE, highestPlausibleRate);
+}
+
+/** Returns true if the request can be ranked by utility, which weighs quality against cost. */
+export function canUseUtility(request: ParsedRequest, assessments: readonly Assessment[]): boolean {
+  if (assessments.some(({ prior }) => isModelScored(prior))) return true;
+
+  // Without quality scores, price alone would move requests from the default model to a cheaper one. Prices therefore
+  // count only if there is no default model to stay on.
+  const hasDefaultModel = request.candidates.includes(request.default_model ?? '');
+  const hasPrices = Object.keys(request.prices ?? {}).length > 0;
+  return !hasDefaultModel && hasPrices;
+}
 
 /** Returns the expected gain of the request, in correct answers. */
 export const computeUtility = ({ reliability, cost }: Assessment, quality: number, costWeight: number): number =>
@@ -89,42 +136,78 @@ export const computeUtility = ({ reliability, cost }: Assessment, quality: numbe
 
 /**
  * Orders the candidates by score, except that only those that beat the default model precede it.
- * @param utility if it is given, the score is the utility. The published score omits `costWeight`.
+ * @param utility If it is given, each candidate's score is replaced by its utility. Otherwise, the scores are unchanged.
  */
 export function orderByScore(
-  { default_model: defaultModel }: ParsedRequest,
+  request: ParsedRequest,
   assessments: readonly Assessment[],
-  utility: { readonly costWeight: number; readonly getQuality: (belief: QualityBelief) => number } | undefined,
-  beatsDefault: (candidate: Assessment, current: Assessment) => boolean,
+  utility: UtilityOptions | undefined,
+  beatsDefault: BeatsDefault,
 ): Scores {
-  if (utility)
-    for (const candidate of assessments) {
-      candidate.entry.quality = utility.getQuality(candidate.quality);
-      candidate.entry.score = computeUtility(candidate, candidate.entry.quality, utility.costWeight);
-    }
-  const sorted = [...assessments].sort(utility ? compareUtilities : (a, b) => b.entry.score - a.entry.score);
-  const current = sorted.find(({ entry }) => entry.model === defaultModel);
-  const leaders = current ? [...sorted.filter((candidate) => beatsDefault(candidate, current)), current] : [];
-  const isDefault = leaders.length === 1 && sorted[0].entry.score > leaders[0].entry.score;
-  if (utility) for (const { entry, cost } of sorted) entry.score += (utility.costWeight - 1) * cost.relative;
-  const locate = (model: string): number => sorted.findIndex(({ entry }) => entry.model === model);
+  if (utility) assignUtilities(assessments, utility);
+  const byScore = [...assessments].sort(utility ? compareUtilities : compareScores);
+
+  const defaultCandidate = byScore.find(({ entry }) => entry.model === request.default_model);
+  const ranked = defaultCandidate ? promoteDefault(byScore, defaultCandidate, beatsDefault) : byScore;
+  const isDefaultFirst = defaultCandidate !== undefined && ranked[0] === defaultCandidate;
+  const isDefault = isDefaultFirst && byScore[0].entry.score > defaultCandidate.entry.score;
+
+  // This step changes the scores, so it must follow every comparison that decides the order.
+  if (utility) removeShadowPrice(assessments, utility.costWeight);
+
   return {
-    ranking: leaders.concat(sorted.filter((candidate) => !leaders.includes(candidate))).map(({ entry }) => entry),
+    ranking: ranked.map(({ entry }) => entry),
     assessments,
     isDefault,
     isVetoed: false,
     listProspects: undefined,
     explainLoss: (loser, winner) => {
+      const loserIndex = byScore.findIndex(({ entry }) => entry.model === loser);
+      const winnerIndex = byScore.findIndex(({ entry }) => entry.model === winner);
+      // The loser has the higher published score, so only the shadow price can have sorted it behind the winner.
+      if (loserIndex > winnerIndex) return 'ceiling';
       // The scores no longer include the shadow price, so a model that now beats the default lost to that price.
-      const at = locate(loser);
-      return at > locate(winner) || (current && beatsDefault(sorted[at], current)) ? 'ceiling' : 'default';
+      if (defaultCandidate && beatsDefault(byScore[loserIndex], defaultCandidate)) return 'ceiling';
+      return 'default';
     },
   };
 }
 
-/** An unknown model is assumed to resemble the others, so it can tie with them. The better known model then wins. */
+function assignUtilities(assessments: readonly Assessment[], { costWeight, getQuality }: UtilityOptions): void {
+  for (const candidate of assessments) {
+    const quality = getQuality(candidate.quality);
+    candidate.entry.quality = quality;
+    candidate.entry.score = computeUtility(candidate, quality, costWeight);
+  }
+}
+
+/** The shadow price affects only the order. The published score is the utility with a cost weight of 1. */
+function removeShadowPrice(assessments: readonly Assessment[], costWeight: number): void {
+  for (const { entry, cost } of assessments) entry.score += (costWeight - 1) * cost.relative;
+}
+
+/** Moves the default model ahead of every candidate that does not beat it. The order is otherwise unchanged. */
+function promoteDefault(
+  byScore: readonly Assessment[],
+  defaultCandidate: Assessment,
+  beatsDefault: BeatsDefault,
+): Assessment[] {
+  const ahead = byScore.filter((candidate) => beatsDefault(candidate, defaultCandidate));
+  const behind = byScore.filter((candidate) => candidate !== defaultCandidate && !ahead.includes(candidate));
+  return [...ahead, defaultCandidate, ...behind];
+}
+
+/** Sorts the highest score first. */
+const compareScores = (a: Assessment, b: Assessment): number => b.entry.score - a.entry.score;
+
+/**
+ * Sorts the highest utility first. An unknown model is assumed to resemble the others, so it can tie with them. The
+ * model whose quality is more certain then wins, and after that the model with the higher success rate.
+ */
 function compareUtilities(a: Assessment, b: Assessment): number {
-  const difference = b.entry.score - a.entry.score;
-  if (Math.abs(difference) > TIE_TOLERANCE) return difference;
-  return a.quality.sd - b.quality.sd || b.success.mean - a.success.mean;
+  const byScore = compareScores(a, b);
+  if (Math.abs(byScore) > TIE_TOLERANCE) return byScore;
+  const byCertainty = a.quality.sd - b.quality.sd;
+  const bySuccessRate = b.success.mean - a.success.mean;
+  return byCertainty || bySuccessRate;
 }
