@@ -1,278 +1,233 @@
-/** Reports which waiting observations and signals match the signed pairs, or else the latest or planned catalogue. */
-import { type NameReport } from '@secagg/client';
-import { type Aliases, createAliases, MAX_RULES, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
-import { normaliseName } from '@secagg/gateway-formats/normalise-name';
-import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
+/**
+ * Reports how many of the requests that wait for a round have a model–task pair that the fleet lists. Rounds ignore the
+ * other requests. A waiting request is either an observation or part of a precomputed signal.
+ *
+ * The list of pairs comes from the first of these sources that the node has:
+ *
+ * 1. The pairs that the policy signs.
+ * 2. The catalogue of the latest announced round.
+ * 3. The catalogue that the coordinator plans, before the first round.
+ */
+import { type Aliases, createAliases, MAX_RULES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { decodeText, parseJson, type Step } from '@secagg/host';
-import { compareKeys, joinKey, signalKeySchema, splitSignalKey, withoutNulls } from '@secagg/schema';
-import { GENERAL_TASK, isWatchKey, listSignedKeys } from '@secagg/schema/internal';
+import { compareKeys, withoutNulls } from '@secagg/schema';
+import { listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { renameServedKey, type ServedCount } from '../../store/observations/served-keys';
+import { type ServedCount } from '../../store/observations/served-keys';
 import { type NearMatch } from '../../warnings/name-conditions';
-import { HostNames } from './host-names';
 import { LastResult } from './last-result';
 import { type NameCounts, type StoreStatus } from './messages';
+import { findNearMatch, IDENTITY_ALIASES, ListedNames, NameExplainer } from './name-explainer';
 
-const KEYS_SHOWN = 10_000;
-const MISSING_KEYS_SHOWN = 100;
+/** The report of names lists at most this many pairs, and the status at most this many unlisted pairs. */
+const MAX_REPORTED_KEYS = 10_000;
+const MAX_MISSING_KEYS = 100;
+/** The report is built in steps of this many pairs, so that other jobs can use the store's thread in between. */
 const KEYS_PER_STEP = 100;
+/** The levels of an aliases file: the tables `models` and `tasks`, and the rules in each table. */
+const ALIAS_LEVELS = 2;
 
-/** Waiting observations already use the fleet's names, so no aliases are applied by default. */
-const NONE = createAliases(NO_ALIASES);
+type KeyCount = [key: string, requests: number];
+type NameStatus = Pick<StoreStatus, 'unlisted' | 'missingKeys' | 'names'>;
+
+/** Counts the requests in the waiting signals. */
+interface SignalCounts extends Pick<NameCounts, 'listed' | 'unlisted'> {
+  /** The requests of each unlisted pair. */
+  readonly unlistedByKey: ReadonlyMap<string, number>;
+  /** The unlisted pairs that have the most requests. */
+  readonly largestUnlisted: readonly KeyCount[];
+}
 
 export class WaitingNames {
+  /** The keys that the coordinator plans for upcoming rounds. They are an unverified hint. */
   planned: ReadonlySet<string> | undefined;
   private readonly signalCounts = new LastResult<SignalCounts>();
-  private readonly knownNames = new LastResult<KnownNames>();
+  private readonly listedNames = new LastResult<ListedNames>();
 
   constructor(
     private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue' | 'buckets'>,
   ) {}
 
-  /** Returns true if the announced or planned catalogue lists the key, and false if no catalogue is known. */
+  /**
+   * Returns true if the announced catalogue, or else the planned one, lists the key. Returns false if neither is known.
+   * This method ignores the signed pairs.
+   */
   isListed(key: string): boolean {
     const { catalogue } = this.tables;
-    return catalogue.isKnown ? catalogue.lists(key) : this.planned?.has(key) === true;
+    if (catalogue.isKnown) return catalogue.lists(key);
+    return this.planned?.has(key) ?? false;
   }
 
+  /** Returns the part of the store's status that concerns names. */
   describe(): NameStatus & Pick<StoreStatus, 'nearMatch'> {
-    const status = this.tables.buckets.signed ? this.describeSigned() : this.describeCatalogue();
-    return { ...status, nearMatch: this.findNearMatch(status.missingKeys) };
+    const status = this.tables.buckets.signed ? this.compareWithSignedPairs() : this.compareWithCatalogue();
+    return { ...status, nearMatch: this.selectNearMatch(status.missingKeys) };
   }
 
-  /** Counts the waiting observations that the signed pairs or the announced catalogue lack. */
+  /** Counts the waiting observations that the signed pairs or the announced catalogue lack. Signals do not count. */
   countUnlisted(): number {
     const { observations, catalogue, buckets } = this.tables;
-    if (buckets.signed) return this.describeSigned().unlisted;
-    return catalogue.isKnown ? observations.counts().waiting - observations.countListed() : 0;
+    if (buckets.signed) return this.compareWithSignedPairs().unlisted;
+    if (!catalogue.isKnown) return 0;
+    return observations.counts().waiting - observations.countListed();
   }
 
+  /** Counts the waiting requests, including those in signals, that the announced or planned catalogue lists or lacks. */
   counts(): NameCounts {
     const { observations } = this.tables;
     const { waiting } = observations.counts();
-    const kind = this.kind();
-    const listed = kind === 'announced' ? observations.countListed() : this.countPlanned();
+    const source = this.getCatalogueSource();
+    const listedObservations = source === 'announced' ? observations.countListed() : this.countPlannedObservations();
+    const unlistedObservations = waiting - listedObservations;
     const signals = this.countSignals();
-    return { catalogue: kind, listed: listed + signals.listed, unlisted: waiting - listed + signals.unlisted };
+    return {
+      catalogue: source,
+      listed: listedObservations + signals.listed,
+      unlisted: unlistedObservations + signals.unlisted,
+    };
   }
 
   /**
+   * Starts a job that explains each waiting pair. Its last step returns the report as JSON.
    * @param body aliases to preview, without renaming anything
    * @throws SecaggError `malformed` or `invalid` if the aliases are invalid
    */
   report(body?: Uint8Array): Step<Uint8Array> {
-    const aliases = body ? parseAliasBody(body) : NONE;
-    const kind = this.kind();
-    const explainer = new NameExplainer(this.listKnownKeys(), aliases, this.tables.buckets.matcher);
-    const counts = this.listLargest();
+    // The node's own aliases have already been applied to the waiting requests.
+    const aliases = body ? parseAliasBody(body) : IDENTITY_ALIASES;
+    const source = this.getCatalogueSource();
+    const explainer = new NameExplainer(this.listFleetKeys(), aliases, this.tables.buckets.matcher);
+    const remaining = this.listBusiestKeys();
     return () => {
-      for (const { key, waiting, servedKey, keyIsAnswer } of counts.splice(0, KEYS_PER_STEP))
+      for (const { key, waiting, servedKey, keyIsAnswer } of remaining.splice(0, KEYS_PER_STEP))
         explainer.add(key, waiting, servedKey, keyIsAnswer);
-      if (counts.length > 0) return undefined;
-      return { done: new Uint8Array(Buffer.from(JSON.stringify({ catalogue: kind, ...explainer.report() }))) };
+      if (remaining.length > 0) return undefined;
+      const json = JSON.stringify({ catalogue: source, ...explainer.report() });
+      return { done: new Uint8Array(Buffer.from(json)) };
     };
   }
 
-  private findNearMatch(missingKeys: NameStatus['missingKeys']): StoreStatus['nearMatch'] {
-    const missing = Object.entries(missingKeys).sort(([, a], [, b]) => b - a);
-    if (missing.length === 0) return undefined;
-    const listed = this.listKnownKeys() ?? [];
-    const known = this.knownNames.get(listed, () => new KnownNames(listed.filter((key) => !isWatchKey(key))));
-    const matches = missing.flatMap(([key]) => {
-      const { nearest } = judge(key, known, NONE, this.tables.buckets.matcher);
-      return nearest === undefined ? [] : describeNearMatch(key, nearest);
-    });
-    return matches.find(({ isSpelling }) => isSpelling) ?? matches.at(0);
-  }
-
-  private describeCatalogue(): NameStatus {
+  private compareWithCatalogue(): NameStatus {
     const { observations, catalogue } = this.tables;
-    const missingKeys = catalogue.isKnown ? this.listMissing(observations.listUnlisted(MISSING_KEYS_SHOWN)) : {};
+    const missingKeys = catalogue.isKnown ? this.selectMissingKeys(observations.listUnlisted(MAX_MISSING_KEYS)) : {};
     return { unlisted: this.countUnlisted(), missingKeys, names: this.counts() };
   }
 
-  private describeSigned(): NameStatus {
+  /** Rounds with signed pairs count an observation under the model that served it, and not under the gateway's label. */
+  private compareWithSignedPairs(): NameStatus {
     const { observations, buckets } = this.tables;
-    const rows = observations.served.countWaiting().map(({ servedKey, waiting }): KeyCount => [servedKey, waiting]);
-    const missing = rows.filter(([key]) => buckets.isUnlisted(key));
-    const unlisted = sumCounts(missing);
+    const served = observations.served.countWaiting().map(({ servedKey, waiting }): KeyCount => [servedKey, waiting]);
+    const missing = served.filter(([key]) => buckets.isUnlisted(key));
+    const unlistedObservations = sumCounts(missing);
+    const listedObservations = sumCounts(served) - unlistedObservations;
     const signals = this.countSignals();
-    const listed = sumCounts(rows) - unlisted + signals.listed;
     return {
-      unlisted,
-      missingKeys: this.listMissing(missing),
-      names: { catalogue: this.kind(), listed, unlisted: unlisted + signals.unlisted },
+      unlisted: unlistedObservations,
+      missingKeys: this.selectMissingKeys(missing),
+      names: {
+        catalogue: this.getCatalogueSource(),
+        listed: listedObservations + signals.listed,
+        unlisted: unlistedObservations + signals.unlisted,
+      },
     };
   }
 
-  /** Adds the signals to the unlisted observations, and returns the pairs that have the most waiting requests. */
-  private listMissing(observed: readonly KeyCount[]): NameStatus['missingKeys'] {
-    const { missing, largest } = this.countSignals();
-    const candidates = new Set([...observed, ...largest].map(([key]) => key));
-    const signalled = [...candidates].map((key): KeyCount => [key, missing.get(key) ?? 0]);
-    return sortByKey(selectLargest([...observed, ...signalled], MISSING_KEYS_SHOWN));
+  /**
+   * Returns the unlisted pairs that have the most waiting requests, in observations and signals together.
+   * @param observed the observations of the unlisted pairs
+   */
+  private selectMissingKeys(observed: readonly KeyCount[]): NameStatus['missingKeys'] {
+    const { unlistedByKey, largestUnlisted } = this.countSignals();
+    // Signals can have tens of thousands of pairs. A pair without observations matters only if it is among the largest.
+    const candidates = new Set([...observed, ...largestUnlisted].map(([key]) => key));
+    const signalled = [...candidates].map((key): KeyCount => [key, unlistedByKey.get(key) ?? 0]);
+    const largest = selectLargest([...observed, ...signalled], MAX_MISSING_KEYS);
+    return Object.fromEntries(largest.sort(([a], [b]) => compareKeys(a, b)));
   }
 
-  /** The counts are cached, because every status request and every scrape needs them. */
+  /**
+   * Selects the one unlisted pair for which the status suggests an alias. It prefers the busiest pair whose model differs
+   * from a listed model only in spelling, because any other resemblance may be between two different models.
+   */
+  private selectNearMatch(missingKeys: NameStatus['missingKeys']): NearMatch | undefined {
+    const busiestFirst = Object.entries(missingKeys).sort(compareCounts);
+    if (busiestFirst.length === 0) return undefined;
+    const fleetKeys = this.listFleetKeys() ?? [];
+    const listed = this.listedNames.get(fleetKeys, () => new ListedNames(fleetKeys));
+    const matches = busiestFirst.flatMap(([key]) => findNearMatch(key, listed, this.tables.buckets.matcher) ?? []);
+    return matches.find(({ isSpelling }) => isSpelling) ?? matches.at(0);
+  }
+
+  /** The counts are cached until the signals or the list change, because every status request and scrape needs them. */
   private countSignals(): SignalCounts {
     const { localSignal, catalogue, buckets } = this.tables;
-    return this.signalCounts.get([localSignal.revision, buckets.signed ?? [catalogue.list(), this.planned]], () => {
-      const all = localSignal.countByKey();
-      const missing = all.filter(([key]) => (buckets.signed ? buckets.isUnlisted(key) : !this.isListed(key)));
-      const unlisted = sumCounts(missing);
-      const largest = selectLargest(missing, MISSING_KEYS_SHOWN);
-      return { listed: sumCounts(all) - unlisted, unlisted, missing: new Map(missing), largest };
-    });
+    const fleetList = buckets.signed ?? [catalogue.list(), this.planned];
+    return this.signalCounts.get([localSignal.revision, fleetList], () => this.recountSignals());
   }
 
-  private listKnownKeys(): readonly string[] | undefined {
+  private recountSignals(): SignalCounts {
+    const { localSignal, buckets } = this.tables;
+    const all = localSignal.countByKey();
+    const missing = all.filter(([key]) => (buckets.signed ? buckets.isUnlisted(key) : !this.isListed(key)));
+    const unlisted = sumCounts(missing);
+    return {
+      listed: sumCounts(all) - unlisted,
+      unlisted,
+      unlistedByKey: new Map(missing),
+      largestUnlisted: selectLargest(missing, MAX_MISSING_KEYS),
+    };
+  }
+
+  /** Returns the keys that the fleet lists, or undefined if the node does not know them yet. */
+  private listFleetKeys(): readonly string[] | undefined {
     const { catalogue, buckets } = this.tables;
     if (buckets.signed) return listSignedKeys(buckets.signed);
-    return catalogue.isKnown ? catalogue.list() : this.planned && [...this.planned];
+    if (catalogue.isKnown) return catalogue.list();
+    return this.planned && [...this.planned];
   }
 
-  private listLargest(): ServedCount[] {
+  /** Lists the keys of the waiting observations and signals, starting with the key that has the most requests. */
+  private listBusiestKeys(): ServedCount[] {
     const { observations, localSignal, buckets } = this.tables;
-    const served = buckets.signed ? observations.served.countWaiting() : [];
-    const labelled = buckets.signed ? [] : observations.waitingByKey(KEYS_SHOWN);
-    return selectLargest([...labelled, ...localSignal.countByKey()], KEYS_SHOWN)
-      .map(([key, waiting]): ServedCount => ({ key, servedKey: key, waiting }))
-      .concat(served)
-      .sort((a, b) => b.waiting - a.waiting)
-      .slice(0, KEYS_SHOWN);
+    // Observations count under their served model with signed pairs, and under their label otherwise. Signals have only
+    // a label.
+    const byServedModel = buckets.signed ? observations.served.countWaiting() : [];
+    const labelledObservations = buckets.signed ? [] : observations.waitingByKey(MAX_REPORTED_KEYS);
+    const labelTotals = selectLargest([...labelledObservations, ...localSignal.countByKey()], MAX_REPORTED_KEYS);
+    const byLabel = labelTotals.map(([key, waiting]): ServedCount => ({ key, servedKey: key, waiting }));
+    return [...byLabel, ...byServedModel].sort((a, b) => b.waiting - a.waiting).slice(0, MAX_REPORTED_KEYS);
   }
 
-  private kind(): NameCounts['catalogue'] {
+  /** Signed pairs count as a planned catalogue until a round has been announced. */
+  private getCatalogueSource(): NameCounts['catalogue'] {
     if (this.tables.catalogue.isKnown) return 'announced';
-    return (this.planned ?? this.tables.buckets.signed) ? 'planned' : null;
+    if (this.planned || this.tables.buckets.signed) return 'planned';
+    return null;
   }
 
-  private countPlanned(): number {
+  private countPlannedObservations(): number {
     const { planned } = this;
     if (!planned) return 0;
-    const waiting = this.tables.observations.waitingByKey(KEYS_SHOWN);
-    return waiting.reduce((sum, [key, count]) => (planned.has(key) ? sum + count : sum), 0);
+    const waiting = this.tables.observations.waitingByKey(MAX_REPORTED_KEYS);
+    return sumCounts(waiting.filter(([key]) => planned.has(key)));
   }
-}
-
-type KeyCount = [key: string, requests: number];
-type NameStatus = Pick<StoreStatus, 'unlisted' | 'missingKeys' | 'names'>;
-
-interface SignalCounts extends Pick<NameCounts, 'listed' | 'unlisted'> {
-  /** The requests of each unlisted pair. */
-  readonly missing: ReadonlyMap<string, number>;
-  /** The unlisted pairs that have the most requests. */
-  readonly largest: readonly KeyCount[];
 }
 
 const sumCounts = (counts: readonly KeyCount[]): number => counts.reduce((sum, [, count]) => sum + count, 0);
-const sortByKey = (counts: KeyCount[]): Record<string, number> =>
-  Object.fromEntries(counts.sort(([a], [b]) => compareKeys(a, b)));
+
+/** Sorts the largest count first. */
+const compareCounts = ([, a]: KeyCount, [, b]: KeyCount): number => b - a;
 
 /** Adds up the counts of equal keys, and returns the largest totals. */
 function selectLargest(counts: readonly KeyCount[], limit: number): KeyCount[] {
   const totals = new Map<string, number>();
   for (const [key, count] of counts) totals.set(key, (totals.get(key) ?? 0) + count);
-  return [...totals].sort((a, b) => b[1] - a[1]).slice(0, limit);
+  return [...totals].sort(compareCounts).slice(0, limit);
 }
 
-function describeNearMatch(key: string, nearest: string): NearMatch {
-  const own = splitSignalKey(key);
-  const listed = splitSignalKey(nearest);
-  const isTaskMisspelled = own.task !== listed.task && normaliseName(own.task) === normaliseName(listed.task);
-  const aliases = {
-    ...(own.model !== listed.model && { models: { [own.model]: listed.model } }),
-    ...(isTaskMisspelled && { tasks: { [own.task]: listed.task } }),
-  };
-  return { key, nearest, aliases, isSpelling: normaliseName(own.model) === normaliseName(listed.model) };
-}
-
-const parseAliasBody = (body: Uint8Array): Aliases =>
-  createAliases(parseAliases(withoutNulls(parseJson(decodeText(body), 'the body', MAX_RULES), 2)));
-
-type NamedKey = NameReport['keys'][number];
-type Judgement = Pick<NamedKey, 'counts_as' | 'verdict' | 'nearest'>;
-
-/** Classifies keys incrementally, because a node may have thousands and alias patterns are slow to match. */
-export class NameExplainer {
-  private readonly known: KnownNames | undefined;
-  private readonly keys: NamedKey[] = [];
-
-  constructor(
-    catalogue: readonly string[] | undefined,
-    private readonly aliases: Aliases,
-    private readonly matcher?: PairMatcher,
-  ) {
-    this.known = catalogue && new KnownNames(catalogue.filter((key) => !isWatchKey(key)));
-  }
-
-  add(key: string, waiting: number, servedKey = key, keyIsAnswer: 0 | 1 = 0): void {
-    if (isWatchKey(key)) return;
-    const { known, aliases, matcher } = this;
-    const served = servedKey === key ? null : renameServedKey(aliases, { key, servedKey, keyIsAnswer, waiting });
-    this.keys.push({ key, waiting, ...judge(served ?? key, known, served === null ? aliases : NONE, matcher) });
-  }
-
-  report() {
-    const keys = [...this.keys].sort((a, b) => b.waiting - a.waiting || compareKeys(a.key, b.key));
-    const total = (wanted: boolean) =>
-      keys.filter(({ verdict }) => (verdict === 'listed') === wanted).reduce((sum, { waiting }) => sum + waiting, 0);
-    return {
-      catalogue_known: this.known !== undefined,
-      listed: total(true),
-      unlisted: total(false),
-      keys,
-      ...(this.known && { models: [...this.known.models], tasks: [...this.known.tasks] }),
-    };
-  }
-}
-
-function judge(key: string, known: KnownNames | undefined, aliases: Aliases, matcher?: PairMatcher): Judgement {
-  if (!signalKeySchema.safeParse(key).success) return { counts_as: key, verdict: 'no_key' };
-  const { model, task } = splitSignalKey(key);
-  const ownModel = aliases.model(model);
-  const ownTask = aliases.task(task);
-  const name = joinKey(ownModel, ownTask);
-  if (ownTask.includes(':')) return { counts_as: name, verdict: 'no_key' };
-  if (!known) return { counts_as: name, verdict: 'no_catalogue' };
-  const matched = matcher?.matchKey(name) ?? name;
-  if (known.keys.has(matched)) return { counts_as: matched, verdict: 'listed' };
-  // With signed pairs, an unlisted task counts as the general one.
-  const findPair = (candidate: string): string | undefined =>
-    known.nearest(candidate, ownTask) ?? (matcher && known.nearest(candidate, GENERAL_TASK));
-  const nearest = findPair(ownModel) ?? findPair(known.findHostedModel(ownModel) ?? ownModel);
-  return { counts_as: name, verdict: known.verdict(ownModel, ownTask), ...(nearest === undefined ? {} : { nearest }) };
-}
-
-class KnownNames {
-  readonly keys: ReadonlySet<string>;
-  readonly models: ReadonlySet<string>;
-  readonly tasks: ReadonlySet<string>;
-  private readonly bySketch: ReadonlyMap<string, string>;
-  private hostNames: HostNames | undefined;
-
-  constructor(catalogue: readonly string[]) {
-    const parts = catalogue.map(splitSignalKey);
-    this.keys = new Set(catalogue);
-    this.models = new Set(parts.map(({ model }) => model));
-    this.tasks = new Set(parts.map(({ task }) => task));
-    this.bySketch = new Map(
-      parts.map(({ model, task }, i) => [joinKey(normaliseName(model), normaliseName(task)), catalogue[i]]),
-    );
-  }
-
-  verdict(model: string, task: string): NamedKey['verdict'] {
-    if (!this.models.has(model)) return 'unknown_model';
-    return this.tasks.has(task) ? 'unknown_pair' : 'unknown_task';
-  }
-
-  findHostedModel(name: string): string | undefined {
-    if (this.models.has(name)) return undefined;
-    this.hostNames ??= new HostNames(this.models);
-    return this.hostNames.findModel(name);
-  }
-
-  nearest(model: string, task: string): string | undefined {
-    return this.bySketch.get(joinKey(normaliseName(model), normaliseName(task)));
-  }
+function parseAliasBody(body: Uint8Array): Aliases {
+  const json = parseJson(decodeText(body), 'the body', MAX_RULES);
+  // Clients often send null for an absent field.
+  const rules = parseAliases(withoutNulls(json, ALIAS_LEVELS));
+  return createAliases(rules);
 }

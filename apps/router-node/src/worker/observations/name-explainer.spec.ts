@@ -1,5 +1,5 @@
 import { type Aliases, createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
-import { NameExplainer } from './waiting-names';
+import { NameExplainer } from './name-explainer';
 
 const explainNames = (
   waiting: readonly (readonly [string, number])[],
