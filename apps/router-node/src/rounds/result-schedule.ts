@@ -1,6 +1,10 @@
 /**
- * Reports when the fleet last published, and whether the next result is overdue (docs/design/adr/0160).
- * Only the status and the metrics read it, so the coordinator's unsigned hints never affect a round.
+ * Reports when the fleet last published a result, when the next round is due, and whether its result is overdue
+ * (docs/design/adr/0160-overdue-results.md).
+ *
+ * The policy signs only the shortest period between rounds, and not the schedule. The node therefore combines the facts
+ * that it has verified with hints, which are the coordinator's unsigned claims about its schedule. A malicious
+ * coordinator can abuse the hints, so they affect only the status and the metrics, and never a round.
  */
 import { type LatestRound, type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
@@ -13,22 +17,29 @@ import { DAY_MS, HOUR_MS } from '../store/retention-limits';
 import { retentionBelowPeriod } from '../warnings/period-conditions';
 import { resultOverdue } from '../warnings/round-conditions';
 
-/** By default, a coordinator waits up to four periods after a failed round. The fifth allows the round to finish. */
+/**
+ * By default, a coordinator waits up to four periods after a failed round. A result is overdue one period later, which
+ * allows the next round to finish.
+ */
 const MAX_WAIT_PERIODS = 4;
-/** A round can last longer than a short period. */
+/** A round gets at least this long to finish, because it can last longer than a short period. */
 const MIN_ROUND_ALLOWANCE_MS = 30 * MINUTE_MS;
 /** Limits how long a coordinator can postpone the alert by claiming a deferral. */
 const MAX_DEFERRAL_MS = 30 * DAY_MS;
+/** A hinted time that is further from the present is ignored. An extreme value would not even be a valid date. */
 const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
 /** The coordinator starts the first period up to this much later, to include more nodes (docs/reference/rounds.md). */
 export const MAX_START_DELAY_MS = 10 * MINUTE_MS;
 
-const TO_COLLECT = 'to collect more requests';
-/** The reasons for a deferral that a working fleet has. */
-const DEFERRALS = new Map([
+const TO_COLLECT_REQUESTS = 'to collect more requests';
+/**
+ * Maps the reasons for which a working fleet defers a round to the purpose that the status states. Any other reason,
+ * such as too few routers, is an outage that the node's owner needs to see, so it does not postpone the alert.
+ */
+const DEFERRAL_PURPOSES = new Map([
   ['budget', 'to spread its privacy budget'],
-  ['all_withheld', TO_COLLECT],
-  ['low_traffic', TO_COLLECT],
+  ['all_withheld', TO_COLLECT_REQUESTS],
+  ['low_traffic', TO_COLLECT_REQUESTS],
 ]);
 
 export const NO_RESULT_ADVICE = '`secagg round result` shows any result that the fleet published earlier';
@@ -48,7 +59,7 @@ export interface ScheduleFacts {
   readonly joinedAtMs: number | undefined;
   /** The round whose result the node serves. */
   readonly served: DatedRound | undefined;
-  /** The time of the latest verified round, which may have withheld every pair. */
+  /** The time of the latest verified round. It is later than `served` if that round withheld every pair. */
   readonly verifiedAtMs: number | undefined;
   readonly verifiedRound: number | undefined;
   readonly nowMs: number;
@@ -57,122 +68,214 @@ export interface ScheduleFacts {
 /** The facts with which the node judges a hint. */
 type HintFacts = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound'>;
 
+/** The coordinator's unsigned description of its latest round, and of the round after it. */
 type Hint = Partial<Pick<LatestRound, 'round' | 'phase' | 'next' | 'manual'>>;
 
+/** A longer wait for the next round, which the node has accepted from a hint. It postpones the alert. */
+interface Deferral {
+  /** Why the fleet waits. It is undefined if the fleet's regular interval is simply longer than the signed period. */
+  readonly purpose: string | undefined;
+  readonly untilMs: number;
+  readonly seenAtMs: number;
+}
+
 export class ResultSchedule {
+  /** True if the latest hint claims that the operator starts each round, so that there is no schedule. */
   private isManual = false;
-  private nextAtMs: number | undefined;
-  /** The round after which the coordinator expected the next round at `nextAtMs`. */
+  /** When the next round is due, according to the latest hint. */
+  private hintedAtMs: number | undefined;
+  /** The round that the latest hint describes. The round after it is due at `hintedAtMs`. */
   private hintedRound: number | undefined;
-  /** Outlives its hint, because the deferred round still has to finish. */
-  private deferral: { readonly purpose?: string; readonly untilMs: number; readonly seenAtMs: number } | undefined;
+  /** The deferral outlives its hint, because the deferred round still has to finish. */
+  private deferral: Deferral | undefined;
   private firstRound: { readonly atMs: number; readonly seenAtMs: number } | undefined;
 
   /** Records when the coordinator expects the cluster's first round. */
   recordFirstRound(atMs: number | undefined, nowMs: number): void {
-    const isPlausible = atMs !== undefined && Math.abs(atMs - nowMs) <= MAX_HINT_DISTANCE_MS;
-    this.firstRound = isPlausible ? { atMs, seenAtMs: nowMs } : undefined;
+    this.firstRound = atMs !== undefined && isPlausibleTime(atMs, nowMs) ? { atMs, seenAtMs: nowMs } : undefined;
   }
 
-  recordHint(latest: Hint | undefined, nowMs: number, facts?: HintFacts): void {
-    const next = latest?.next && Math.abs(latest.next.at_ms - nowMs) <= MAX_HINT_DISTANCE_MS ? latest.next : undefined;
-    this.isManual = latest?.manual === true;
-    this.nextAtMs = next?.at_ms;
-    this.hintedRound = latest?.round;
-    if (!latest || !next || !facts || !this.followsVerifiedRound(latest, facts)) return;
-    const purpose = DEFERRALS.get(next.put_off?.reason ?? '');
-    // The policy signs only the shortest period, so a working fleet may wait much longer. A late round is never due more
-    // than a period ahead.
-    const isLongInterval = !next.put_off && next.at_ms - nowMs > (facts.periodMs ?? Infinity) + MIN_ROUND_ALLOWANCE_MS;
-    if (purpose || isLongInterval) this.deferral = { purpose, untilMs: next.at_ms, seenAtMs: nowMs };
+  /**
+   * Records the coordinator's latest hint.
+   * @param facts without them, the hint cannot postpone the alert
+   */
+  recordHint(hint: Hint | undefined, nowMs: number, facts?: HintFacts): void {
+    const next = hint?.next && isPlausibleTime(hint.next.at_ms, nowMs) ? hint.next : undefined;
+    this.isManual = hint?.manual === true;
+    this.hintedAtMs = next?.at_ms;
+    this.hintedRound = hint?.round;
+
+    if (!hint || !next || !facts) return;
+    if (!this.canPostponeAlert(hint, facts)) return;
+    this.deferral = readDeferral(next, facts.periodMs, nowMs) ?? this.deferral;
   }
 
-  /** Rounds that have not finished, or that this node cannot verify, must not keep postponing the alert. */
-  private followsVerifiedRound({ round, phase }: Hint, { verifiedRound }: HintFacts): boolean {
-    if (phase !== 'published') return false;
-    return verifiedRound === undefined ? this.deferral === undefined : round === verifiedRound;
-  }
-
+  /** Returns the `results` of the node's status. */
   describe(facts: ScheduleFacts): Results {
-    const { periodMs, served, nowMs } = facts;
-    const sinceMs = facts.verifiedAtMs ?? facts.joinedAtMs;
-    const isScheduled = periodMs !== undefined && sinceMs !== undefined && !this.isManual;
-    const isLate = periodMs !== undefined && sinceMs !== undefined && nowMs > this.findDeadline(sinceMs, periodMs);
-    const isOverdue = isLate && !this.isManual;
-    const regularMs = isScheduled ? sinceMs + periodMs : undefined;
-    const hintedMs = this.findHintedTime(sinceMs, facts.verifiedRound) ?? this.findFirstRound(facts);
-    const nextAtMs = isOverdue ? regularMs : (hintedMs ?? regularMs);
+    const { served, nowMs } = facts;
+    const isPastDeadline = this.isPastDeadline(facts);
+    const isOverdue = isPastDeadline && !this.isManual;
+    // Once the result is overdue, the status ignores the hints and states when the missing round was due.
+    const nextAtMs = isOverdue ? this.findRegularTime(facts) : this.findExpectedTime(facts);
+    const outlook = this.isManual ? describeManualFleet(isPastDeadline) : this.describeNextRound(nextAtMs, nowMs);
+    const lastResult = describeLastResult(facts);
     return {
       last: served ? { round: served.round, time: new Date(served.timeMs).toISOString() } : null,
       next_at: nextAtMs === undefined ? null : new Date(nextAtMs).toISOString(),
       is_overdue: isOverdue,
-      summary: [
-        describeLast(facts),
-        ...(this.isManual ? [describeManual(isLate)] : this.describeNext(nextAtMs, nowMs)),
-      ].join(' '),
+      summary: outlook === undefined ? lastResult : `${lastResult} ${outlook}`,
     };
   }
 
-  /** Warns if the node deletes its requests before a period ends that the coordinator has lengthened to collect them. */
+  /** Warns if the fleet has lengthened its period to collect more requests, but this node deletes them too early. */
   checkRetention({ periodMs, verifiedAtMs }: ScheduleFacts, retentionHours: number): Condition[] {
-    const { deferral } = this;
     if (periodMs === undefined || verifiedAtMs === undefined) return [];
-    if (deferral?.purpose !== TO_COLLECT || deferral.untilMs !== this.nextAtMs) return [];
-    const lengthMs = deferral.untilMs - verifiedAtMs;
-    // A retention below the signed period has its own problem.
-    if (retentionHours * HOUR_MS <= periodMs || retentionHours * HOUR_MS > lengthMs + MIN_ROUND_ALLOWANCE_MS) return [];
-    return [retentionBelowPeriod({ periodMs: lengthMs, lengthened: { retentionHours } })];
+    const deferral = this.findDeferralUntil(this.hintedAtMs);
+    if (deferral?.purpose !== TO_COLLECT_REQUESTS) return [];
+
+    const retentionMs = retentionHours * HOUR_MS;
+    // A separate check reports a retention that does not even cover the signed period.
+    if (retentionMs <= periodMs) return [];
+
+    const lengthenedPeriodMs = deferral.untilMs - verifiedAtMs;
+    const outlastsRound = retentionMs > lengthenedPeriodMs + MIN_ROUND_ALLOWANCE_MS;
+    if (outlastsRound) return [];
+    return [retentionBelowPeriod({ periodMs: lengthenedPeriodMs, lengthened: { retentionHours } })];
   }
 
-  /** A result can arrive before the next poll. The hint then describes the result's own round, which can start early. */
-  private findHintedTime(sinceMs = 0, verifiedRound = 0): number | undefined {
-    const { nextAtMs, hintedRound = verifiedRound } = this;
-    return nextAtMs !== undefined && nextAtMs > sinceMs && hintedRound >= verifiedRound ? nextAtMs : undefined;
+  /**
+   * Returns true if the hint follows a published round that this node has verified. Otherwise, rounds that keep failing,
+   * or that the node cannot verify, would keep postponing the alert.
+   */
+  private canPostponeAlert({ round, phase }: Hint, { verifiedRound }: HintFacts): boolean {
+    if (phase !== 'published') return false;
+    // A node that has verified no round yet has nothing to compare, so it accepts only one deferral.
+    if (verifiedRound === undefined) return this.deferral === undefined;
+    return round === verifiedRound;
   }
 
-  private findFirstRound({ periodMs, joinedAtMs, verifiedRound }: ScheduleFacts): number | undefined {
-    const { firstRound } = this;
-    const hasRounds = (this.hintedRound ?? verifiedRound) !== undefined;
-    if (!firstRound || hasRounds || periodMs === undefined || joinedAtMs === undefined) return undefined;
-    // A hint from just after the node joined may not yet include the delay that the coordinator grants it.
-    const delayMs = Math.min(MAX_START_DELAY_MS, periodMs);
-    const mayBeDelayed =
-      firstRound.seenAtMs < joinedAtMs + delayMs && firstRound.atMs + delayMs > joinedAtMs + periodMs;
-    return mayBeDelayed ? Math.max(firstRound.atMs, joinedAtMs + periodMs) : firstRound.atMs;
+  /** Returns true if the node has waited longer for a round than a working fleet on a schedule would need. */
+  private isPastDeadline(facts: ScheduleFacts): boolean {
+    const { periodMs, nowMs } = facts;
+    const waitStartMs = getWaitStart(facts);
+    if (periodMs === undefined || waitStartMs === undefined) return false;
+
+    const longestWaitMs = Math.max(MAX_WAIT_PERIODS * periodMs, this.getDeferredWait(waitStartMs));
+    const roundAllowanceMs = Math.max(periodMs, MIN_ROUND_ALLOWANCE_MS);
+    return nowMs > waitStartMs + longestWaitMs + roundAllowanceMs;
   }
 
-  private findDeadline(sinceMs: number, periodMs: number): number {
+  /** Returns how long the deferral lets the fleet wait after `waitStartMs`, or 0 if no deferral applies. */
+  private getDeferredWait(waitStartMs: number): number {
     const { deferral } = this;
-    const deferredMs = deferral && deferral.seenAtMs >= sinceMs ? deferral.untilMs - sinceMs : 0;
-    const waitMs = Math.max(MAX_WAIT_PERIODS * periodMs, Math.min(deferredMs, MAX_DEFERRAL_MS));
-    return sinceMs + waitMs + Math.max(periodMs, MIN_ROUND_ALLOWANCE_MS);
+    // A deferral that the node saw before the current wait began belongs to an earlier round.
+    const isCurrent = deferral !== undefined && deferral.seenAtMs >= waitStartMs;
+    return isCurrent ? Math.min(deferral.untilMs - waitStartMs, MAX_DEFERRAL_MS) : 0;
   }
 
-  private describeNext(nextAtMs: number | undefined, nowMs: number): string[] {
-    if (nextAtMs === undefined) return [];
-    const purpose = this.deferral?.untilMs === nextAtMs ? this.deferral.purpose : undefined;
+  /** Returns the best estimate of when the next round is due. Hints take precedence over the signed period. */
+  private findExpectedTime(facts: ScheduleFacts): number | undefined {
+    return this.findHintedTime(facts) ?? this.findFirstRoundTime(facts) ?? this.findRegularTime(facts);
+  }
+
+  /** Returns when the next round is due according to the signed period, or undefined if there is no schedule. */
+  private findRegularTime(facts: ScheduleFacts): number | undefined {
+    const waitStartMs = getWaitStart(facts);
+    if (this.isManual || facts.periodMs === undefined || waitStartMs === undefined) return undefined;
+    return waitStartMs + facts.periodMs;
+  }
+
+  /**
+   * Returns the time in the latest hint, unless the hint is out of date.
+   *
+   * A result can arrive before the node polls for the next hint. The hinted time is then that of the result's own round.
+   * Comparing the times does not always reveal this, because a round can start earlier than expected.
+   */
+  private findHintedTime(facts: ScheduleFacts): number | undefined {
+    const { hintedAtMs, hintedRound } = this;
+    if (hintedAtMs === undefined) return undefined;
+    const precedesWait = hintedAtMs <= (getWaitStart(facts) ?? 0);
+    const describesEarlierRound = hintedRound !== undefined && hintedRound < (facts.verifiedRound ?? 0);
+    return precedesWait || describesEarlierRound ? undefined : hintedAtMs;
+  }
+
+  /** Returns when the cluster's first round is due, or undefined if that is unknown or the cluster has had a round. */
+  private findFirstRoundTime({ periodMs, joinedAtMs, verifiedRound }: ScheduleFacts): number | undefined {
+    const { firstRound } = this;
+    const hasHadRound = this.hintedRound !== undefined || verifiedRound !== undefined;
+    if (!firstRound || hasHadRound || periodMs === undefined || joinedAtMs === undefined) return undefined;
+
+    // The coordinator delays the first round a little if this node can then contribute a full period. A hint from just
+    // after the node joined may not include that delay yet.
+    const maxDelayMs = Math.min(MAX_START_DELAY_MS, periodMs);
+    const ownPeriodEndMs = joinedAtMs + periodMs;
+    const isEarlyHint = firstRound.seenAtMs < joinedAtMs + maxDelayMs;
+    const isDelayEnough = firstRound.atMs + maxDelayMs > ownPeriodEndMs;
+    return isEarlyHint && isDelayEnough ? Math.max(firstRound.atMs, ownPeriodEndMs) : firstRound.atMs;
+  }
+
+  /** Returns the deferral if it is the reason why the next round is due at this time. */
+  private findDeferralUntil(nextAtMs: number | undefined): Deferral | undefined {
+    return this.deferral?.untilMs === nextAtMs ? this.deferral : undefined;
+  }
+
+  private describeNextRound(nextAtMs: number | undefined, nowMs: number): string | undefined {
+    if (nextAtMs === undefined) return undefined;
+    const verb = nextAtMs < nowMs - MINUTE_MS ? 'was' : 'is';
+    const purpose = this.findDeferralUntil(nextAtMs)?.purpose;
     const cause = purpose ? `, because the fleet waits ${purpose}` : '';
-    return [`The next round ${nextAtMs < nowMs - MINUTE_MS ? 'was' : 'is'} due at ${formatMinute(nextAtMs)}${cause}.`];
+    return `The next round ${verb} due at ${formatMinute(nextAtMs)}${cause}.`;
   }
 }
 
-/** No signed document states that a fleet is manual, so the status reveals what the claim suppresses. */
-const describeManual = (isLate: boolean): string =>
-  'The coordinator reports that its operator starts each round.' +
-  (isLate ? ' If your fleet should run on a schedule, its result is overdue.' : '');
+const isPlausibleTime = (atMs: number, nowMs: number): boolean => Math.abs(atMs - nowMs) <= MAX_HINT_DISTANCE_MS;
 
-function describeLast({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts): string {
-  if (!served) return `This node has no result yet; ${NO_RESULT_ADVICE}.`;
-  const later = verifiedAtMs > served.timeMs ? ' Later rounds had too few requests.' : '';
-  const age = formatAge(nowMs - served.timeMs);
-  return `The last result is from round ${served.round}, at ${formatMinute(served.timeMs)} (${age} ago).${later}`;
+/** Returns when the node began to wait for the next round: at its latest verified round, or else when it joined. */
+const getWaitStart = ({ verifiedAtMs, joinedAtMs }: ScheduleFacts): number | undefined => verifiedAtMs ?? joinedAtMs;
+
+/** Returns the deferral that a hint implies, or undefined if the hint gives no acceptable reason to wait longer. */
+function readDeferral(
+  next: NonNullable<Hint['next']>,
+  periodMs: number | undefined,
+  nowMs: number,
+): Deferral | undefined {
+  const times = { untilMs: next.at_ms, seenAtMs: nowMs };
+  if (next.put_off) {
+    const purpose = DEFERRAL_PURPOSES.get(next.put_off.reason);
+    return purpose === undefined ? undefined : { purpose, ...times };
+  }
+
+  // The policy signs only the shortest period, so a working fleet may have a much longer interval. A round that is
+  // merely late is never due more than a period ahead, so it does not count as such an interval.
+  const isLongInterval = periodMs !== undefined && next.at_ms - nowMs > periodMs + MIN_ROUND_ALLOWANCE_MS;
+  return isLongInterval ? { purpose: undefined, ...times } : undefined;
 }
 
+/**
+ * No signed document states that a fleet is manual. The status therefore attributes that claim to the coordinator, and
+ * reveals if the claim suppresses the alert.
+ */
+function describeManualFleet(isPastDeadline: boolean): string {
+  const claim = 'The coordinator reports that its operator starts each round.';
+  return isPastDeadline ? `${claim} If your fleet should run on a schedule, its result is overdue.` : claim;
+}
+
+function describeLastResult({ served, verifiedAtMs = 0, nowMs }: ScheduleFacts): string {
+  if (!served) return `This node has no result yet; ${NO_RESULT_ADVICE}.`;
+  const age = formatAge(nowMs - served.timeMs);
+  const sentence = `The last result is from round ${served.round}, at ${formatMinute(served.timeMs)} (${age} ago).`;
+  // A round that withholds every pair does not replace the served result.
+  const hasLaterRounds = verifiedAtMs > served.timeMs;
+  return hasLaterRounds ? `${sentence} Later rounds had too few requests.` : sentence;
+}
+
+/** Formats a time as in `2026-01-01 06:00 UTC`. */
 export const formatMinute = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
 function formatAge(ms: number): string {
   if (ms < 2 * HOUR_MS) return `${Math.max(0, Math.floor(ms / MINUTE_MS))} min`;
-  return ms < 3 * DAY_MS ? `${Math.floor(ms / HOUR_MS)} hours` : `${Math.floor(ms / DAY_MS)} days`;
+  if (ms < 3 * DAY_MS) return `${Math.floor(ms / HOUR_MS)} hours`;
+  return `${Math.floor(ms / DAY_MS)} days`;
 }
 
 interface Sources extends Pick<Node, 'config' | 'now'> {
@@ -181,25 +284,29 @@ interface Sources extends Pick<Node, 'config' | 'now'> {
   readonly schedule: ResultSchedule;
 }
 
-/** Returns undefined for a standalone node. */
+/** Returns the `results` of the node's status, or undefined for a standalone node, which has no fleet. */
 export const describeResults = (sources: Sources): Results | undefined =>
   sources.config.standalone ? undefined : sources.schedule.describe(readScheduleFacts(sources));
 
 export function readScheduleFacts({ config, store, periods, now }: Sources): ScheduleFacts {
   const view = store.journal.hasBegun ? store.journal.state.view : undefined;
-  const minMs = periods.terms?.minMs;
+  const signedPeriodMs = periods.terms?.minMs;
   const certifiedAtMs = view?.certificates.get(config.id)?.not_before_ms;
   const served = store.aggregates.findLatestTime(config.cluster);
-  const verified = store.history.findLatestTime(config.cluster);
-  return {
-    periodMs: minMs && view && allowsSampledRounds(view) ? Math.max(minMs, SAMPLED_ROUND_INTERVAL_MS) : minMs,
-    joinedAtMs: certifiedAtMs === undefined ? undefined : Math.max(certifiedAtMs, periods.findCreationTime()),
-    served,
-    // The history dates a round by its deadline instead of its announcement.
-    verifiedAtMs: (verified && verified.round !== served?.round ? verified : served)?.timeMs,
-    verifiedRound: (verified ?? served)?.round,
-    nowMs: now(),
-  };
+  const latestInHistory = store.history.findLatestTime(config.cluster);
+
+  // Sampled rounds are a day apart by default, so a period counts as at least a day if the policy allows them.
+  const maySample = signedPeriodMs && view && allowsSampledRounds(view);
+  const periodMs = maySample ? Math.max(signedPeriodMs, SAMPLED_ROUND_INTERVAL_MS) : signedPeriodMs;
+
+  // The node can expect results only once it has both a certificate and a store.
+  const joinedAtMs = certifiedAtMs === undefined ? undefined : Math.max(certifiedAtMs, periods.findCreationTime());
+
+  // The history dates a round by its deadline instead of its announcement. If both name the same round, use the served
+  // time, so that the round does not appear to be later than itself.
+  const verified = latestInHistory && latestInHistory.round !== served?.round ? latestInHistory : served;
+
+  return { periodMs, joinedAtMs, served, verifiedAtMs: verified?.timeMs, verifiedRound: verified?.round, nowMs: now() };
 }
 
 export function checkResults({ results }: Pick<RouterNodeStatus, 'results'>): Condition[] {
