@@ -27,7 +27,19 @@ export function dropImplausiblePrices(all: readonly Candidate[]): { candidates: 
 
 const perToken = (usd: number | undefined): number | undefined => (typeof usd === 'number' ? usd / 1e6 : undefined);
 
-const describeRates = ({ input, output, cacheRead, cacheWrite }: Rates): object => ({
+/** Rates in the node's format. */
+interface TokenRates {
+  readonly input_usd_per_token: number | undefined;
+  readonly output_usd_per_token: number | undefined;
+  readonly cache_read_usd_per_token: number | undefined;
+  readonly cache_write_usd_per_token: number | undefined;
+}
+
+interface TokenPrice extends TokenRates {
+  readonly tiers: readonly (TokenRates & { readonly above_input_tokens: number })[] | undefined;
+}
+
+const describeRates = ({ input, output, cacheRead, cacheWrite }: Rates): TokenRates => ({
   input_usd_per_token: perToken(input),
   output_usd_per_token: perToken(output),
   cache_read_usd_per_token: perToken(cacheRead),
@@ -35,7 +47,7 @@ const describeRates = ({ input, output, cacheRead, cacheWrite }: Rates): object 
 });
 
 /** Returns the field `prices` of a ranking request. */
-export const listPrices = (candidates: readonly Candidate[]): object =>
+export const listPrices = (candidates: readonly Candidate[]): Record<string, TokenPrice> =>
   Object.fromEntries(
     candidates.flatMap(({ name, usdPerMillionTokens: price }) => {
       const tiers = price?.tiers?.map((tier) => ({

@@ -8,6 +8,7 @@ import { excerptUserMessages, isPortable, listReplyIds } from './conversation';
 import { describeFailure } from './failures';
 import { type Candidate } from './options';
 import { computeCost } from './prices';
+import { type Report, type ReportMetadata, type ResponseSummary, type UsageFields } from './report-format';
 import { type GenerateResult, type Part } from './sdk-types';
 
 /** A longer response is not sent, and therefore not validated. */
@@ -18,7 +19,7 @@ const PRIVATE_ID = 'private';
 /** The node decides from the duration whether an abandoned or pending call is evidence against the model. */
 const UNANSWERED = { error_code: 499, error_class: 'ClientDisconnected' };
 
-export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs: number): Promise<object> {
+export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs: number): Promise<Report> {
   const { id, plan, candidate, startedAtMs, isStream } = attempt;
   const { call, options, ranking } = plan;
   const toElapsed = (atMs: number | undefined) => atMs && Math.max(0, atMs - startedAtMs) / 1000;
@@ -73,7 +74,11 @@ export async function buildReport(attempt: Attempt, outcome: Outcome, endedAtMs:
   };
 }
 
-function describeUsage(result: GenerateResult, { usdPerMillionTokens: price }: Candidate, metadata: object): object {
+function describeUsage(
+  result: GenerateResult,
+  { usdPerMillionTokens: price }: Candidate,
+  metadata: ReportMetadata,
+): UsageFields {
   const { usage } = result;
   const statedUsd = readStatedCost(result);
   const input = usage?.inputTokens.total;
@@ -117,7 +122,7 @@ const isCommentary = ({ providerMetadata = {} }: Part): boolean =>
   Object.values(providerMetadata).some((metadata) => metadata?.phase === 'commentary');
 
 /** Keeps the tool calls and the first character of the text. JSON output is kept whole, so the node can validate it. */
-function summariseResponse(result: GenerateResult, isJson: boolean): object | undefined {
+function summariseResponse(result: GenerateResult, isJson: boolean): ResponseSummary | undefined {
   const { content, finishReason, structuredOutputText } = result;
   const isOpaque = content.some(({ type, providerExecuted }) => type === 'file' || providerExecuted);
   if (isOpaque || finishReason?.unified === 'content-filter') return undefined;
