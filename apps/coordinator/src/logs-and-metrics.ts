@@ -120,7 +120,14 @@ function getFailureCode(round: RoundState): 'insufficient_participants' | 'polic
   return 'committee_unavailable';
 }
 
-function describe(event: CoordinatorEvent, { rounds }: CoordinatorState): object {
+/** The fields that an event adds to its log entry, apart from its cluster and round. */
+interface EventLogFields {
+  readonly epoch?: number;
+  readonly party?: string;
+  readonly reason?: string;
+}
+
+function describe(event: CoordinatorEvent, { rounds }: CoordinatorState): EventLogFields {
   switch (event.type) {
     case 'epoch-started':
       return { epoch: event.terms.epoch };

@@ -1,6 +1,6 @@
 /** Exposes a service's metrics in a registry that belongs to the application. */
 import { SecaggError } from '@secagg/schema';
-import { type Metric } from 'prom-client';
+import { type Metric, type MetricObjectWithValues, type MetricValueWithName } from 'prom-client';
 
 /** The methods of a prom-client `Registry` that are needed to add metrics to it. */
 export interface ApplicationRegistry {
@@ -47,6 +47,9 @@ export function shareMetrics(
   };
 }
 
+type MetricSample = MetricValueWithName<string>;
+type MetricFamily = MetricObjectWithValues<MetricSample>;
+
 /** Wraps a metric, because a registry can modify its entries and the service still exposes the original itself. */
 function createView(name: string, metric: Metric, refresh: () => Promise<unknown>) {
   const prefix = getPrefix(name);
@@ -58,10 +61,10 @@ function createView(name: string, metric: Metric, refresh: () => Promise<unknown
     aggregator,
     labelNames,
     reset: () => metric.reset(),
-    async get(): Promise<object> {
+    async get(): Promise<MetricFamily> {
       await refresh();
       const family = await metric.get();
-      const values = (family.values as { metricName?: string }[]).map((value) =>
+      const values = (family.values as MetricSample[]).map((value) =>
         value.metricName === undefined ? value : { ...value, metricName: prefix + value.metricName },
       );
       return { ...family, name: view.name, values };

@@ -1,5 +1,6 @@
 /** Declares the conditions of the names that a gateway reports. */
 import { defineCondition, type Remedy } from '@secagg/conditions';
+import { type AliasRules } from '@secagg/gateway-formats/aliases';
 import { formatNames } from '@secagg/schema/internal';
 
 /** Maps reported models to listed ones. */
@@ -10,7 +11,7 @@ export interface NearMatch {
   /** The listed pair that the key resembles. */
   readonly nearest: string;
   /** The content of an aliases file that maps the key to that pair. */
-  readonly aliases: object;
+  readonly aliases: Partial<AliasRules>;
   /** True if the names differ only in spelling. Otherwise, they may well be different models. */
   readonly isSpelling: boolean;
 }
@@ -23,7 +24,7 @@ interface UnlistedNames {
   readonly hasMatches: boolean;
 }
 
-export const describeAliases = (aliases: object): string =>
+export const describeAliases = (aliases: Partial<AliasRules>): string =>
   `add ${JSON.stringify(aliases)} to aliasesFile, and restart the node`;
 
 function adviseOnUnlisted({ nearMatch, hasMatches }: UnlistedNames): Remedy[] {

@@ -30,8 +30,12 @@ export function readCount(value: unknown, path: string): number {
 const readText = (value: unknown, path: string): string =>
   typeof value === 'string' ? value : reject(path, 'a string');
 
-const readOptionalCount = (fields: Record<string, unknown>, name: string, path: string): object =>
-  fields[name] === undefined ? {} : { [name]: readCount(fields[name], `${path}.${name}`) };
+const readOptionalCount = <Name extends string>(
+  fields: Record<string, unknown>,
+  name: Name,
+  path: string,
+): Partial<Record<Name, number>> =>
+  fields[name] === undefined ? {} : ({ [name]: readCount(fields[name], `${path}.${name}`) } as Record<Name, number>);
 
 function readCharge(value: unknown, path: string): OpenCharge {
   const fields = readObject(value, path);

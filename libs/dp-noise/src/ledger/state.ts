@@ -83,11 +83,20 @@ export interface LedgerState {
   readonly latestDay: number;
 }
 
+/** The value that `JSON.stringify` serialises for a ledger. */
+interface LedgerJson extends LedgerState {
+  readonly entries: {
+    readonly open: readonly OpenCharge[];
+    readonly settled: readonly (readonly [day: number, total: DayTotal])[];
+    readonly latestRounds: readonly (readonly [cluster: string, round: number])[];
+  };
+}
+
 /**
  * JSON has no maps, so this adds their contents as `entries`, which `ledgerFromJSON` reads. The maps stay in the result
  * for callers that convert them with a replacer function.
  */
-function toJSON(this: LedgerState): object {
+function toJSON(this: LedgerState): LedgerJson {
   const { open, settled, latestRounds } = this;
   return { ...this, entries: { open: [...open.values()], settled: [...settled], latestRounds: [...latestRounds] } };
 }

@@ -1,6 +1,8 @@
 /** Lenient accessors for third-party JSON. A value of the wrong type is treated as absent. */
 
 export type JsonObject = Readonly<Record<string, unknown>>;
+/** A JSON array or object whose members have not been checked. */
+export type JsonContainer = JsonObject | readonly unknown[];
 
 export const asObject = (value: unknown): JsonObject | undefined =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as JsonObject) : undefined;

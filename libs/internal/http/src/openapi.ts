@@ -7,6 +7,23 @@ import { PROBLEM_TYPE } from './problem';
 
 type Json = Record<string, unknown>;
 
+interface OpenApiDocument {
+  readonly openapi: string;
+  readonly info: { readonly title: string; readonly version: string; readonly description: string };
+  /** The operations by path, and then by method. */
+  readonly paths: Readonly<Record<string, Json>>;
+  readonly components: {
+    readonly schemas: Readonly<Record<string, Json>>;
+    readonly securitySchemes: { readonly login: SecurityScheme };
+  };
+}
+
+interface SecurityScheme {
+  readonly type: string;
+  readonly scheme: string;
+  readonly description: string;
+}
+
 /**
  * Defines `GET /openapi.json`.
  * @param operations All other operations of the service.
@@ -21,7 +38,7 @@ export function getOpenApi(title: string, operations: readonly Operation[], audi
     replies: { 200: describeReply({ type: JSON_TYPE }, 'OpenAPI 3.1') },
     handle: async () => jsonReply((document ??= describe(title, [...operations, operation]))),
   });
-  let document: object | undefined;
+  let document: OpenApiDocument | undefined;
   return operation;
 }
 
@@ -29,7 +46,7 @@ const ABOUT =
   'Errors are problem details (RFC 9457) with a stable `code`. Paths under /v1 are backward compatible: fields and ' +
   'parameters may be added, and deprecated features continue to work. See docs/reference/api.md.';
 
-export function describe(title: string, operations: readonly Operation[]): object {
+export function describe(title: string, operations: readonly Operation[]): OpenApiDocument {
   const schemas = new Components();
   const paths: Record<string, Json> = {};
   for (const operation of operations) {

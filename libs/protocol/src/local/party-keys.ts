@@ -103,7 +103,23 @@ function chooseVersion({ policy }: FleetView): number {
   return units.includes('request') ? 2 : 1;
 }
 
-function encodeParty<State>(type: KeysType, view: FleetView, identity: Identity, settings: object, state: State) {
+/** The JSON form of a party's keys. */
+interface KeysJson {
+  readonly type: KeysType;
+  readonly version: number;
+  readonly id: PartyId;
+  /** The party's {@link StoredParty}, as canonical CBOR in base64. */
+  readonly secret: string;
+  readonly checksum: string;
+}
+
+function encodeParty<State>(
+  type: KeysType,
+  view: FleetView,
+  identity: Identity,
+  settings: RouterLimits | CoordinatorSettings,
+  state: State,
+): KeysJson {
   const { authorityKey, documents } = view;
   const party: StoredParty<State> = { authorityKey, documents, identity, settings: JSON.stringify(settings), state };
   const secret = encodeCanonical(party);
@@ -138,7 +154,7 @@ function decodeParty<State>(type: KeysType, json: unknown): StoredParty<State> &
 
 /** Adds a `toJSON` method that stores the router's current state, including the secret keys of its committee seats. */
 export function createRouterKeys(party: LocalRouter, member: LocalMember | undefined, clock: () => number): RouterKeys {
-  const toJSON = (): object => {
+  const toJSON = (): KeysJson => {
     const { view } = party.state;
     return encodeParty<StoredRouter>('secagg-router-keys', view, party.identity, party.limits, {
       router: routerRole(view.authorityKey).snapshot(party.state),
@@ -199,7 +215,7 @@ function listEpochEvents({ epochs, epoch: active }: CoordinatorState): Coordinat
 
 /** Adds a `toJSON` method that stores the epoch, the ledger and the round number, but not a round in progress. */
 export function createCoordinatorKeys(keys: CoordinatorKeys): CoordinatorKeys {
-  const toJSON = (): object => {
+  const toJSON = (): KeysJson => {
     const { state, context } = keys.party;
     const settings: CoordinatorSettings = { clusterHash: keys.clusterHash, plan: keys.plan, timings: context.timings };
     return encodeParty<StoredCoordinator>('secagg-coordinator-keys', state.view, context.identity, settings, {

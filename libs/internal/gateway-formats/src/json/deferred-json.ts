@@ -1,4 +1,5 @@
 /** Parses JSON text one level at a time, so that the arrays and objects that are never read are never built. */
+import { type JsonContainer } from '../json-values';
 import { checkSyntax } from './json-syntax';
 import { defer, type ValueBudget } from './value-limit';
 
@@ -66,7 +67,7 @@ export function measureContainer(text: string, start: number): Extent {
   return { end: text.length, values, depth };
 }
 
-function deferContainer(source: Source, start: number, level: number): object {
+function deferContainer(source: Source, start: number, level: number): JsonContainer {
   const { text, budget } = source;
   const isArray = text.charCodeAt(start) === LEFT_BRACKET;
   if (isEmpty(text, start)) return isArray ? [] : {};
@@ -74,12 +75,12 @@ function deferContainer(source: Source, start: number, level: number): object {
     if (level < LAST_DEFERRED_LEVEL) return buildLevel(source, start, level);
     const { end, values } = measureContainer(text, start);
     budget.spend(values);
-    return JSON.parse(text.slice(start, end)) as object;
+    return JSON.parse(text.slice(start, end)) as JsonContainer;
   });
 }
 
 /** Replaces each nested array or object with `[START]`, parses the rest, and then inserts the deferred values. */
-function buildLevel(source: Source, start: number, level: number): object {
+function buildLevel(source: Source, start: number, level: number): JsonContainer {
   const { text, budget } = source;
   const end = findEnd(source, start);
   const outline: (string | number)[] = [];

@@ -6,6 +6,7 @@
  */
 import { types } from 'node:util';
 import { SecaggError } from '@secagg/schema';
+import { type JsonContainer } from '../json-values';
 
 /** Every array, object, string, number, boolean and null is one value. Keys do not count. */
 export const MAX_VALUES = 250_000;
@@ -35,8 +36,8 @@ const BUILT = Symbol('built');
 const TARGETS = { array: [], object: {} };
 
 /** Returns an array or object that calls `build` on the first access, which throws if `build` throws. */
-export const defer = (kind: 'array' | 'object', build: () => object): object =>
-  new Proxy(TARGETS[kind], new DeferredValue(build));
+export const defer = <Value extends JsonContainer>(kind: 'array' | 'object', build: () => Value): Value =>
+  new Proxy(TARGETS[kind], new DeferredValue(build)) as Value;
 
 export const isDeferred: (value: unknown) => boolean = types.isProxy;
 
@@ -46,13 +47,13 @@ export const isDeferred: (value: unknown) => boolean = types.isProxy;
  */
 export function buildInFull(value: unknown): void {
   if (!isDeferred(value)) return;
-  for (const member of Object.values((value as { [BUILT]: object })[BUILT])) buildInFull(member);
+  for (const member of Object.values((value as { [BUILT]: JsonContainer })[BUILT])) buildInFull(member);
 }
 
 class DeferredValue implements ProxyHandler<object> {
-  private built: object | undefined;
+  private built: JsonContainer | undefined;
 
-  constructor(private readonly build: () => object) {}
+  constructor(private readonly build: () => JsonContainer) {}
 
   get(_: object, key: string | symbol): unknown {
     const built = this.resolve();
@@ -79,7 +80,7 @@ class DeferredValue implements ProxyHandler<object> {
     return false;
   }
 
-  private resolve(): object {
+  private resolve(): JsonContainer {
     return (this.built ??= this.build());
   }
 }

@@ -73,9 +73,9 @@ function readValue(anyValue: unknown): unknown {
   return typeof number === 'number' || typeof number === 'string' ? Number(number) : undefined;
 }
 
-const readArray = (array: unknown): object => asList(asObject(array)?.values).map(readValue);
+const readArray = (array: unknown): unknown[] => asList(asObject(array)?.values).map(readValue);
 
-const readMap = (map: unknown): object => createObject([...readAttributes(asObject(map)?.values)]);
+const readMap = (map: unknown): JsonObject => createObject([...readAttributes(asObject(map)?.values)]);
 
 /** Returns the first of these attributes that is a string, number or boolean, ignoring empty strings. */
 export const findScalar = (attributes: Attributes, names: readonly string[]): unknown =>

@@ -2,6 +2,7 @@
 import { SecaggError } from '@secagg/schema';
 import protobuf, { type Reader, type Type } from 'protobufjs';
 import { defer, MAX_VALUES, ValueBudget } from '../json/value-limit';
+import { type JsonObject } from '../json-values';
 import { messageType, outlineType, STRUCTURED_VALUES } from './definitions';
 
 export const LENGTH_DELIMITED = 2;
@@ -49,7 +50,7 @@ function deferStructures(message: Record<string, unknown>, budget: ValueBudget):
   }
 }
 
-function deferMessage(type: Type, bytes: Uint8Array, budget: ValueBudget): object {
+function deferMessage(type: Type, bytes: Uint8Array, budget: ValueBudget): JsonObject {
   return defer('object', () => {
     try {
       // The outline has already counted the message itself.

@@ -34,8 +34,13 @@ function encodeMessage(number: number, text: string): Uint8Array {
 const varint = (value: number): number[] =>
   value < 0x80 ? [value] : [(value % 0x80) + 0x80, ...varint(Math.floor(value / 0x80))];
 
+type JsonResponse = IngestAnswer & {
+  /** It has the count of rejected items under the signal's own name, such as `rejectedSpans`. */
+  readonly partialSuccess?: { readonly [countName: string]: string; readonly errorMessage: string };
+};
+
 /** Builds the JSON response, in which 64-bit integers are strings. Exporters ignore the additional ingest counts. */
-export const jsonResponse = ({ rejected }: Signal, answer: IngestAnswer, partial?: PartialSuccess): object => ({
+export const jsonResponse = ({ rejected }: Signal, answer: IngestAnswer, partial?: PartialSuccess): JsonResponse => ({
   ...(partial ? { partialSuccess: { [rejected]: String(partial.rejected), errorMessage: partial.errorMessage } } : {}),
   ...answer,
 });

@@ -271,7 +271,7 @@ const schemaAt = (schema: JsonSchema, path: readonly string[]): JsonSchema | und
 /** The depth to which null fields are treated as absent. */
 const CONFIG_DEPTH = 32;
 
-function readJsonObject(source: string, file: string): object {
+function readJsonObject(source: string, file: string): Record<string, unknown> {
   const reject = (why: string): never => {
     throw new ConfigError(`${source}: cannot read the configuration file ${file}: ${why}`);
   };
@@ -282,7 +282,7 @@ function readJsonObject(source: string, file: string): object {
     return reject(error instanceof InvalidValueError ? `it ${error.message}` : describeFileError(error));
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return reject('it must hold a JSON object');
-  return value;
+  return value as Record<string, unknown>;
 }
 
 /** A row of the settings table in `--settings` and docs/reference/configuration.md. */
