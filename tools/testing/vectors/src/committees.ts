@@ -12,10 +12,32 @@ import {
 } from '@secagg/crypto';
 import { type MemberIndex, SecaggError, type SubsetMask } from '@secagg/schema';
 import { hex, unsafeBytes } from './bytes';
+import { type Hex, type VectorFile } from './formats';
 
 const members = (m: number) => Array.from({ length: m }, (_, j) => j as MemberIndex);
 
-export function generateCommitteeVectors(): object {
+/** A committee of m members with the threshold t. */
+interface CommitteeShape {
+  readonly m: number;
+  readonly t: number;
+}
+
+interface CommitteeCase extends CommitteeShape {
+  readonly quorum: number;
+  readonly usable_threshold: number;
+  readonly absent: number;
+  readonly lying: number;
+  readonly colluding: number;
+  readonly pieces: readonly SubsetMask[];
+  readonly held: readonly (readonly SubsetMask[])[];
+  readonly assignments: readonly { readonly live: number; readonly members: readonly number[] | null }[];
+}
+
+interface CommitteeVectors extends VectorFile<CommitteeCase> {
+  readonly refused: readonly CommitteeShape[];
+}
+
+export function generateCommitteeVectors(): CommitteeVectors {
   const shapes: [m: number, t: number][] = [
     [1, 1],
     [3, 1],
@@ -76,7 +98,15 @@ function assignment(all: readonly SubsetMask[], live: SubsetMask): number[] | nu
   }
 }
 
-export function generateCommitmentVectors(): object {
+interface CommitmentCase extends CommitteeShape {
+  readonly config_hash: Hex;
+  readonly router: string;
+  readonly seeds: readonly { readonly piece: SubsetMask; readonly seed: Hex }[];
+  readonly commitments: Hex;
+  readonly box_plaintexts: readonly Hex[];
+}
+
+export function generateCommitmentVectors(): VectorFile<CommitmentCase> {
   const shapes: [m: number, t: number, routerId: string][] = [
     [1, 1, 'router-1'],
     [4, 2, 'router-1'],

@@ -1,11 +1,19 @@
 /** Generates the test vectors for hashes and Merkle trees. */
 import { domainHash, domainMessage, type HashPart, merkleTree } from '@secagg/crypto';
 import { hex, unsafeBytes } from './bytes';
+import { type Hex, type VectorFile } from './formats';
 
 const describe = (part: HashPart) =>
   typeof part === 'string' ? { text: part } : typeof part === 'number' ? { number: part } : { hex: hex(part) };
 
-export function generateHashingVectors(): object {
+interface HashingCase {
+  readonly label: string;
+  readonly parts: readonly ({ readonly text: string } | { readonly number: number } | { readonly hex: Hex })[];
+  readonly message: Hex;
+  readonly digest: Hex;
+}
+
+export function generateHashingVectors(): VectorFile<HashingCase> {
   const inputs: [string, HashPart[]][] = [
     ['empty', []],
     ['one-text', ['router-1']],
@@ -31,7 +39,13 @@ export function generateHashingVectors(): object {
   };
 }
 
-export function generateMerkleVectors(): object {
+interface MerkleVectors {
+  readonly about: string;
+  readonly leaves: readonly Hex[];
+  readonly trees: readonly { readonly size: number; readonly root: Hex; readonly paths: readonly (readonly Hex[])[] }[];
+}
+
+export function generateMerkleVectors(): MerkleVectors {
   const leaves = Array.from({ length: 11 }, (_, i) => unsafeBytes(`merkle/${i}`, 7 * i));
   return {
     about: 'RFC 6962 section 2.1 over the first `size` leaves, with the audit path of every leaf',
@@ -47,11 +61,33 @@ export function generateMerkleVectors(): object {
   };
 }
 
+interface MessageHashVectors {
+  readonly about: string;
+  readonly hashes: readonly MessageHashCase[];
+  readonly groups: readonly GroupCase[];
+}
+
+interface MessageHashCase {
+  readonly name: string;
+  readonly label: string;
+  readonly parts: readonly Hex[];
+  readonly digest: Hex;
+}
+
+interface GroupCase {
+  readonly epoch_hash: Hex;
+  readonly cluster: string;
+  readonly round: number;
+  readonly router: string;
+  readonly groups: number;
+  readonly group: number;
+}
+
 /**
  * Generates the vectors for the hashes by which messages refer to each other. Bodies are opaque here, because their
  * encoding has its own vectors.
  */
-export function generateMessageHashVectors(): object {
+export function generateMessageHashVectors(): MessageHashVectors {
   const body = (name: string, length = 90) => unsafeBytes(`messages/${name}`, length);
   const hashes: [name: string, label: string, parts: HashPart[]][] = [
     ['config_hash', 'round-config', [body('announcement')]],

@@ -1,9 +1,21 @@
 import { createHash } from 'node:crypto';
 import { drawSeeds, padContext, pieces, rlweElement, vectorCipher } from '@secagg/crypto';
 import { hex, unsafeBytes, unsafeInteger } from './bytes';
+import { type Contribution, type Hex, type RoundFields, type VectorFile } from './formats';
+
+interface LatticeCase extends RoundFields {
+  readonly bits: number;
+  readonly dimension: number;
+  readonly epoch_hash: Hex;
+  readonly elements: readonly (readonly { readonly first: readonly number[]; readonly sha256: Hex }[])[];
+  readonly contributions: readonly Contribution[];
+  readonly piece_sum: Hex;
+  readonly opened: readonly number[] | null;
+  readonly words: Hex;
+}
 
 /** Generates the lattice suites' ring elements, ciphertexts, piece sums and decrypted sums. */
-export function generateLatticeVectors(): object {
+export function generateLatticeVectors(): VectorFile<LatticeCase> {
   return {
     about:
       'elements: the first numbers of a_l modulo each prime as drawn (step 4 of Suites), and SHA-256 of all N as 4 ' +
@@ -26,7 +38,7 @@ interface Shape {
   readonly spoiled: boolean;
 }
 
-function latticeCase({ suite, bits, dimension, routers, spoiled }: Shape) {
+function latticeCase({ suite, bits, dimension, routers, spoiled }: Shape): LatticeCase {
   const name = `lattice/${suite}/${bits}`;
   const configHash = unsafeBytes(`${name}/config`, 32);
   const epochHash = unsafeBytes(`${name}/epoch`, 32);

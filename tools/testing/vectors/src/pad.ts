@@ -12,8 +12,26 @@ import {
 } from '@secagg/crypto';
 import { type SubsetMask } from '@secagg/schema';
 import { hex, unsafeBytes, unsafeInteger } from './bytes';
+import { type Contribution, type Hex, type RoundFields, type VectorFile } from './formats';
 
-export function generatePackingVectors(): object {
+interface PackingCase {
+  readonly bits: number;
+  readonly words: readonly number[];
+  readonly packed: Hex;
+}
+
+interface InvalidPacking {
+  readonly bits: number;
+  readonly dimension: number;
+  readonly packed: Hex;
+  readonly code: 'malformed' | 'not_canonical';
+}
+
+interface PackingVectors extends VectorFile<PackingCase> {
+  readonly refused: readonly InvalidPacking[];
+}
+
+export function generatePackingVectors(): PackingVectors {
   const shapes: [bits: number, dimension: number][] = [
     [1, 11],
     [7, 9],
@@ -76,7 +94,17 @@ const rounds: (PadRound & { name: string })[] = [
   },
 ];
 
-export function generateKeystreamVectors(): object {
+interface KeystreamCase extends RoundFields {
+  readonly router: string;
+  readonly piece: number;
+  readonly seed: Hex;
+  readonly info: Hex;
+  readonly key: Hex;
+  readonly bits: number;
+  readonly words: readonly number[];
+}
+
+export function generateKeystreamVectors(): VectorFile<KeystreamCase> {
   const streams: [router: string, piece: number, bits: number][] = [
     ['router-1', 0, 48],
     ['router-1', 0b011, 42],
@@ -120,8 +148,19 @@ function keystreamInfo(round: PadRound, router: string, piece: number): Uint8Arr
   return Buffer.concat([shared, lengthPrefixed(router, mask)]);
 }
 
+interface EncryptionCase extends RoundFields {
+  readonly m: number;
+  readonly t: number;
+  readonly bits: number;
+  readonly dimension: number;
+  readonly contributions: readonly Contribution[];
+  readonly ciphertext_sum: Hex;
+  readonly piece_sums: readonly { readonly piece: SubsetMask; readonly sum: Hex }[];
+  readonly sum: readonly number[];
+}
+
 /** Generates small, complete rounds: the routers' ciphertexts, the answers for each piece, and the published sum. */
-export function generateEncryptionVectors(): object {
+export function generateEncryptionVectors(): VectorFile<EncryptionCase> {
   const shapes = [
     { m: 4, t: 2, bits: 20, dimension: 5, routers: 3 },
     { m: 3, t: 1, bits: 48, dimension: 4, routers: 2 },
@@ -147,7 +186,7 @@ function encryptionCase({
   bits: number;
   dimension: number;
   routers: number;
-}) {
+}): EncryptionCase {
   const name = `encryption/${m}-${t}`;
   const context = {
     suite: 'pad',

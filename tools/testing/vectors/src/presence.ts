@@ -1,5 +1,7 @@
 /** Generates the test vectors of docs/design/protocol.md, "A minimum of routers per pair". */
 import { getPresenceHash, getPresenceThreshold } from '@secagg/protocol/internal';
+import { type PairMinimum } from '@secagg/schema/internal';
+import { type Hex, type VectorFile } from './formats';
 
 const DECISION_HASH = Uint8Array.from({ length: 32 }, (_, i) => i);
 const SCALE = 12_800;
@@ -12,7 +14,20 @@ const CASES = [
   [5, 2500, 300, 2 ** 52 - 1, 65_537],
 ];
 
-export const generatePresenceVectors = (): object => ({
+interface PresenceCase {
+  readonly pair_minimum: PairMinimum;
+  readonly size: number;
+  readonly variance: { readonly numerator: number; readonly denominator: number };
+  readonly threshold: number;
+}
+
+interface PresenceVectors extends VectorFile<PresenceCase> {
+  readonly decision_hash: Hex;
+  readonly presence_hash: Hex;
+  readonly scale: number;
+}
+
+export const generatePresenceVectors = (): PresenceVectors => ({
   about:
     'docs/design/protocol.md, "A minimum of routers per pair". A pair is open if its sum of presence exceeds ' +
     '`threshold`. `size` is the number of contributions in the decided set',

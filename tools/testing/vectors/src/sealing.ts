@@ -1,12 +1,33 @@
 import { boxPlaintext, domainMessage, drawSeeds, pieces, sealingSuite, unsafeReplayRandom } from '@secagg/crypto';
 import { type MemberIndex } from '@secagg/schema';
 import { hex, unsafeBytes } from './bytes';
+import { type Hex, type VectorFile } from './formats';
+
+interface SealingCase {
+  readonly suite: string;
+  readonly member: number;
+  readonly secret_key: Hex;
+  readonly public_key: Hex;
+  readonly ephemeral_secret_key: Hex;
+  readonly info: Hex;
+  readonly aad: Hex;
+  readonly plaintext: Hex;
+  readonly encapsulation: Hex;
+  readonly ciphertext: Hex;
+}
+
+interface SealingVectors extends VectorFile<SealingCase> {
+  readonly fleet: string;
+  readonly router: string;
+  readonly epoch_hash: Hex;
+  readonly config_hash: Hex;
+}
 
 /**
  * Generates the vectors for the boxes that a router seals to committee members, including the ephemeral secret
  * needed to reproduce them.
  */
-export function generateSealingVectors(): object {
+export function generateSealingVectors(): SealingVectors {
   const suite = sealingSuite('hpke-x25519-sha256-aes256gcm');
   const all = pieces(4, 2);
   const fleet = 'fleet-1';

@@ -1,15 +1,17 @@
 /** Generates the test vectors of docs/design/verified-inputs.md, "The statement for signed pairs". */
-import { verifiedWordBits } from '@secagg/crypto';
+import { type InputTerms, verifiedWordBits } from '@secagg/crypto';
 import { listRanges } from '@secagg/crypto/internal';
-import { accumulate } from '@secagg/schema';
+import { accumulate, type RoundLayout } from '@secagg/schema';
 import {
   buildSignedFields,
   buildWatchKeys,
   createSignedLayout,
   type PairMinimum,
+  type SignedLayout,
   sumPairLimits,
 } from '@secagg/schema/internal';
-import { CASE_NAMES, caseContext, proveCase } from './verified-inputs';
+import { type RoundFields } from './formats';
+import { CASE_NAMES, caseContext, type ProofCase, proveCase } from './verified-inputs';
 
 const LIMIT = 2500;
 const STD_DEV = 1000;
@@ -28,7 +30,16 @@ const ROWS = [
   { model: '["m","n"]', task: 'secagg.watch', success: true, latency_s: 0, quality: 1 },
 ];
 
-function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum, measures?: string[]): object {
+interface StatementCase {
+  readonly policy_layout: SignedLayout;
+  readonly layout: RoundLayout;
+  readonly max_scored_per_router: number;
+  readonly variance: InputTerms['variance'];
+  readonly ranges: ReturnType<typeof listRanges>;
+  readonly cases: readonly ProofCase[];
+}
+
+function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum, measures?: string[]): StatementCase {
   const signed = createSignedLayout({ input, measures, pairs: { models: ['m'], maxRequests: LIMIT, minimum } });
   const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
   const total = sumPairLimits(keys, LIMIT);
@@ -60,7 +71,14 @@ function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum, me
   };
 }
 
-export const generateSignedPairVectors = (): object => ({
+interface SignedPairVectors extends RoundFields {
+  readonly about: string;
+  readonly router: string;
+  readonly pieces: readonly number[];
+  readonly statements: readonly StatementCase[];
+}
+
+export const generateSignedPairVectors = (): SignedPairVectors => ({
   about:
     'docs/design/verified-inputs.md, "The statement for signed pairs", for a 2-of-3 committee. `ranges` lists the ' +
     'forms of each key, whose `terms` are pairs of a field index and a coefficient. `word_bits` is b_min. `cases` ' +

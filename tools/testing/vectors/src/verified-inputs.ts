@@ -15,6 +15,7 @@ import {
 } from '@secagg/crypto';
 import { type FieldSpec } from '@secagg/schema';
 import { hex } from './bytes';
+import { type Hex } from './formats';
 
 const expand = (label: string) => (length: number) =>
   new Uint8Array(createHash('shake128', { outputLength: length }).update(label).digest());
@@ -38,7 +39,23 @@ type CaseName = (typeof CASE_NAMES)[number];
 /** The members of a vector file that identify the contribution and the committee. */
 export const caseContext = { ...round, config_hash: hex(configHash), router, pieces: committee.pieces };
 
-export function proveCase(terms: InputTerms, name: CaseName, vector: Float64Array, noise: Float64Array): object {
+export interface ProofCase {
+  readonly name: CaseName;
+  readonly vector: readonly number[];
+  readonly noise: readonly number[];
+  readonly seeds: readonly Hex[];
+  readonly commitments_digest: Hex;
+  readonly ciphertext: Hex;
+  readonly part_digests: readonly Hex[];
+  readonly share_digests: readonly Hex[];
+  readonly binding: Hex;
+  readonly verifies: boolean;
+  readonly false_shares: readonly number[];
+  readonly piece_sums: readonly Hex[];
+  readonly opened: Hex;
+}
+
+export function proveCase(terms: InputTerms, name: CaseName, vector: Float64Array, noise: Float64Array): ProofCase {
   const bits = verifiedWordBits(terms);
   const proofs = InputProofs.create(terms, committee, bits);
   const seeds = drawSeeds(committee.pieces, expand(`${name}/seeds`));
@@ -76,7 +93,7 @@ export function proveCase(terms: InputTerms, name: CaseName, vector: Float64Arra
   };
 }
 
-function buildCase(name: CaseName): object {
+function buildCase(name: CaseName): ProofCase {
   const requests = name === 'valid' ? 7 : 700;
   const vector = Float64Array.of(128 * requests, 384, -700, 300, 512, 0, 0, 0, 0, 0);
   const noise = name === 'valid' ? Float64Array.of(12, -40, 3, 0, 55, -1, 20, -33, 7, 2) : new Float64Array(10);
