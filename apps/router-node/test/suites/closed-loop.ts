@@ -6,6 +6,7 @@
 import { PriorCache } from '@secagg/node-routing/beliefs/prior-cache';
 import { RoutingService } from '@secagg/node-routing/ranking/routing-service';
 import { auditTranscript } from '@secagg/protocol';
+import { type RouteRequest } from '@secagg/routing';
 import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
@@ -111,7 +112,7 @@ interface Request {
   call(model: string): Outcome;
 }
 
-function describePrices(scenario: Scenario): object {
+function describePrices(scenario: Scenario): Pick<RouteRequest, 'default_model' | 'prices'> {
   const models = listModels(scenario);
   const toPrice = (usd: number) => ({ input_usd_per_token: usd / 1e6, output_usd_per_token: usd / 1e6 });
   const prices = scenario.prices?.map((usd, i) => [models[i], toPrice(usd)] as const);

@@ -11,6 +11,12 @@ import { type BehaviourRow, type Outcome } from './behaviour-table';
 import { NodeFleet } from './fleet';
 import { TestNode } from './test-node';
 
+/** What the caller and the node observed in one case. */
+interface Observed extends Omit<Outcome, 'counts'> {
+  /** One of the values of an outcome, or the number of calls if the node counted several. */
+  readonly counts: string;
+}
+
 /** The client must use `id` as the prompt and as the task, and offer the models `first-FAMILY` and `backup-FAMILY`. */
 export interface Case {
   readonly id: string;
@@ -72,7 +78,7 @@ export class BehaviourRig {
   }
 
   /** Makes the call. The returned function waits for the reports, and resolves to what was observed. */
-  async run(row: BehaviourRow, family: string, client: Client): Promise<() => Promise<object>> {
+  async run(row: BehaviourRow, family: string, client: Client): Promise<() => Promise<Observed>> {
     const [id, controller] = [`case-${this.cases.size}`, new AbortController()];
     const state: CaseState = { id, family, row, controller, signal: controller.signal, calledModels: [], reports: [] };
     this.cases.set(id, state);

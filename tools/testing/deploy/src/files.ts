@@ -31,5 +31,17 @@ export function readCodeBlock(page: string, heading: string, language: string): 
   return section.split(`\`\`\`${language}\n`)[1].split('```')[0];
 }
 
-export const readSystemdNodeConfig = (): object =>
-  JSON.parse(readCodeBlock('reference/deploy.md', 'Under systemd', 'json')) as object;
+/** The settings in the documented example of a node's configuration. */
+interface SystemdNodeConfig {
+  readonly id: string;
+  readonly cluster: string;
+  readonly coordinatorUrl: string;
+  readonly identityKeyFile: string;
+  readonly storeKeyFile: string;
+  readonly authorityKeyFile: string;
+  readonly maxCostRatio: number;
+  readonly fleetAdvice: string;
+}
+
+export const readSystemdNodeConfig = (): SystemdNodeConfig =>
+  JSON.parse(readCodeBlock('reference/deploy.md', 'Under systemd', 'json')) as SystemdNodeConfig;

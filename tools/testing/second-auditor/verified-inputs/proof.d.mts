@@ -12,6 +12,8 @@ interface ProofShape {
   readonly maskedWords: number;
   readonly shareWords: number;
 }
+/** Each challenge is an element of the extension field, and consists of three words. */
+type Challenges = Readonly<Record<'r' | 'sigma' | 't1' | 'mu' | 't2' | 'chi', readonly bigint[]>>;
 export function describeProof(config: object): ProofShape;
-export function drawChallenges(header: ProofHeader): object;
-export function applyQuery(shape: ProofShape, challenges: object, words: readonly bigint[]): bigint[][];
+export function drawChallenges(header: ProofHeader): Challenges;
+export function applyQuery(shape: ProofShape, challenges: Challenges, words: readonly bigint[]): bigint[][];

@@ -99,8 +99,19 @@ async function runRound(fleet: BenchFleet, client: RouterNodeClient, url: string
     throw new Error(`expected at least ${STORED - LISTED} waiting observations, got ${observations.waiting}`);
 }
 
+interface LitellmCall {
+  readonly id: string;
+  readonly call_type: string;
+  readonly status: string;
+  readonly model: string;
+  readonly request_tags: readonly string[];
+  readonly startTime: number;
+  readonly endTime: number;
+  readonly messages: readonly { readonly role: string; readonly content: string }[];
+}
+
 /** Builds a LiteLLM batch, which is about ten megabytes including the prompts. */
-function buildCalls(round: number): object[] {
+function buildCalls(round: number): LitellmCall[] {
   const startTime = Date.now() / 1000;
   const messages = [{ role: 'user', content: 'x'.repeat(20_000) }];
   return Array.from({ length: CALLS }, (_, i) => ({

@@ -162,7 +162,14 @@ export class BusyNode {
   }
 }
 
-const scaleLimits = (rows: number): object => ({
+/** The node's settings that limit the size of its store. */
+interface StoreLimits {
+  readonly maxRequestsPerRound: number;
+  readonly maxObservations: number;
+  readonly maxRememberedRequests: number;
+}
+
+const scaleLimits = (rows: number): StoreLimits => ({
   maxRequestsPerRound: Math.ceil(rows / SCALE),
   maxObservations: 2 * Math.ceil(rows / SCALE),
   maxRememberedRequests: Math.ceil(DEFAULT_LIMITS.ids / SCALE),

@@ -3,11 +3,37 @@ import { randomInt, randomUUID } from 'node:crypto';
 
 export const PAIRS = { models: ['large', 'medium', 'small'], tasks: ['analysis', 'coding', 'other', 'writing'] };
 
+interface Span {
+  readonly traceId: string;
+  readonly spanId: string;
+  readonly parentSpanId: string;
+  readonly name: string;
+  readonly kind: number;
+  readonly startTimeUnixNano: string;
+  readonly endTimeUnixNano: string;
+  readonly attributes: readonly { readonly key: string; readonly value: AttributeValue }[];
+}
+
+type AttributeValue = { readonly stringValue: string } | { readonly intValue: number };
+
+interface TraceExport {
+  readonly resourceSpans: readonly { readonly scopeSpans: readonly { readonly spans: readonly Span[] }[] }[];
+}
+
+interface Observation {
+  readonly id: string;
+  readonly model: string;
+  readonly task: string;
+  readonly success: boolean;
+  readonly latency_s: number;
+  readonly tokens: number;
+}
+
 export interface Workload {
   readonly name: string;
   readonly path: string;
   readonly batchSize: number;
-  readonly createBody: (reports: number) => object;
+  readonly createBody: (reports: number) => TraceExport | readonly Observation[];
 }
 
 const createId = (bytes: number): string =>
@@ -17,7 +43,7 @@ const createId = (bytes: number): string =>
 const pick = (names: readonly string[]): string => names[randomInt(names.length)];
 
 /** Builds a span of about 600 bytes. */
-const createSpan = (): object => ({
+const createSpan = (): Span => ({
   traceId: createId(16),
   spanId: createId(8),
   parentSpanId: createId(8),
@@ -35,7 +61,7 @@ const createSpan = (): object => ({
   ],
 });
 
-const createObservation = (): object => ({
+const createObservation = (): Observation => ({
   id: randomUUID(),
   model: pick(PAIRS.models),
   task: pick(PAIRS.tasks),

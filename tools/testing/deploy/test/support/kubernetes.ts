@@ -15,6 +15,15 @@ export const canStartKubernetes = ['etcd', 'kube-apiserver', 'kube-controller-ma
   findExecutable,
 );
 
+interface Kubeconfig {
+  readonly apiVersion: 'v1';
+  readonly kind: 'Config';
+  readonly clusters: readonly { name: string; cluster: { server: string; 'certificate-authority': string } }[];
+  readonly users: readonly { name: string; user: { token: string } }[];
+  readonly contexts: readonly { name: string; context: { cluster: string; user: string } }[];
+  readonly 'current-context': string;
+}
+
 export class Kubernetes {
   private readonly children: ChildProcess[] = [];
 
@@ -97,7 +106,7 @@ export class Kubernetes {
     await this.waitForPath(port, '/api/v1/namespaces/default/serviceaccounts/default');
   }
 
-  private access(port: number): object {
+  private access(port: number): Kubeconfig {
     const cluster = {
       server: `https://127.0.0.1:${port}`,
       'certificate-authority': this.file('certificates/apiserver.crt'),

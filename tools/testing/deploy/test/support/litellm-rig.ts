@@ -33,12 +33,34 @@ const NODE_TOKEN = 'a-token-for-the-test';
 export const ROUTES = ['/v1/chat/completions', '/v1/completions', '/v1/messages', '/v1/responses'] as const;
 export type Route = (typeof ROUTES)[number];
 
+/** Text, or a list of parts in the format of the route. */
+type Content = string | object[];
+type Messages = readonly { readonly role: string; readonly content: Content }[];
+type PromptFields =
+  | { readonly prompt: Content }
+  | { readonly input: Messages }
+  | { readonly messages: Messages; readonly max_tokens?: number };
+
 /** Returns the fields that carry a prompt on a route. */
-export function promptFor(route: Route, content: string | object[]): object {
+export function promptFor(route: Route, content: Content): PromptFields {
   if (route === '/v1/completions') return { prompt: content };
   const messages = [{ role: 'user', content }];
   if (route === '/v1/responses') return { input: messages };
   return route === '/v1/messages' ? { messages, max_tokens: 50 } : { messages };
+}
+
+interface RankReply {
+  readonly best: string;
+  readonly task: string;
+  readonly task_origin: string;
+  readonly ranking: readonly { readonly model: string; readonly state: string }[];
+  readonly ranking_id: string;
+  readonly reason: string;
+  readonly score_requested: boolean;
+}
+
+interface Problem {
+  readonly detail?: string;
 }
 
 interface RankRequest {
@@ -164,7 +186,7 @@ export class LitellmRig {
     return find();
   }
 
-  private async rank(request: RankRequest): Promise<[number, object]> {
+  private async rank(request: RankRequest): Promise<[status: number, body: RankReply | Problem]> {
     const { preferred, state, unknownFields, wantsScore, rankDelayMs, rankStatus } = this.node;
     this.rankRequests.push(request);
     await pause(rankDelayMs, undefined, { ref: false });
@@ -178,7 +200,10 @@ export class LitellmRig {
     return [rankStatus, { ...answer, reason: 'ranked', score_requested: wantsScore && request.can_score === true }];
   }
 
-  private async ingest(path: string | undefined, body: unknown): Promise<[number, object]> {
+  private async ingest(
+    path: string | undefined,
+    body: unknown,
+  ): Promise<[status: number, body: Record<string, never>]> {
     if (path === '/v1/warnings') {
       this.warnings.push(...(body as Pick<LitellmRig, 'warnings'>).warnings);
       return [204, {}];

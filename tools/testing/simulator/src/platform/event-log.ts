@@ -11,6 +11,15 @@ const EXPECTED: ReadonlySet<unknown> = new Set(['stale_documents']);
 
 type Fields = Readonly<Record<string, unknown>>;
 
+/** As in pino, each method accepts either a message, or fields and a message. */
+type LogMethods = Record<(typeof LEVELS)[number], (first: unknown, second?: unknown) => void>;
+
+/** The methods of a pino logger that the services call. */
+interface SimulatedLogger extends LogMethods {
+  child(): SimulatedLogger;
+  bindings(): Fields;
+}
+
 export class EventLog {
   private readonly hash = createHash('sha256');
   private kept: { readonly party: string; readonly line: string }[] = [];
@@ -44,7 +53,7 @@ export class EventLog {
   }
 
   /** Creates the logger that a simulated service uses instead of pino. */
-  createLogger(party: Party): object {
+  createLogger(party: Party): SimulatedLogger {
     const createLogMethod = (level: string) => (first: unknown, second?: unknown) => {
       if (!party.isAlive) return;
       const text = typeof first === 'string' ? first : `${String(second)} ${formatFields(first as Fields)}`;
@@ -52,10 +61,10 @@ export class EventLog {
       if ((level === 'error' && !EXPECTED.has((first as Fields).code)) || level === 'fatal')
         this.onError(party.name, `${text}${getStack(first)}`);
     };
-    const levels = Object.fromEntries(LEVELS.map((level) => [level, createLogMethod(level)]));
+    const levels = Object.fromEntries(LEVELS.map((level) => [level, createLogMethod(level)])) as LogMethods;
     // `bindings` marks the logger as pino-compatible, so that the services call it directly.
     // Child loggers only improve readability, for example by replacing hashes with names, so reuse the parent.
-    const logger: object = { ...levels, child: () => logger, bindings: () => ({}) };
+    const logger: SimulatedLogger = { ...levels, child: () => logger, bindings: () => ({}) };
     return logger;
   }
 }

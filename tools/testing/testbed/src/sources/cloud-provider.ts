@@ -81,6 +81,21 @@ function sendError(
   response.writeHead(status, headers).end(JSON.stringify(body));
 }
 
+interface GeminiCandidate {
+  readonly content: { readonly role: string; readonly parts?: readonly { readonly text: string }[] };
+  readonly finishReason?: string;
+}
+
+interface GeminiResponse {
+  readonly candidates: readonly (GeminiCandidate & { readonly index: number })[];
+  readonly usageMetadata: {
+    readonly promptTokenCount: number;
+    readonly candidatesTokenCount?: number;
+    readonly totalTokenCount: number;
+  };
+  readonly responseId: string;
+}
+
 /** Gemini omits the parts and the output tokens of an empty answer. */
 function buildGeminiAnswer(text: string, finishReason = 'STOP'): Answer {
   const responseId = randomUUID();
@@ -90,7 +105,7 @@ function buildGeminiAnswer(text: string, finishReason = 'STOP'): Answer {
     ...(text && { candidatesTokenCount: 10 }),
     totalTokenCount: text ? 30 : 20,
   };
-  const build = (candidate: object): object => ({
+  const build = (candidate: GeminiCandidate): GeminiResponse => ({
     candidates: [{ index: 0, ...candidate }],
     usageMetadata,
     responseId,

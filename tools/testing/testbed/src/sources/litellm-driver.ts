@@ -61,9 +61,25 @@ export async function runLitellm(reporter: 'hook' | 'log', script: Script): Prom
   }
 }
 
+interface Endpoint {
+  readonly api_base?: string;
+  readonly aws_region_name?: string;
+}
+
+/** An entry of LiteLLM's `model_list`. */
+interface Deployment {
+  readonly model_name: string;
+  readonly litellm_params: Endpoint & {
+    readonly model: string;
+    readonly api_key: string;
+    readonly num_retries: number | undefined;
+    readonly timeout: number | undefined;
+  };
+}
+
 /** Retries and timeouts belong to the deployment, so the last call to each model sets them. */
-function listDeployments({ calls, providerUrl, cloudUrl }: Script): object[] {
-  const endpoints: Readonly<Record<string, object>> = {
+function listDeployments({ calls, providerUrl, cloudUrl }: Script): Deployment[] {
+  const endpoints: Readonly<Record<string, Endpoint>> = {
     openai: { api_base: `${providerUrl}/v1` },
     anthropic: { api_base: providerUrl },
     gemini: { api_base: cloudUrl },
