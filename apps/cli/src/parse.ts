@@ -42,6 +42,9 @@ export const count = (text: string): number => (/^\d{1,15}$/.test(text) ? Number
 export const positiveCount = (text: string): number =>
   /^\d{1,15}$/.test(text) && Number(text) > 0 ? Number(text) : rejectValue('a whole number of at least 1');
 
+/** Accepts separators between thousands. */
+export const groupedCount = (text: string): number => positiveCount(text.trim().replace(/[,_](?=\d{3}(\D|$))/g, ''));
+
 export const listenPort = (text: string): number =>
   /^\d{1,5}$/.test(text) && Number(text) > 0 && Number(text) <= 65_535 ? Number(text) : rejectValue('from 1 to 65535');
 
@@ -78,6 +81,13 @@ export const collectList = (text: string, before: string[] = []): string[] => [
   ...before,
   ...list(text).filter((entry) => !before.includes(entry)),
 ];
+
+export const modelList = (text: string): string[] => [...new Set(list(text))];
+
+/** Combines the lists of a repeated option. */
+export const collectModels = (text: string, before: string[] = []): string[] => modelList([...before, text].join());
+
+export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
 
 /**
  * Parses a member list. The policy represents "all routers" as an empty list, but the user must write `*`, because an

@@ -3,9 +3,8 @@
  * on the same machine. If the policy signs the models and tasks, their commands publish a policy instead.
  */
 import { command, group } from '../command';
-import { modelList } from '../compare/options';
 import { cluster, clusterName } from '../authority/directory/fleet-lookup';
-import { count, list } from '../parse';
+import { count, list, modelList } from '../parse';
 import { fleetJudgeOption } from '../authority/policy/fleet-watch';
 import { addNames, type NameKind, removeNames } from '../authority/policy/catalogue-names';
 import { addVectorOptions } from '../authority/policy/vector-options';

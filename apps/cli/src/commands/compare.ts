@@ -2,8 +2,8 @@
 import { DEFAULT_RULES, GOALS, MAX_TOLERANCE, type Rules } from '@secagg/comparison';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
 import { command } from '../command';
-import { parseColumns, dollars, modelList, parseGatewayUrl, shareUpTo } from '../compare/options';
-import { oneOf } from '../parse';
+import { parseColumns, dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
+import { modelList, oneOf } from '../parse';
 import { compareModels } from '../compare/job';
 
 export const compareCommand = () =>

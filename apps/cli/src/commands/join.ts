@@ -1,7 +1,6 @@
 /** The `join` command, which turns an invitation into a node configuration on the invited router's machine. */
 import { formatWithVariable } from '@secagg/host';
 import { command } from '../command';
-import { collectModels } from '../compare/options';
 import { findJoinSource } from '../joining/join-source';
 import { assumeSpentOption } from '../joining/lost-ledger';
 import { maxDrawnEpsilonOption } from '../joining/privacy-consent';
@@ -13,7 +12,7 @@ import {
   signalMeasuresOption,
 } from '../joining/signal-declarations';
 import { runNode } from '../programs';
-import { listenPort, oneOf, serviceUrl } from '../parse';
+import { collectModels, listenPort, oneOf, serviceUrl } from '../parse';
 import { addSharingOptions } from '../joining/opt-in';
 import { joinOnce, joinToStart } from '../joining/join';
 

@@ -1,22 +1,12 @@
 /** Parsers for the options of the commands that compare models. */
 import { gatewayUrl } from '@secagg/gateway-client';
 import { UsageError } from '../output';
-import { list, parseText, positive, positiveCount, rejectValue } from '../parse';
+import { parseText, positive, rejectValue } from '../parse';
 
 export const dollars = (text: string): number => positive(text.replace(/^\s*\$/, ''));
 
-export const modelList = (text: string): string[] => [...new Set(list(text))];
-
-/** Combines the lists of a repeated option. */
-export const collectModels = (text: string, before: string[] = []): string[] => modelList([...before, text].join());
-
 /** The value is split later, because a column's name can contain a comma. */
 export const parseColumns = (text: string): string[] => [text];
-
-export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
-
-/** Accepts separators between thousands. */
-export const groupedCount = (text: string): number => positiveCount(text.trim().replace(/[,_](?=\d{3}(\D|$))/g, ''));
 
 /** Accepts a fraction or a percentage. */
 export const shareUpTo = (max: number) => (text: string) => {

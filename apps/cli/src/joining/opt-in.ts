@@ -13,7 +13,8 @@ import {
   readGatewayKey,
   setUpToken,
 } from '../compare/node-set-up';
-import { dollars, groupedCount, oneModel, parseGatewayUrl } from '../compare/options';
+import { dollars, parseGatewayUrl } from '../compare/options';
+import { groupedCount, oneModel } from '../parse';
 import { getConfigPath, type NodeSettings } from '../node/node-directory';
 import { readJson, replaceSecret } from '../files';
 import { CommandError, UsageError, type Command } from '../output';

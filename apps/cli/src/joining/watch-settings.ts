@@ -1,6 +1,6 @@
 /** Turns shared comparisons on or off in a member's configuration. */
 import { parseWatchKeys } from '@secagg/schema/internal';
-import { modelList } from '../compare/options';
+import { modelList } from '../parse';
 import {
   getConfigPath,
   type NodeSettings,

@@ -2,11 +2,10 @@
 import { type OptionsOf } from '@secagg/host';
 import { DEFAULT_TASKS } from '@secagg/schema';
 import { type Command } from '../../output';
-import { collectModels, groupedCount } from '../../compare/options';
 import { parseNodeNames } from './node-defaults';
 import { fleetDir } from '../directory/fleet-lookup';
 import { ownersOption } from '../policy/owners/options';
-import { collectList, serviceUrl } from '../../parse';
+import { collectList, collectModels, groupedCount, serviceUrl } from '../../parse';
 import { addSignedTermOptions } from '../policy/signed-terms/options';
 import { fleetJudgeOption } from '../policy/fleet-watch';
 import { parseDecay } from '../policy/decay-option';

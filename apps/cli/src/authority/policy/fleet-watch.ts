@@ -5,7 +5,7 @@
 import { lookAlike } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { buildWatchKeys, DAY_MS } from '@secagg/schema/internal';
-import { oneModel } from '../../compare/options';
+import { oneModel } from '../../parse';
 import { UsageError } from '../../output';
 import { rejectConflicts } from './signed-terms/conflicts';
 

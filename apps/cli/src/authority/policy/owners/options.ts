@@ -6,8 +6,7 @@
  */
 import { type Owners } from '@secagg/protocol/internal';
 import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
-import { groupedCount } from '../../../compare/options';
-import { oneOf, rejectValue } from '../../../parse';
+import { groupedCount, oneOf, rejectValue } from '../../../parse';
 
 export const ownersOption = [
   '--owners <number>',
