@@ -1,7 +1,7 @@
 /** Tests that the ledger, and no other file, decides whether a node under a new key pays for its predecessor. */
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { eventually } from '@secagg/test-support/wait';
-import { setUpStandalone } from '../../apps/cli/src/joining/standalone';
+import { setUpStandalone } from '../../apps/cli/src/features/standalone';
 import { withRouterNode } from '../../apps/cli/src/services';
 import { Services } from '../support/services';
 import { Fleet } from '../support/fleet';

@@ -13,7 +13,7 @@ import {
   startMockGateway,
 } from '@secagg/test-support/mock-gateway';
 import { makeBackup, restoreBackup } from '../../apps/cli/src/backup/data-directory';
-import { setUpComparisons } from '../../apps/cli/src/compare/node-set-up';
+import { setUpComparisons } from '../../apps/cli/src/features/compare/node-set-up';
 import { secagg } from '../../apps/cli/test/support/secagg';
 
 let mock: MockGateway;

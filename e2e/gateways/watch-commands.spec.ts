@@ -7,7 +7,7 @@ import { parseWatchKeys } from '@secagg/schema/internal';
 import { ComparingNode } from '@secagg/testbed/comparing-node';
 import { MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
-import { describeComparisons, setUpComparisons } from '../../apps/cli/src/compare/node-set-up';
+import { describeComparisons, setUpComparisons } from '../../apps/cli/src/features/compare/node-set-up';
 import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { Services } from '../support/services';

@@ -13,7 +13,7 @@ import {
 } from '../joining/signal-declarations';
 import { runNode } from '../programs';
 import { collectModels, listenPort, oneOf, serviceUrl } from '../parse';
-import { addSharingOptions } from '../joining/opt-in';
+import { addSharingOptions } from '../features/sharing/opt-in';
 import { joinOnce, joinToStart } from '../joining/join';
 
 const createCommand = () =>

@@ -7,11 +7,11 @@ import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-cl
 import { commonVariables, readKeyFile, readSettings, shellQuote } from '@secagg/host';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import { type z } from 'zod';
-import { getConfigPath, type NodeSettings } from '../node/node-directory';
-import { isWritten, replaceSecret } from '../files';
-import { UsageError } from '../output';
-import { list, rejectValue } from '../parse';
-import { getServiceUrl, readOwnToken, setUpSchema } from '../service-set-up';
+import { getConfigPath, type NodeSettings } from '../../node/node-directory';
+import { isWritten, replaceSecret } from '../../files';
+import { UsageError } from '../../output';
+import { list, rejectValue } from '../../parse';
+import { getServiceUrl, readOwnToken, setUpSchema } from '../../service-set-up';
 
 const SETTING_BY_OPTION = {
   gateway: 'compareGatewayUrl',

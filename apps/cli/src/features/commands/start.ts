@@ -1,15 +1,15 @@
 /** The `start` command, which sets up and runs a single node that needs no fleet. */
 import { DEFAULT_LIMITS, GOALS, MAX_TOLERANCE } from '@secagg/comparison';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
-import { command } from '../command';
+import { command } from '../../command';
 import { describeComparisons, parseTraffic } from '../compare/node-set-up';
 import { dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
-import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../node/node-directory';
-import { makeDirectory, withFileLock } from '../files';
-import { listenPort, modelList, oneOf, parseText } from '../parse';
-import { runNode } from '../programs';
-import { getServiceUrl } from '../service-set-up';
-import { setUpStandalone } from '../joining/standalone';
+import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../../node/node-directory';
+import { makeDirectory, withFileLock } from '../../files';
+import { listenPort, modelList, oneOf, parseText } from '../../parse';
+import { runNode } from '../../programs';
+import { getServiceUrl } from '../../service-set-up';
+import { setUpStandalone } from '../standalone';
 
 export const startCommand = () =>
   command('start', 'set up a node that needs no fleet, unless the directory already has one, and run it')

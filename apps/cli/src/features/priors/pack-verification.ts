@@ -20,12 +20,12 @@ import {
   auditTranscript,
 } from '@secagg/protocol';
 import { recomputePriors } from '@secagg/priors/internal';
-import { clusterName, readTrustedKey } from '../authority/directory/fleet-lookup';
-import { type Verdict } from '../verification/verdict';
-import { readTree } from '../files';
-import { withCoordinator } from '../services';
+import { clusterName, readTrustedKey } from '../../authority/directory/fleet-lookup';
+import { type Verdict } from '../../verification/verdict';
+import { readTree } from '../../files';
+import { withCoordinator } from '../../services';
 import { readPack } from './pack-export';
-import { pluralise } from '../output';
+import { pluralise } from '../../output';
 
 interface VerifyOptions {
   readonly authority?: string;

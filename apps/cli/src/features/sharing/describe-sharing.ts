@@ -11,8 +11,8 @@ import {
   readComparisonSetUp,
   readGatewayKey,
 } from '../compare/node-set-up';
-import { getConfigPath, readLocalSetUp } from '../node/node-directory';
-import { getServiceUrl } from '../service-set-up';
+import { getConfigPath, readLocalSetUp } from '../../node/node-directory';
+import { getServiceUrl } from '../../service-set-up';
 import { describeOptIn } from './opt-in';
 
 const ASSUMED_CALL = { inputTokens: 1000, outputTokens: 500 };

@@ -2,11 +2,11 @@
  * The `priors` commands, which export a node's priors as a verifiable pack or in another gateway's format
  * (docs/reference/priors.md, "Packs").
  */
-import { command, group } from '../command';
-import { authorityOption } from '../authority/directory/fleet-lookup';
-import { oneOf, serviceUrl, parseOutputFile } from '../parse';
-import { tokenFile } from '../services';
-import { runVerification } from '../verification/verdict';
+import { command, group } from '../../command';
+import { authorityOption } from '../../authority/directory/fleet-lookup';
+import { oneOf, serviceUrl, parseOutputFile } from '../../parse';
+import { tokenFile } from '../../services';
+import { runVerification } from '../../verification/verdict';
 import { FORMATS, exportPriors } from '../priors/pack-export';
 import { verifyPack } from '../priors/pack-verification';
 

@@ -1,9 +1,9 @@
 /** The `compare` command, which looks for a cheaper model on a file of prompts. */
 import { DEFAULT_RULES, GOALS, MAX_TOLERANCE, type Rules } from '@secagg/comparison';
 import { KEY_VARIABLE } from '@secagg/gateway-client';
-import { command } from '../command';
+import { command } from '../../command';
 import { parseColumns, dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
-import { modelList, oneOf } from '../parse';
+import { modelList, oneOf } from '../../parse';
 import { compareModels } from '../compare/job';
 
 export const compareCommand = () =>

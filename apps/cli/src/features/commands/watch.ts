@@ -1,9 +1,9 @@
 /** The commands with which a member's owner opts in to shared comparisons, or out of them. */
-import { command } from '../command';
-import { STANDALONE_DIRECTORY } from '../node/node-directory';
-import { parseText } from '../parse';
-import { addSharingOptions } from '../joining/opt-in';
-import { startWatching, stopWatching } from '../joining/watch-settings';
+import { command } from '../../command';
+import { STANDALONE_DIRECTORY } from '../../node/node-directory';
+import { parseText } from '../../parse';
+import { addSharingOptions } from '../sharing/opt-in';
+import { startWatching, stopWatching } from '../sharing/watch-settings';
 
 const directoryOption = ['--dir <directory>', "the node's directory", parseText, STANDALONE_DIRECTORY] as const;
 

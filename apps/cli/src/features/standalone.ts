@@ -3,7 +3,7 @@
  *
  * The setting `standalone` is explicit, so that a forgotten `coordinatorUrl` remains an error.
  */
-import { type ComparisonOptions, setUpComparisons } from '../compare/node-set-up';
+import { type ComparisonOptions, setUpComparisons } from './compare/node-set-up';
 import {
   isNodeRunning,
   NEW_NODE_SETTINGS,

@@ -1,16 +1,16 @@
 /** Turns shared comparisons on or off in a member's configuration. */
 import { parseWatchKeys } from '@secagg/schema/internal';
-import { modelList } from '../parse';
+import { modelList } from '../../parse';
 import {
   getConfigPath,
   type NodeSettings,
   readLocalSetUp,
   readNodeSettings,
   writeNodeSettings,
-} from '../node/node-directory';
-import { withFileLock } from '../files';
-import { CommandError } from '../output';
-import { withCoordinator } from '../services';
+} from '../../node/node-directory';
+import { withFileLock } from '../../files';
+import { CommandError } from '../../output';
+import { withCoordinator } from '../../services';
 import { describeSharing } from './describe-sharing';
 import { planOptIn } from './opt-in';
 

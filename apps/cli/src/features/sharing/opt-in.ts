@@ -14,10 +14,10 @@ import {
   setUpToken,
 } from '../compare/node-set-up';
 import { dollars, parseGatewayUrl } from '../compare/options';
-import { groupedCount, oneModel } from '../parse';
-import { getConfigPath, type NodeSettings } from '../node/node-directory';
-import { readJson, replaceSecret } from '../files';
-import { CommandError, UsageError, type Command } from '../output';
+import { groupedCount, oneModel } from '../../parse';
+import { getConfigPath, type NodeSettings } from '../../node/node-directory';
+import { readJson, replaceSecret } from '../../files';
+import { CommandError, UsageError, type Command } from '../../output';
 
 const KEY_FILE = 'shared-gateway.key';
 

@@ -3,11 +3,11 @@ import { writeFileSync } from 'node:fs';
 import { type PriorsPack, priorsPackSchema, type TaskMapping, toLitellm, toSemanticRouter } from '@secagg/client';
 import { taskSchema } from '@secagg/schema';
 import { z } from 'zod';
-import { readJson, replaceFile } from '../files';
-import { CommandError, type CommandOutput, pluralise } from '../output';
-import { withRouterNode } from '../services';
-import { serviceUrl } from '../parse';
-import { isUrl } from '../verification/proof-source';
+import { readJson, replaceFile } from '../../files';
+import { CommandError, type CommandOutput, pluralise } from '../../output';
+import { withRouterNode } from '../../services';
+import { serviceUrl } from '../../parse';
+import { isUrl } from '../../verification/proof-source';
 
 export const FORMATS = ['json', 'litellm-adaptive', 'semantic-router'] as const;
 
