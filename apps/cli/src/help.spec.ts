@@ -4,8 +4,15 @@ import { secagg } from '../test/support/secagg';
 it('groups the commands in its help, with one line for each', async () => {
   const { status, out } = await secagg('--help');
   expect(status).toBe(0);
-  expect(out.match(/^\w+(?=:$)/gm)).toEqual(['Options', 'Start', 'Operate', 'Verify', 'Maintain', 'Services']);
+  const headings = ['Options', 'Start', 'Operate', 'Verify', 'Maintain', 'Services', 'Optional features'];
+  expect(out.match(/^\w[\w ]*(?=:$)/gm)).toEqual(headings);
   expect(out).not.toMatch(/^ {3}/m);
+});
+
+it('lists the optional commands last, under their own heading', async () => {
+  const { out } = await secagg('--help');
+  const [, optional] = out.split('\nOptional features:\n');
+  expect(optional.match(/(?<=^ {2})[\w-]+/gm)).toEqual(['start', 'compare', 'watch', 'unwatch', 'priors']);
 });
 
 describe('fleet init --help', () => {

@@ -10,8 +10,6 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     fleet: 'create and run a fleet (fleet up), and manage its policy',
     join: 'join a fleet with an invitation, and start the node',
     round: 'start a round, and show its status or result',
-    start: 'run a node without a fleet',
-    compare: 'find a cheaper model on a file of prompts',
     demo: 'run a demonstration on this machine',
   },
   'Operate:': {
@@ -20,8 +18,6 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     login: "manage logins to a coordinator's dashboard",
     routers: 'invite, approve, list and revoke routers',
     cluster: "change a cluster's models, schedule and plan",
-    watch: 'let your node compare models for its fleet, at your cost',
-    unwatch: "stop your node's comparisons for its fleet",
     litellm: 'connect a LiteLLM proxy to its node',
     'check-source': 'check how a node counts the spans of your libraries',
     names: "check a node's model and task names against the catalogue",
@@ -33,7 +29,6 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     decision: "verify a committee's decision on a round",
     total: 'verify the totals of several fleets',
     evidence: 'verify evidence that a party violated the protocol',
-    priors: "export and verify a node's estimates of model performance",
     suspicion: 'list routers that are suspected of corrupting sums',
   },
   'Maintain:': {
@@ -48,6 +43,14 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     coordinator: 'run a coordinator',
     'router-node': 'run the node for one gateway',
     parent: 'run the service that adds up several fleets',
+  },
+  // The commands in features/commands.
+  'Optional features:': {
+    start: 'run a node without a fleet',
+    compare: 'find a cheaper model on a file of prompts',
+    watch: 'let your node compare models for its fleet, at your cost',
+    unwatch: "stop your node's comparisons for its fleet",
+    priors: "export and verify a node's estimates of model performance",
   },
 };
 

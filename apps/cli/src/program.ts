@@ -7,7 +7,6 @@ import { backupCommand, restoreCommand } from './commands/backup';
 import { budgetCommand } from './commands/budget';
 import { checkSourceCommand } from './commands/check-source';
 import { clusterCommand } from './commands/cluster';
-import { compareCommand } from './features/commands/compare';
 import { completionCommand } from './commands/completion';
 import { decisionCommand } from './commands/decision';
 import { doctorCommand } from './commands/doctor';
@@ -19,19 +18,20 @@ import { joinCommand } from './commands/join';
 import { litellmCommand } from './commands/litellm';
 import { loginCommand } from './commands/login';
 import { namesCommand } from './commands/names';
-import { priorsCommand } from './features/commands/priors';
 import { privacyCommand } from './commands/privacy';
 import { programCommands } from './commands/programs';
 import { roundCommand } from './commands/round';
 import { routersCommand } from './commands/routers';
 import { settingsCommand } from './commands/settings';
-import { startCommand } from './features/commands/start';
 import { statusCommand } from './commands/status';
 import { suspicionCommand } from './commands/suspicion';
 import { totalCommand } from './commands/total';
-import { unwatchCommand, watchCommand } from './features/commands/watch';
 import { describeFailure, USAGE } from './failure';
 import { withClusterNames } from './authority/directory/fleet-lookup';
+import { compareCommand } from './features/commands/compare';
+import { priorsCommand } from './features/commands/priors';
+import { startCommand } from './features/commands/start';
+import { unwatchCommand, watchCommand } from './features/commands/watch';
 import { addGroupedCommands } from './help';
 import { ExitWithStatus, type Output, sanitiseOutput } from './output';
 import { parseText } from './parse';
@@ -43,16 +43,12 @@ export function createProgram(output: Output): Command {
     'Secure aggregation of reward signals: manage fleets, run and audit rounds, and plan privacy budgets',
   ).version(version, '--version', 'print the version');
   const commands = [
-    startCommand,
-    compareCommand,
     statusCommand,
     doctorCommand,
     fleetCommand,
     clusterCommand,
     routersCommand,
     joinCommand,
-    watchCommand,
-    unwatchCommand,
     identityCommand,
     epochCommand,
     roundCommand,
@@ -66,12 +62,17 @@ export function createProgram(output: Output): Command {
     litellmCommand,
     checkSourceCommand,
     namesCommand,
-    priorsCommand,
     suspicionCommand,
     backupCommand,
     restoreCommand,
     settingsCommand,
     () => completionCommand(program),
+    // Optional features.
+    startCommand,
+    compareCommand,
+    watchCommand,
+    unwatchCommand,
+    priorsCommand,
   ].map((create) => create());
   addGroupedCommands(program, [...commands, ...programCommands()]);
   configure(program, output, commands);
