@@ -8,7 +8,7 @@ export interface PlannedPrivacy {
   readonly epsilon?: number;
   readonly deltaInverse?: number;
   readonly rho?: number | 'unsafe-none';
-  readonly allocation?: object;
+  readonly allocation?: { readonly kind?: string };
 }
 
 export interface LocalPlan {

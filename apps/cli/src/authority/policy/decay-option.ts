@@ -26,8 +26,14 @@ export function checkDecay(options: PolicyOptions & { readonly decay?: number; r
     throw new UsageError('--decay requires --budget-protects window, because otherwise rounds share no budget');
 }
 
-/** Returns the value of `privacy.allocation` in the coordinator's plan. */
-export const createDecayAllocation = (fraction: number): object => ({
+/** The value of `privacy.allocation` in the coordinator's plan. */
+export interface DecayAllocation {
+  readonly kind: 'decay';
+  readonly numerator: number;
+  readonly denominator: number;
+}
+
+export const createDecayAllocation = (fraction: number): DecayAllocation => ({
   kind: 'decay',
   numerator: Math.round(fraction * DENOMINATOR),
   denominator: DENOMINATOR,

@@ -5,9 +5,16 @@
  */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
-import { type ClusterPolicy, DEFAULT_ROUND_PLAN, defaultFields, type FleetPolicy, requestNorm } from '@secagg/schema';
+import {
+  type ClusterPolicy,
+  DEFAULT_ROUND_PLAN,
+  defaultFields,
+  type FieldOptions,
+  type FleetPolicy,
+  requestNorm,
+} from '@secagg/schema';
 import { clamp, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
-import { createDecayAllocation, predictDecayedRho } from './decay-option';
+import { createDecayAllocation, type DecayAllocation, predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 import { pluralise } from '../../output';
 
@@ -35,13 +42,43 @@ export interface RoundCost {
   readonly decay?: number;
 }
 
+/** The part of a plan's `privacy` setting that selects the cost of a round. */
+type CostSetting =
+  | { readonly epsilon: number }
+  | { readonly rho: number | 'unsafe-none' }
+  | { readonly allocation: DecayAllocation };
+
+/** The settings of a plan with the privacy unit `router`. */
+interface UnitRouterPlan {
+  readonly fields: FieldOptions;
+  readonly maxRequestsPerRouter: number;
+  readonly privacy: CostSetting & { readonly unit: 'router'; readonly routerClipNorm: number };
+}
+
+interface FirstSignalPlan {
+  readonly minParticipantsPerGroup: number;
+  readonly adaptiveMinimum: true;
+  readonly fields?: FieldOptions;
+  readonly maxRequestsPerRouter?: number;
+  readonly privacy: CostSetting | UnitRouterPlan['privacy'];
+  readonly durationMs: number;
+  readonly trigger: { readonly kind: 'interval'; readonly everyMs: number; readonly sampledEveryMs?: number };
+}
+
+interface FirstVectorPlan {
+  readonly minParticipantsPerGroup: number;
+  readonly privacy: CostSetting;
+  readonly durationMs: number;
+  readonly trigger: { readonly kind: 'manual' };
+}
+
 /** Returns the fields of a cluster's configuration that must fit its policy. */
 export function createFirstPlan(
   policy: ClusterPolicy,
   suites: FleetPolicy['suites'],
   roundCost: RoundCost,
   isSampled = false,
-): object {
+): FirstSignalPlan {
   const { rho, setting } = planSignalCost(policy, roundCost);
   // With periods, the coordinator raises this value to the signed minimum, which follows the roster.
   const minParticipantsPerGroup = policy.periods ? policy.min_assumed_colluders + 1 : policy.min_participants_per_group;
@@ -62,7 +99,7 @@ export function createFirstPlan(
   };
 }
 
-function chooseFields(suites: FleetPolicy['suites']): object {
+function chooseFields(suites: FleetPolicy['suites']): FieldOptions {
   const hasOnlyNarrowWords = suites.every((suite) => suite === 'rlwe-2048');
   return hasOnlyNarrowWords ? { ...FIRST_FIELDS, unitsPerRequest: COARSE_UNITS_PER_REQUEST } : FIRST_FIELDS;
 }
@@ -71,7 +108,7 @@ function chooseFields(suites: FleetPolicy['suites']): object {
  * Returns the same fields for a vector cluster. Its rounds cost the policy's maximum and start only on request, because
  * a round spends budget even if no node has a vector.
  */
-export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): object {
+export function createFirstVectorPlan(policy: ClusterPolicy, { epsilon, decay }: RoundCost): FirstVectorPlan {
   return {
     minParticipantsPerGroup: policy.min_participants_per_group,
     privacy: planCost(policy, epsilon, decay).setting,
@@ -107,8 +144,7 @@ export function warnAboutEpsilon(policy: ClusterPolicy, epsilon: number): string
 interface PlannedCost {
   /** The cost of a round. With a decay, this is the cost of a window's last round, which has the most noise. */
   readonly rho: number;
-  /** The part of the plan's `privacy` setting that selects this cost. */
-  readonly setting: object;
+  readonly setting: CostSetting;
 }
 
 /** Plans the cost of a round of signals. Without signed pairs, `--epsilon` can only lower the default cost. */
@@ -140,7 +176,7 @@ function planCost(policy: ClusterPolicy, epsilon: number, decay?: number): Plann
  * is less than twice the resolution, so clipNorm < 2 * resolution * REQUESTS_PER_ROUTER. Limiting the standard
  * deviation to MAX_NOISE_UNITS and solving for the resolution gives `maxResolution`.
  */
-function planUnitRouter(policy: ClusterPolicy, rho: number, costSetting: object): object {
+function planUnitRouter(policy: ClusterPolicy, rho: number, costSetting: CostSetting): UnitRouterPlan {
   const honestRouters = policy.min_participants_per_group - policy.min_assumed_colluders;
   const maxResolution = Math.floor((MAX_NOISE_UNITS * Math.sqrt(2 * rho * honestRouters)) / (2 * REQUESTS_PER_ROUTER));
   const unitsPerRequest = clamp(maxResolution, MIN_UNITS_PER_REQUEST, COARSE_UNITS_PER_REQUEST);

@@ -20,7 +20,7 @@ export interface ConfiguredPlan extends LocalPlan {
   readonly keys?: readonly string[];
   readonly models?: readonly string[];
   readonly tasks?: readonly string[];
-  readonly fields?: object;
+  readonly fields?: FieldOptions;
   readonly watch?: WatchSettings;
   readonly sampled?: boolean;
   readonly maxParticipants?: number;
