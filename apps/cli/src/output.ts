@@ -66,7 +66,10 @@ export interface WithWarnings {
 }
 
 /** Appends to the `warnings` of a JSON result, and omits the field if there are none. */
-export const addWarnings = (result: object, warnings: readonly string[]): WithWarnings =>
+export const addWarnings = <Result extends object>(
+  result: Result,
+  warnings: readonly string[],
+): Result & WithWarnings =>
   warnings.length === 0
     ? result
     : { ...result, warnings: [...new Set([...((result as WithWarnings).warnings ?? []), ...warnings])] };

@@ -46,9 +46,9 @@ export const privacyCommand = () =>
   );
 
 /** In a pipe, prints the result or the error as one JSON object. The exit status distinguishes the two. */
-function runCalculation({ isReadable }: CommandOutput, make: () => object): CommandResult {
+function runCalculation<Result>({ isReadable }: CommandOutput, calculate: () => Result): CommandResult {
   try {
-    return new CommandResult(make());
+    return new CommandResult(calculate());
   } catch (error) {
     if (isReadable || !(error instanceof DpNoiseError)) throw error;
     const { code, message, details } = error;

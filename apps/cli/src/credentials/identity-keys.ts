@@ -29,7 +29,13 @@ interface Sealing {
   readonly storeKey: string;
 }
 
-function create(file: string, options: Partial<Sealing>, write: (key: Uint8Array) => void): object {
+interface CreatedKey {
+  readonly file: string;
+  readonly public_key: string;
+  readonly sealed: boolean;
+}
+
+function create(file: string, options: Partial<Sealing>, write: (key: Uint8Array) => void): CreatedKey {
   const { publicKey, secretKey } = generateIdentityKey(systemRandom);
   const sealing = parseSealingOptions(options);
   write(sealing ? seal(secretKey, sealing) : secretKey);

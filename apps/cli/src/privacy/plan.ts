@@ -93,12 +93,19 @@ function createLayout({
   return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });
 }
 
+interface PairTraffic {
+  /** A model–task pair with fewer requests in a round stays encrypted. */
+  readonly closed_below_requests: number;
+  /** The most requests of one router that count towards that number. */
+  readonly counted_requests_per_router: number;
+}
+
 /** Returns the traffic with which a pair is decrypted, or undefined if there is no minimum. */
 function planTraffic(
   options: PlanOptions,
   units: number,
   { routers, participants, colluders }: Readonly<Record<'routers' | 'participants' | 'colluders', number>>,
-): object | undefined {
+): PairTraffic | undefined {
   const { minRoutersPerPair = 1 } = options;
   if (minRoutersPerPair === 1) return undefined;
   const layout = createLayout(options);

@@ -11,6 +11,14 @@ export interface CaseResult {
   readonly checks: readonly Check[];
 }
 
+/** A case in the JSON output. */
+interface CaseSummary extends Pick<CaseRun, 'requests' | 'spans' | 'skipped' | 'rejected'> {
+  readonly case: string;
+  /** The number of calls that would enter a round. */
+  readonly calls: number;
+  readonly checks: readonly Check[];
+}
+
 const WIDTH = 80;
 const GENERAL_REMEDY =
   'If you cannot change the spans, send plain observations to POST /v1/observations instead. If the spans are ' +
@@ -32,7 +40,7 @@ export function buildReport(results: readonly CaseResult[], warnings: readonly s
   return new CommandResult(addWarnings(json, warnings), text, agrees ? undefined : new ExitWithStatus(1));
 }
 
-function toJson({ testCase, run: { requests, spans, calls, skipped, rejected }, checks }: CaseResult): object {
+function toJson({ testCase, run: { requests, spans, calls, skipped, rejected }, checks }: CaseResult): CaseSummary {
   return { case: testCase.name, requests, spans, calls: calls.length, skipped, rejected, checks };
 }
 

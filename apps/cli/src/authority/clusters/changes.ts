@@ -3,7 +3,7 @@ import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, type ClusterHash } from '@secagg/
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName, onlyCluster } from '../directory/fleet-lookup';
-import { CommandError, type Output, UsageError } from '../../output';
+import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../output';
 import { type CatalogueNames, publishNames } from '../policy/owners/signed-names';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
@@ -15,6 +15,23 @@ import { createVectorSettings, type VectorOptions } from '../policy/vector-optio
 import { type ConfiguredCluster, apply, type ClusterOptions } from './configuration';
 
 type ChangeOptions = ClusterOptions & { readonly cluster?: ClusterHash };
+
+interface ChangedWatch extends Pick<ConfiguredCluster, 'trigger' | 'privacy'>, WithWarnings {
+  readonly cluster: string;
+  readonly watch: readonly string[] | undefined;
+}
+
+/** Contains only the list that has changed. */
+interface ChangedNames extends Partial<CatalogueNames> {
+  readonly cluster: string;
+}
+
+interface ChangedSchedule {
+  readonly cluster: string;
+  readonly schedule: string;
+}
+
+interface ChangedVector extends ChangedSchedule, Pick<ConfiguredCluster, 'vector'>, WithWarnings {}
 
 /** Retains the bounds and the resolution. If the cluster aggregates costs, they get the same weight as latency. */
 export function addQuality(entry: ConfiguredCluster): ConfiguredCluster {
@@ -33,7 +50,7 @@ export async function watchModels(
   models: string[],
   options: ChangeOptions & { readonly judge?: string },
   output: Output,
-): Promise<object> {
+): Promise<ChangedWatch> {
   const { dir: directory, judge } = options;
   const changed = await changeCluster(options, output, (entry) => ({
     ...(entry.fields?.quality || findSignedCluster(directory, entry.cluster)?.layout ? entry : addQuality(entry)),
@@ -59,7 +76,7 @@ export async function changeNames(
   options: ChangeOptions,
   output: Output,
   change: (before: readonly string[]) => string[],
-): Promise<object> {
+): Promise<ChangedNames | CommandResult> {
   const field = `${kind}s` as const;
   const edit = (before: CatalogueNames): string[] => {
     const names = change(before[field]);
@@ -82,7 +99,7 @@ export async function changeNames(
 }
 
 /** The fields that only a cluster with a catalogue has. */
-const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'];
+const CATALOGUE_FIELDS = ['keys', 'models', 'tasks', 'watch', 'fields', 'maxRequestsPerRouter', 'trigger'] as const;
 
 /** Removes the settings that do not apply to a cluster that sums vectors. */
 const omitCatalogue = (entry: ConfiguredCluster): ConfiguredCluster => ({
@@ -91,7 +108,7 @@ const omitCatalogue = (entry: ConfiguredCluster): ConfiguredCluster => ({
   privacy: omit(entry.privacy ?? {}, ['unit', 'routerClipNorm']),
 });
 
-export async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<object> {
+export async function setVector(options: ChangeOptions & VectorOptions, output: Output): Promise<ChangedVector> {
   const changed = await changeCluster(options, output, (entry) => ({
     ...(entry.vector ? entry : omitCatalogue(entry)),
     ...createVectorSettings(options, entry.vector),
@@ -122,7 +139,7 @@ function warnAboutVector(directory: FleetDirectory, entry: ConfiguredCluster): s
   ];
 }
 
-export async function stopSchedule(options: ChangeOptions, output: Output): Promise<object> {
+export async function stopSchedule(options: ChangeOptions, output: Output): Promise<ChangedSchedule> {
   const changed = await changeCluster(options, output, (entry) => {
     if (!entry.vector)
       throw new UsageError('the cluster does not sum vectors; change its trigger with secagg cluster apply <file>');
@@ -131,8 +148,10 @@ export async function stopSchedule(options: ChangeOptions, output: Output): Prom
   return { cluster: clusterName(changed.cluster, options.dir), schedule: describeSchedule(changed) };
 }
 
-const omit = (value: object, names: readonly string[]): object =>
-  Object.fromEntries(Object.entries(value).filter(([name]) => !names.includes(name)));
+function omit<Value extends object, Name extends string>(value: Value, names: readonly Name[]): Omit<Value, Name> {
+  const entries = Object.entries(value).filter(([name]) => !names.includes(name as Name));
+  return Object.fromEntries(entries) as Omit<Value, Name>;
+}
 
 /** Changes the selected cluster, and returns its new configuration. */
 export async function changeCluster(

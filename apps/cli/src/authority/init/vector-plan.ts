@@ -11,7 +11,7 @@ import {
   warnAboutSuites,
 } from '../policy/vector-advice';
 import { type VectorSettings } from '../policy/vector-options';
-import { pluralise } from '../../output';
+import { pluralise, type WithWarnings } from '../../output';
 
 /** The default of a node's `maxRoundRho`. */
 const NODE_MAX_ROUND_RHO = 0.1;
@@ -21,6 +21,20 @@ interface PlanOptions {
   readonly minParticipants?: number | 'all';
   readonly decay?: number;
   readonly delta?: number;
+}
+
+/** The plan in the output of `fleet init`. */
+export interface VectorPlanSummary {
+  /** Absent with `--decay`, because the budget then pays for any number of rounds. */
+  readonly rounds?: number;
+  readonly round_epsilon: number;
+  readonly participants: number;
+  readonly standard_error: { readonly sum: number; readonly mean: number };
+  /** This field and the next two are absent if rounds have no noise. */
+  readonly calibrated_for?: { readonly participants: number; readonly colluders: number };
+  readonly budget?: string;
+  readonly expected_spending?: { readonly epsilon: number; readonly share_of_budget: number };
+  readonly schedule: string;
 }
 
 const shorten = (value: number): number => Number(value.toPrecision(3));
@@ -83,7 +97,7 @@ function warnAboutNoise(policy: ClusterPolicy, settings: VectorSettings, options
   return warnings;
 }
 
-function describePlan(policy: ClusterPolicy, settings: VectorSettings, options: PlanOptions): object {
+function describePlan(policy: ClusterPolicy, settings: VectorSettings, options: PlanOptions): VectorPlanSummary {
   const { min_participants_per_group: minimum, budget_window_days: days } = policy;
   const { participants, rho, spentRho, sumError } = predictRound(policy, settings, options, minimum);
   const toEpsilon = (cost: number): number => shorten(rhoToEpsilon(cost, options.delta ?? 1e-6));
@@ -108,12 +122,12 @@ function describePlan(policy: ClusterPolicy, settings: VectorSettings, options: 
 }
 
 /** Adds the plan and its warnings to the description of the fleet's policy. */
-export function addVectorPlan(
-  description: { readonly warnings?: string[] },
+export function addVectorPlan<Description extends WithWarnings>(
+  description: Description,
   terms: PolicyTerms,
   settings: VectorSettings,
   options: PlanOptions,
-): object {
+): Description & { readonly plan: VectorPlanSummary } {
   const [policy] = terms.clusters;
   const plan = describePlan(policy, settings, options);
   const warnings = [

@@ -5,7 +5,7 @@ import { hex } from '@secagg/protocol';
 import { signNextRoster } from '../signing/documents';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
-import { addWarnings, CommandError, UsageError } from '../../output';
+import { addWarnings, CommandError, type CommandResult, UsageError, type WithWarnings } from '../../output';
 import { catchUp, signAndPublish } from '../publishing/publish';
 import { withCoordinator } from '../../services';
 import {
@@ -31,13 +31,30 @@ interface ApprovalOptions {
   readonly isOffline?: true;
 }
 
+interface Approval extends WithWarnings {
+  readonly approved: readonly ReturnType<typeof describeRequest>[];
+  /** One line for each rejected request, with the reason. */
+  readonly refused: readonly string[] | undefined;
+}
+
+/** An approval that continues on another machine. */
+interface OfflineApproval extends Approval {
+  /** The file to copy to that machine. */
+  readonly file: string;
+  /** The command to run there. */
+  readonly next: string;
+}
+
 /** Fetches the pending requests. Each is signed, so the coordinator does not have to be trusted. */
 export const fetchRequests = (directory: FleetDirectory, url: string): Promise<RelayedRequest[]> =>
   withCoordinator(url, { directory }, async (client) =>
     (await client.enrolments()).map(({ request }) => decodeRequest(request)),
   );
 
-export async function approve(options: ApprovalOptions, coordinator: string | undefined): Promise<object> {
+export async function approve(
+  options: ApprovalOptions,
+  coordinator: string | undefined,
+): Promise<OfflineApproval | CommandResult> {
   const { dir: directory } = options;
   const url = coordinatorUrl(coordinator, directory);
   const requests = await fetchRequests(directory, url);
@@ -63,7 +80,7 @@ export async function approve(options: ApprovalOptions, coordinator: string | un
 }
 
 /** Approves requests on an offline machine: reads them from one file and writes the signed documents to another. */
-export function signRequests(file: string, options: ApprovalOptions): Promise<object> {
+export function signRequests(file: string, options: ApprovalOptions): Promise<OfflineApproval> {
   const { dir: directory } = options;
   return directory.withLock(() => {
     const done = issueSelected(directory, readRequests(file), { ...options, isOffline: true }, () => true);
@@ -78,7 +95,7 @@ function issueSelected(
   requests: readonly RelayedRequest[],
   options: ApprovalOptions,
   isUnpublished: (signed: PendingEnrolment) => boolean,
-): object {
+): Approval {
   const { waiting, classified } = chooseRequests(directory, requests, options, isUnpublished);
   const uncertified = waiting.filter((request) => !classified.signed.includes(request));
   if (uncertified.length > 0) {
@@ -141,7 +158,7 @@ export const describeRequest = ({ id, enrolment, invitation }: PendingEnrolment)
   public_key: hex(enrolment.public_key),
 });
 
-const describeApproval = (approved: readonly PendingEnrolment[], { refused }: ClassifiedRequests): object => ({
+const describeApproval = (approved: readonly PendingEnrolment[], { refused }: ClassifiedRequests): Approval => ({
   approved: approved.map(describeRequest),
   refused: refused.length > 0 ? refused.map(formatProblem) : undefined,
 });

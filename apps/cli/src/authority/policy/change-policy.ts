@@ -20,11 +20,13 @@ import {
   type KnownFleet,
   type NextPolicy,
   type NextPolicyOptions,
+  type PolicySummary,
   preparePolicy,
+  type SavedPolicy,
   savePolicy,
 } from './next-policy';
 import { readExpectedRounds, warnAboutLiars } from './owners/pair-minimum';
-import { checkFleetTerms, reviewPairTerms } from './owners/review';
+import { checkFleetTerms, type PairReview, reviewPairTerms } from './owners/review';
 import {
   checkPlanFits,
   type ConfiguredPlan,
@@ -40,6 +42,13 @@ export type PolicyChangeOptions = NextPolicyOptions & {
   readonly plannedKeys?: readonly string[];
 };
 
+/** The output of a policy change. A dry run saves nothing, so it has neither a file nor a statement. */
+export interface PolicyChange
+  extends PolicySummary, Partial<PairReview>, Partial<Pick<SavedPolicy, 'file' | 'statement'>> {
+  /** The candidates that received a new certificate with the role `committee`. */
+  readonly committee_role_added?: readonly string[];
+}
+
 /** The contents of the fleet directory before the change. */
 interface CurrentFleet {
   readonly record: FleetRecord;
@@ -52,7 +61,7 @@ interface CurrentFleet {
 }
 
 /** Signs the next policy. Except in a dry run, the caller must hold the directory's lock. */
-export function applyPolicyOptions(options: PolicyChangeOptions): object {
+export function applyPolicyOptions(options: PolicyChangeOptions): PolicyChange {
   const { dir: directory, candidates } = options;
   const current = readCurrentFleet(directory, options.cluster);
   checkPeriodOptions(options, current.cluster);

@@ -5,11 +5,11 @@
  * releases from the coordinator, and stops if any may be too old. With `--owners`, it also requests the coordinator's
  * plan, whose models, tasks and cost it signs. It then signs and publishes the policy.
  */
-import { addWarnings, CommandError, type CommandOutput, UsageError } from '../../output';
+import { addWarnings, CommandError, type CommandOutput, type CommandResult, UsageError } from '../../output';
 import { withCoordinator } from '../../services';
 import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
 import { signAndPublish } from '../publishing/publish';
-import { applyPolicyOptions, type PolicyChangeOptions } from './change-policy';
+import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
 import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
 import {
   chooseUpgradeOptions,
@@ -36,10 +36,15 @@ interface Upgrade {
   readonly warnings: string[];
 }
 
+interface UpgradedPolicy extends PolicyChange {
+  /** The next upgrade to consider. */
+  readonly recommendation?: string;
+}
+
 export async function upgradeFleet(
   { coordinator, force, ...options }: UpgradeOptions,
   output: CommandOutput,
-): Promise<object> {
+): Promise<UpgradedPolicy | CommandResult> {
   const { dir: directory, owners } = options;
   // A coordinator's advice names the cluster by its hash.
   const clusterId = clusterName(options.cluster ?? onlyCluster(directory), directory);
@@ -68,7 +73,7 @@ export async function upgradeFleet(
   }
 
   // `signAndPublish` calls this again if another operator has published a policy in the meantime.
-  const sign = (): object => signUpgrade(options, { clusterId, hash, plan, warnings }, output);
+  const sign = (): UpgradedPolicy => signUpgrade(options, { clusterId, hash, plan, warnings }, output);
   return options.dryRun ? sign() : signAndPublish(directory, coordinator, sign);
 }
 
@@ -84,7 +89,7 @@ function findRequiredRelease(options: PolicyChangeOptions): RequiredRelease | un
   return changesRounds(options) ? '0.6.0' : undefined;
 }
 
-function signUpgrade(options: PolicyChangeOptions, upgrade: Upgrade, output: CommandOutput): object {
+function signUpgrade(options: PolicyChangeOptions, upgrade: Upgrade, output: CommandOutput): UpgradedPolicy {
   const { dir: directory, owners, dryRun } = options;
   const { clusterId, hash, plan, warnings } = upgrade;
   const ownerTerms = owners && plan && chooseUpgradeOptions(directory, hash, owners, plan);

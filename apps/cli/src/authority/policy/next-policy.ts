@@ -13,9 +13,9 @@ import { tolerance } from '@secagg/crypto';
 import { lookAlike } from '@secagg/host';
 import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, createClusterHash, type Signed } from '@secagg/schema';
-import { CommandError, UsageError } from '../../output';
+import { CommandError, UsageError, type WithWarnings } from '../../output';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
-import { refreshStatement } from '../signing/documents';
+import { refreshStatement, type SavedStatement } from '../signing/documents';
 import { applyMinimums, type ChosenMinimums } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
 import { describePairs } from './owners/describe';
@@ -59,6 +59,30 @@ export interface NextPolicy {
   /** The rounds that are expected in the selected cluster. */
   readonly expected: ExpectedRounds;
   readonly owners: SignedTermOptions['owners'];
+}
+
+/** A policy in a command's output. Each text explains one of its terms to the operator. */
+export interface PolicySummary extends WithWarnings {
+  readonly version: number;
+  readonly cluster: ClusterHash | undefined;
+  readonly committee: string;
+  readonly colluders: string | undefined;
+  /** The minimum of routers in a round. */
+  readonly routers: string | undefined;
+  readonly measures: string | undefined;
+  readonly pairs: string | undefined;
+  /** The traffic that a model–task pair needs to be decrypted. */
+  readonly minimum?: string;
+  readonly periods: string | undefined;
+  readonly readers: string;
+  readonly sampling: string | undefined;
+  readonly routing: string | undefined;
+}
+
+export interface SavedPolicy extends PolicySummary {
+  readonly file: string;
+  /** Undefined if the policy requires no freshness statement, or if the fleet has no roster yet. */
+  readonly statement: SavedStatement | undefined;
 }
 
 /**
@@ -184,7 +208,7 @@ function adaptOtherCluster(
  * Summarises the policy for the command's output: the committee's fault tolerance, and the terms of the selected
  * cluster. Without a selected cluster, the fields that describe it are undefined.
  */
-export function describePolicy({ terms, cluster: identity, expected }: NextPolicy): object {
+export function describePolicy({ terms, cluster: identity, expected }: NextPolicy): PolicySummary {
   const { committee } = terms;
   const cluster = findCluster(terms, identity?.hash);
   const pairs = cluster?.layout?.pairs;
@@ -219,7 +243,7 @@ function describeRouting(terms: PolicyTerms, cluster: ClusterPolicy): string | u
 }
 
 /** Writes the policy and renews the freshness statement. Returns the command's output. */
-export function savePolicy(directory: FleetDirectory, next: NextPolicy): object {
+export function savePolicy(directory: FleetDirectory, next: NextPolicy): SavedPolicy {
   const { policy, cluster, minimums, owners } = next;
   const record = directory.record();
   // Write the record first, so that an interruption never leaves a policy with a cluster whose salt is lost.

@@ -77,10 +77,10 @@ const MAX_ATTEMPTS = 3;
  * @param coordinator defaults to the fleet's coordinator
  * @param sign receives the coordinator's current documents; must be safe to call again
  */
-export function signAndPublish(
+export function signAndPublish<Summary extends object>(
   directory: FleetDirectory,
   coordinator: string | undefined,
-  sign: (published: FleetView | undefined) => object,
+  sign: (published: FleetView | undefined) => Summary,
 ): Promise<CommandResult> {
   const url = coordinatorUrl(coordinator, directory);
   return directory.withLock(async () => {

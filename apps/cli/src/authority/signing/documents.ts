@@ -174,6 +174,21 @@ export function changePolicy(directory: FleetDirectory, authority: Authority, ch
   directory.writeDocument('policy', signPolicy(authority, next));
 }
 
+/** A freshness statement in a command's output. */
+export interface StatementSummary {
+  /** The version of the policy that the statement covers. */
+  readonly policy: number;
+  /** The version of the roster that the statement covers. */
+  readonly roster: number;
+  readonly issued_at: string;
+  readonly ends_at: string;
+  readonly signed_by: string;
+}
+
+export interface SavedStatement extends StatementSummary {
+  readonly file: string;
+}
+
 /** The lifetime of a freshness statement if the policy does not set a maximum age. */
 const DEFAULT_LIFETIME_MS = 7 * DAY_MS;
 
@@ -184,18 +199,18 @@ export const getStatementLifetime = (directory: FleetDirectory, hours?: number):
 /**
  * Signs a freshness statement with the authority's key, if both documents exist and the policy requires a statement.
  */
-export const refreshStatement = (directory: FleetDirectory): object | undefined =>
+export const refreshStatement = (directory: FleetDirectory): SavedStatement | undefined =>
   directory.document('policy') && directory.document('roster') && directory.policy().freshness
     ? signStatement(directory, getStatementLifetime(directory))
     : undefined;
 
-export function signStatement(directory: FleetDirectory, lifetimeMs: number): object {
+export function signStatement(directory: FleetDirectory, lifetimeMs: number): SavedStatement {
   const issuedAtMs = directory.now();
   const terms = { issuedAtMs, notAfterMs: issuedAtMs + lifetimeMs };
   return writeStatement(directory, signFreshness(directory.authority(), directory.documents(), terms));
 }
 
-export function writeStatement(directory: FleetDirectory, proof: FreshnessProof): object {
+export function writeStatement(directory: FleetDirectory, proof: FreshnessProof): SavedStatement {
   // Do not write a statement for documents that the parties would reject.
   verifyFleet(directory.publicKey(), directory.documents());
   const before = directory.freshness();
@@ -211,10 +226,12 @@ export function writeStatement(directory: FleetDirectory, proof: FreshnessProof)
   return { file: directory.writeFreshness(proof), ...describeStatement(proof) };
 }
 
-export function describeStatement(proof: FreshnessProof): object {
+export function describeStatement(proof: FreshnessProof): StatementSummary {
   const { statement, key } = storedFreshness(freshnessProofMessage.encode(proof));
+  const versions = Object.fromEntries(statement.documents.map(({ name, version }) => [name, version]));
   return {
-    ...Object.fromEntries(statement.documents.map(({ name, version }) => [name, version])),
+    // The statement's schema requires both documents.
+    ...(versions as Pick<StatementSummary, 'policy' | 'roster'>),
     issued_at: new Date(statement.issued_at_ms).toISOString(),
     ends_at: new Date(statement.not_after_ms).toISOString(),
     signed_by: key ? `online key ${key.serial}` : 'authority',

@@ -9,6 +9,20 @@ import { readSecret, replaceSecret } from '../../files';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 
+/** An online key in a command's output. */
+export interface OnlineKeySummary {
+  readonly serial: number;
+  readonly public_key: string;
+  readonly ends_at: string;
+  /** The longest lifetime of a statement that the key may sign. */
+  readonly max_hours: number;
+}
+
+interface LentKey extends OnlineKeySummary {
+  /** The files to copy to the machine that will sign the statements. */
+  readonly carry: readonly string[];
+}
+
 export function readDelegation(directory: FleetDirectory): Signed {
   const key = directory.document('freshness-key');
   if (!key)
@@ -16,7 +30,7 @@ export function readDelegation(directory: FleetDirectory): Signed {
   return key;
 }
 
-export function describeKey(signed: Signed): object {
+export function describeKey(signed: Signed): OnlineKeySummary {
   const { serial, not_after_ms, max_lifetime_ms, public_key } = freshnessKeyMessage.decode(signed.body);
   return {
     serial,
@@ -29,7 +43,7 @@ export function describeKey(signed: Signed): object {
 export function lend(
   directory: FleetDirectory,
   { publicKey: given, days, maxHours }: { publicKey?: Uint8Array; days: number; maxHours?: number },
-): object {
+): LentKey {
   const authority = directory.authority();
   const record = directory.record();
   const made = given ? undefined : generateIdentityKey(systemRandom);

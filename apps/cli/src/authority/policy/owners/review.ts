@@ -9,6 +9,13 @@ import { listWatchKeys } from '../fleet-watch';
 import { type Capacity, checkWords, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
 import { listChanges } from './describe';
 
+export interface PairReview {
+  /** The terms that differ from those of the current policy. */
+  readonly changes: readonly string[];
+  /** The disk space that the coordinator needs. It is absent unless the layout or the members change. */
+  readonly disk?: string;
+}
+
 /** The limit that earlier releases configured. It applies if the directory has no copy of the plan. */
 const ASSUMED_PARTICIPANTS = 1000;
 
@@ -49,7 +56,7 @@ export function reviewPairTerms(
   terms: PolicyTerms,
   before: ClusterPolicy,
   servedKeys?: readonly string[],
-): object | undefined {
+): PairReview | undefined {
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster);
   if (!hasPairs(after)) return undefined;
   const changes = listChanges(before, after);
