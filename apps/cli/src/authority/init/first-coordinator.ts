@@ -1,33 +1,22 @@
 /** Creates the operator and the configured coordinator that a new fleet needs before it can invite routers. */
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Authority, type PolicyTerms } from '@secagg/protocol';
 import { DAY_MS, SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { certify, signNextRoster } from '../signing/documents';
-import { type SignalSettings, type VectorSettings } from '../policy/vector-options';
 import { jsonText, writeSecret } from '../../files';
 import { type FleetDirectory } from '../directory/fleet-directory';
-import { type Capacity, chooseRetentionDays } from '../policy/owners/capacity';
-import {
-  createFirstPlan,
-  createFirstVectorPlan,
-  type RoundCost,
-  TRANSCRIPT_RETENTION_DAYS,
-} from '../policy/first-plan';
+import { chooseRetentionDays } from '../policy/owners/capacity';
+import { createFirstPlan, createFirstVectorPlan, TRANSCRIPT_RETENTION_DAYS } from '../policy/first-plan';
+import { type FleetDraft } from './fleet-draft';
 
 const DAYS = 365;
 const DOCUMENTS = ['policy.cbor', 'roster.cbor', 'freshness.cbor'] as const;
 
 /** Returns the path of the coordinator's configuration. */
-export function addCoordinator(
-  directory: FleetDirectory,
-  authority: Authority,
-  { clusters: [cluster], suites, protocol_versions: versions }: PolicyTerms,
-  url: string,
-  content: SignalSettings | VectorSettings,
-  cost: RoundCost,
-  capacity?: Capacity,
-): string {
+export function addCoordinator(directory: FleetDirectory, draft: FleetDraft, url: string): string {
+  const { authority, policy, content, localRounds, cost, capacity } = draft;
+  const { clusters, suites, protocol_versions: versions } = policy.terms;
+  const [cluster] = clusters;
   for (const id of ['coordinator', 'operator'] as const) {
     const { publicKey, secretKey } = directory.partyKey(id);
     certify(directory, authority, { id, roles: [id], publicKey, organisation: authority.fleet }, DAYS, secretKey);
@@ -52,8 +41,10 @@ export function addCoordinator(
         cluster: cluster.cluster,
         name: Object.keys(directory.record().clusters)[0],
         ...('vector' in content
-          ? { ...createFirstVectorPlan(cluster, cost), ...content }
-          : { ...createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION)), ...content }),
+          ? createFirstVectorPlan(cluster, cost)
+          : createFirstPlan(cluster, suites, cost, versions?.includes(SAMPLED_ROUND_VERSION))),
+        ...content,
+        ...localRounds,
       },
     ],
   };

@@ -13,7 +13,7 @@
  * exceptions: `--owners` resets the limit per pair, and any input other than `requests` drops the measure speed. No
  * option removes any of the three parts.
  *
- * `fleet init` adds the defaults of `--nodes` to the options before they reach this module (init/init-fleet.ts).
+ * `fleet init` adds the defaults of `--nodes` to the options before they reach this module (init/fleet-draft.ts).
  */
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
