@@ -10,15 +10,10 @@ import { withCoordinator } from '../../services';
 import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-lookup';
 import { signAndPublish } from '../publishing/publish';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
+import { describeOldNodes, type RequiredRelease } from './old-nodes';
 import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
-import {
-  chooseUpgradeOptions,
-  describeOldNodes,
-  fetchRunningPlan,
-  type RequiredRelease,
-  type RunningPlan,
-  warnAboutSharedFile,
-} from './owners/upgrade';
+import { warnAboutSharedInvitations } from './owners/shared-invitations';
+import { chooseUpgradeOptions, fetchRunningPlan, type RunningPlan } from './owners/upgrade';
 import { findSignedCluster } from './signed-terms/configured-terms';
 
 type UpgradeOptions = PolicyChangeOptions & {
@@ -69,7 +64,7 @@ export async function upgradeFleet(
   let plan: RunningPlan | undefined;
   if (owners) {
     plan = await withCoordinator(url, { directory }, (client) => fetchRunningPlan(client, directory, hash));
-    warnings.push(...warnAboutSharedFile(directory, owners));
+    warnings.push(...warnAboutSharedInvitations(directory, owners));
   }
 
   // `signAndPublish` calls this again if another operator has published a policy in the meantime.

@@ -1,13 +1,16 @@
-/** Prepares `fleet upgrade`: checks the parties' releases, and reads the terms that `--owners` signs. */
+/**
+ * Chooses the terms that `fleet upgrade --owners` signs.
+ *
+ * Before the upgrade, the coordinator's plan alone determines a cluster's models and tasks, and the cost of its rounds.
+ * The upgrade copies those values into the policy, so that the rounds continue with them. The coordinator is not
+ * trusted, so the operator gets a warning unless the fleet directory's copy of the plan confirms the values.
+ */
 import { type CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { shellQuote } from '@secagg/host';
 import { allowsSampledRounds, type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
 import { GENERAL_TASK, isWatchKey, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
-import { INVITATION_FILE, locateOwnInvitation, readInvitationFile } from '../../../invitation-format/invitation-file';
-import { listOpenInvitations } from '../../membership/invitations';
-import { isWritten } from '../../../files';
 import { type FleetDirectory } from '../../directory/fleet-directory';
 import { clusterName } from '../../directory/fleet-lookup';
 import { CommandError } from '../../../output';
@@ -16,37 +19,33 @@ import { rejectConflicts } from '../signed-terms/conflicts';
 import { warnAboutServedTerms } from './plan-differences';
 import { type CatalogueNames, fetchCatalogue } from './signed-names';
 
-/** The field of the overview that lists the nodes before each release. */
-const OLD_NODES = {
-  '0.6.0': 'not_upgraded',
-  '0.7.0': 'not_upgraded_for_pairs',
-  '0.8.0': 'not_upgraded_for_layout_v2',
-} as const;
-
-export type RequiredRelease = keyof typeof OLD_NODES;
-
-/**
- * Names the nodes that may reject the new policy, if there are any.
- * @throws CommandError if the coordinator would reject it
- */
-export async function describeOldNodes(
-  client: CoordinatorClient,
-  release: RequiredRelease,
-): Promise<string | undefined> {
-  const old = (await client.overview())[OLD_NODES[release]];
-  if (!old) throw new CommandError(`the coordinator is too old; upgrade it to ${release} or later first`);
-  if (old.length === 0) return undefined;
-  return `these nodes are older than ${release}, or have not connected since the coordinator started: ${old.join(', ')}`;
-}
-
+/** A cluster's plan, as the running coordinator reports it. */
 export interface RunningPlan extends CatalogueNames {
   /** All keys of the coordinator's catalogue, including those of watched models. */
   readonly plannedKeys: readonly string[];
-  /** The cost of a round. It is absent if it varies, or if the coordinator cannot announce a round with noise now. */
+  /**
+   * The cost of a round, in budget units. It is absent if the cost varies between rounds, if rounds have no noise, or
+   * if the coordinator cannot announce a round now.
+   */
   readonly maxRoundUnits?: number;
 }
 
-/** Requests the plan from the coordinator, because the fleet directory may have only an outdated copy. */
+interface ImpliedOptions extends Partial<RunningPlan> {
+  readonly verifiedInputs?: 'on';
+  readonly requestsPerPair?: number;
+}
+
+interface UpgradeChoice {
+  /** The policy options that `--owners` implies. The operator's own options override them. */
+  readonly implied: ImpliedOptions;
+  /** Warnings about the values that come from the coordinator, and that the fleet directory does not confirm. */
+  readonly differences: string[];
+}
+
+/**
+ * Requests a cluster's plan from the coordinator, because the fleet directory's copy may be outdated.
+ * @throws UsageError if the cluster sums vectors or has sampled rounds, because neither works with signed pairs
+ */
 export async function fetchRunningPlan(
   client: CoordinatorClient,
   directory: FleetDirectory,
@@ -54,84 +53,90 @@ export async function fetchRunningPlan(
 ): Promise<RunningPlan> {
   const policy = directory.policy();
   const { keys, vector } = await fetchCatalogue(client, hash);
-  const rho = (await client.budget(hash))?.next_round_rho ?? null;
-  const plan = findLocalPlan(directory, hash);
-  const sampled = allowsSampledRounds({ policy }) && plan?.sampled !== false;
-  rejectConflicts({ layout: true, pairs: true, vectors: vector !== undefined, sampled });
+  const budget = await client.budget(hash);
+  const localPlan = findLocalPlan(directory, hash);
+
+  // If the policy allows sampled rounds, assume that the cluster has them unless its plan turns them off.
+  const isSampled = allowsSampledRounds({ policy }) && localPlan?.sampled !== false;
+  rejectConflicts({ layout: true, pairs: true, vectors: vector !== undefined, sampled: isSampled });
+
   const pairs = keys.filter((key) => !isWatchKey(key)).map(splitSignalKey);
-  const hasFixedCost = rho !== null && !plan?.privacy?.allocation;
+  const nextRoundRho = budget?.next_round_rho ?? null;
+  // With an allocation such as `--decay`, the next round's cost does not apply to later rounds.
+  const hasFixedCost = nextRoundRho !== null && !localPlan?.privacy?.allocation;
   return {
     models: [...new Set(pairs.map(({ model }) => model))],
     tasks: [...new Set(pairs.map(({ task }) => task))],
     plannedKeys: keys,
-    ...(hasFixedCost && { maxRoundUnits: rhoToBudgetUnits(rho) }),
+    ...(hasFixedCost && { maxRoundUnits: rhoToBudgetUnits(nextRoundRho) }),
   };
 }
 
-/** @throws CommandError if signing the served tasks would change the tasks that nodes detect */
-function checkDetectedTasks(
-  directory: FleetDirectory,
-  { cluster, periods }: ClusterPolicy,
-  served: readonly string[],
-): void {
-  if (!periods?.tasks) return;
-  const before = formatDetectableTasks([...periods.tasks, GENERAL_TASK]);
-  const after = formatDetectableTasks([...served, GENERAL_TASK]);
-  if (before === after) return;
-  throw new CommandError(
-    `the policy lets nodes detect the tasks ${before}, but the coordinator serves ${after}; correct its plan, or run ` +
-      `secagg fleet policy --cluster ${shellQuote(clusterName(cluster, directory))} --tasks ${after} first, which ` +
-      'discards the current period',
-  );
-}
-
-type ImpliedOptions = Partial<RunningPlan> & { readonly verifiedInputs?: 'on'; readonly requestsPerPair?: number };
-
 /**
- * Returns the policy options that `--owners` implies, and warnings about those that only the coordinator vouches for.
- * The coordinator cannot change terms that are already signed.
+ * Returns the policy options that `--owners` implies for a cluster.
+ * @throws CommandError if the policy lacks the cluster, or if the upgrade would change the tasks that nodes detect
  */
 export function chooseUpgradeOptions(
   directory: FleetDirectory,
   hash: string,
   owners: Owners,
   plan: RunningPlan,
-): { implied: ImpliedOptions; differences: string[] } {
-  const signed = findSignedCluster(directory, hash);
-  if (!signed) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
-  if (signed.layout?.pairs) {
-    // `--owners` resets the limit per pair. Retain it if the command only repeats the fleet's earlier choice, unless it
-    // is the default for one owner: the recorded choice may come from another cluster, or from an interrupted upgrade.
-    const limit = signed.layout.pairs.max_requests;
-    const retainsLimit = directory.record().owners === owners && limit !== REQUESTS_PER_PAIR.one;
-    const implied = { plannedKeys: plan.plannedKeys, ...(retainsLimit && { requestsPerPair: limit }) };
-    return { implied, differences: [] };
-  }
-  checkDetectedTasks(directory, signed, plan.tasks);
-  const maxRoundUnits = Math.min(plan.maxRoundUnits ?? Infinity, signed.max_round_rho_units);
-  const served = { ...plan, maxRoundUnits };
+): UpgradeChoice {
+  const cluster = findSignedCluster(directory, hash);
+  if (!cluster) throw new CommandError('the policy no longer has this cluster; see secagg fleet show');
+  const signedPairs = cluster.layout?.pairs;
+  if (!signedPairs) return adoptRunningPlan(directory, cluster, plan);
+
+  // The cluster was upgraded before. Its signed models, tasks and cost stay, whatever the coordinator reports.
+  const limit = signedPairs.max_requests;
+  const retainsLimit = shouldRetainPairLimit(directory, owners, limit);
+  const implied = { plannedKeys: plan.plannedKeys, ...(retainsLimit && { requestsPerPair: limit }) };
+  return { implied, differences: [] };
+}
+
+/** Copies the coordinator's models, tasks and cost into the options, and turns on proofs. */
+function adoptRunningPlan(directory: FleetDirectory, cluster: ClusterPolicy, plan: RunningPlan): UpgradeChoice {
+  checkDetectedTasks(directory, cluster, plan.tasks);
+  // The coordinator's plan can lower the signed limit on the cost of a round, but never raise it.
+  const maxRoundUnits = Math.min(plan.maxRoundUnits ?? Infinity, cluster.max_round_rho_units);
+  const servedTerms = { ...plan, maxRoundUnits };
+  const localPlan = findLocalPlan(directory, cluster.cluster);
   return {
-    implied: { ...served, verifiedInputs: 'on' },
-    differences: warnAboutServedTerms(served, findLocalPlan(directory, hash), signed.max_round_rho_units),
+    implied: { ...servedTerms, verifiedInputs: 'on' },
+    differences: warnAboutServedTerms(servedTerms, localPlan, cluster.max_round_rho_units),
   };
 }
 
-/** An owner who has the shared file could join under another node's name, and so gain a second committee seat. */
-export function warnAboutSharedFile(directory: FleetDirectory, owners: Owners): string[] {
-  if (owners === 'one')
-    return directory.record().owners === 'several'
-      ? [`later invitations of every cluster share ${INVITATION_FILE}; never give that file to another owner`]
-      : [];
-  const path = directory.at(INVITATION_FILE);
-  if (!isWritten(path)) return [];
-  const shared = readInvitationFile(path);
-  const names = listOpenInvitations(directory.record(), directory.now())
-    .filter(({ id, state }) => state === 'preapproved' && shared.has(id))
-    .map(({ id }) => id)
-    .filter((id) => !isWritten(locateOwnInvitation(directory.path, id)));
-  if (names.length === 0) return [];
-  return [
-    `any holder of ${path} can still use its open invitations; replace them with secagg routers invite ` +
-      `${names.join(' ')} --preapprove`,
-  ];
+/**
+ * `--owners` normally resets the limit on requests per model–task pair to its default. If the operator only repeats the
+ * recorded value of `--owners`, the limit may be a deliberate choice, so it stays.
+ *
+ * The default for one owner is always reset. The directory records one value of `--owners` for the whole fleet, and
+ * does so before it saves the policy. After an upgrade of another cluster, or an interrupted upgrade, the record can
+ * therefore state `several` while this cluster still has the limit for one owner.
+ */
+function shouldRetainPairLimit(directory: FleetDirectory, owners: Owners, limit: number): boolean {
+  const repeatsChoice = directory.record().owners === owners;
+  return repeatsChoice && limit !== REQUESTS_PER_PAIR.one;
+}
+
+/**
+ * A policy with periods can list the tasks that nodes detect. A change of that list makes the nodes discard their
+ * current period, so the operator must request it separately.
+ * @throws CommandError if signing the coordinator's tasks would change the list
+ */
+function checkDetectedTasks(
+  directory: FleetDirectory,
+  { cluster, periods }: ClusterPolicy,
+  servedTasks: readonly string[],
+): void {
+  if (!periods?.tasks) return;
+  const before = formatDetectableTasks([...periods.tasks, GENERAL_TASK]);
+  const after = formatDetectableTasks([...servedTasks, GENERAL_TASK]);
+  if (before === after) return;
+  throw new CommandError(
+    `the policy lets nodes detect the tasks ${before}, but the coordinator serves ${after}; correct its plan, or run ` +
+      `secagg fleet policy --cluster ${shellQuote(clusterName(cluster, directory))} --tasks ${after} first, which ` +
+      'discards the current period',
+  );
 }
