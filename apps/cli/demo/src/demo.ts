@@ -20,7 +20,7 @@ import { showRegression } from './report/regression';
 import { accuracy, isFinished, table } from './report/table';
 import { wrap } from './report/wrap';
 import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound, waitUntilSettled } from './run-round';
-import { withSignedPairs } from './signed-pairs';
+import { addSignedPairs } from './signed-pairs';
 import { Backlog, ServedSignal, splitRows } from './truth';
 
 const GENERATED_ROWS = 40_000;
@@ -47,7 +47,7 @@ export async function runDemo(options: DemoOptions, { scripts, print }: ToolCont
   const rows = loadRows(options, print);
   const isFullTour = options.input === undefined;
   const plan = makePlan(rows, options);
-  const fleet = new DemoFleet(options, isFullTour ? withSignedPairs(plan, rows, options) : plan, scripts);
+  const fleet = new DemoFleet(options, isFullTour ? addSignedPairs(plan, rows, options) : plan, scripts);
   const logProgress = createProgressPrinter(print, startedAt);
   let status: number;
   try {

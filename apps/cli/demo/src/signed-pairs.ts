@@ -1,43 +1,71 @@
-/** Gives generated traffic the layout, proofs and minimum per pair of the recommended fleet. */
+/**
+ * Gives the demo's generated traffic the terms of the recommended fleet. The policy lists the model–task pairs, routers
+ * prove that they stay within a limit per pair, and a pair is decrypted only if enough routers used it.
+ */
 import { addRecommendedMinimum, createPairLayout } from '@secagg/fixtures/recommended';
 import { estimateProvenBytes } from '@secagg/protocol/internal';
 import { type Counts, count } from '@secagg/sandbox/report';
 import { type RewardObservation, signalKey, unlessRefused } from '@secagg/schema';
-import { REQUESTS_PER_PAIR } from '@secagg/schema/internal';
+import { REQUESTS_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 
-/** Returns the most rows that one router receives for one model–task pair. */
+/** Adds the recommended terms to the plan. Returns the plan unchanged if its rounds cannot use them. */
+export function addSignedPairs(plan: DemoPlan, rows: readonly RewardObservation[], options: DemoOptions): DemoPlan {
+  // Rounds without noise, and rounds with malicious routers, have no signed layout to extend.
+  if (!plan.layout) return plan;
+  const pairLayout = createPairLayout({
+    measures: [...plan.layout.measures, 'speed'],
+    models: rows.map(({ model }) => model),
+    tasks: rows.map(({ task }) => task),
+    maxRequests: choosePairLimit(rows, options),
+  });
+  const layout = addMinimumIfReachable(pairLayout, plan, rows.length, options);
+  return supportsProofs(layout, plan, options) ? { ...plan, layout } : plan;
+}
+
+/** Chooses a limit on a router's requests per pair that is high enough for every row to count. */
+function choosePairLimit(rows: readonly RewardObservation[], { routers, drop, dropCommittee }: DemoOptions): number {
+  const neededLimit = countLargestPair(rows, routers);
+  // A round with a dropped router waits for its deadline. A higher limit extends the deadline, so use the lowest.
+  if (drop + dropCommittee > 0) return neededLimit;
+  return Math.max(neededLimit, REQUESTS_PER_PAIR.several);
+}
+
+/** Returns the most rows that one router receives for one pair. The routers receive the rows in turn. */
 function countLargestPair(rows: readonly RewardObservation[], routers: number): number {
   const counts: Counts = {};
-  rows.forEach(({ model, task }, i) => count(counts, `${i % routers} ${signalKey(model, task)}`));
+  for (const [index, { model, task }] of rows.entries()) {
+    const router = index % routers;
+    count(counts, `${router} ${signalKey(model, task)}`);
+  }
   return Math.max(...Object.values(counts));
 }
 
 /**
- * Returns the plan unchanged if it needs exact sums, or if proofs do not support its committee. Omits the minimum if
- * the options leave too few routers or too few rows per round to open a typical pair.
+ * Adds the recommended minimum of routers per pair. Returns the layout unchanged if an average pair would miss that
+ * minimum, because the demo would then have few results to show.
  */
-export function withSignedPairs(plan: DemoPlan, rows: readonly RewardObservation[], options: DemoOptions): DemoPlan {
-  if (!plan.layout) return plan;
-  const { routers, committee: size, threshold, drop, dropCommittee } = options;
-  const largest = countLargestPair(rows, routers);
-  const plain = createPairLayout({
-    measures: [...plan.layout.measures, 'speed'],
-    models: rows.map(({ model }) => model),
-    tasks: rows.map(({ task }) => task),
-    // A round with a dropped router waits for its deadline, which grows with the limit.
-    maxRequests: drop + dropCommittee > 0 ? largest : Math.max(largest, REQUESTS_PER_PAIR.several),
-  });
-  const { minParticipants, assumedColluders: colluders, rounds } = options;
-  const added = addRecommendedMinimum(plain, { nodes: routers, threshold, minParticipants, colluders, rho: plan.rho });
-  const survivors = routers - drop - dropCommittee;
-  const canOpen =
-    added &&
-    survivors >= (added.layout.pairs?.minimum?.routers ?? 0) &&
-    (rows.length * survivors) / (routers * rounds * plan.keys.length) > added.neededRequests;
-  const layout = canOpen ? added.layout : plain;
-  const isProvable =
-    unlessRefused(() => estimateProvenBytes(layout, plan.keys.length, { size, threshold })) !== undefined;
-  return isProvable ? { ...plan, layout } : plan;
+function addMinimumIfReachable(
+  layout: SignedLayout,
+  { rho, keys }: DemoPlan,
+  rowCount: number,
+  options: DemoOptions,
+): SignedLayout {
+  const { routers, threshold, minParticipants, assumedColluders: colluders, rounds } = options;
+  const recommended = addRecommendedMinimum(layout, { nodes: routers, threshold, minParticipants, colluders, rho });
+  if (!recommended) return layout;
+
+  const survivingRouters = routers - options.drop - options.dropCommittee;
+  const neededRouters = recommended.layout.pairs?.minimum?.routers ?? 0;
+  // The rows of the surviving routers are spread over all rounds and all pairs.
+  const requestsPerPair = (rowCount * survivingRouters) / (routers * rounds * keys.length);
+  const isReachable = survivingRouters >= neededRouters && requestsPerPair > recommended.neededRequests;
+  return isReachable ? recommended.layout : layout;
+}
+
+/** The estimate of the proofs' size throws if proofs do not support the committee, so it also serves as the check. */
+function supportsProofs(layout: SignedLayout, { keys }: DemoPlan, { committee, threshold }: DemoOptions): boolean {
+  const provenBytes = unlessRefused(() => estimateProvenBytes(layout, keys.length, { size: committee, threshold }));
+  return provenBytes !== undefined;
 }
