@@ -76,15 +76,16 @@ const requiresProofs = ({ verified_inputs, layout }: ClusterPolicy): boolean =>
 export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): void {
   const routerLimits = policy.verified_inputs;
   const { round, layout, privacy } = config;
-  // A false condition throws, unless an adversary test has disabled this check (see ../checks/check.ts).
+  // Both functions throw, unless an adversary test has disabled this check (see ../checks/check.ts).
   const rejectUnless = (isAllowed: boolean, problem: string): void =>
     ensure('policy.verified_inputs', isAllowed, 'policy', `round ${round}: ${problem}`, { round });
+  const reject = (problem: string): void => rejectUnless(false, problem);
   const terms = readInputTerms(config);
 
   // Check 1: the round verifies inputs if and only if the policy requires it.
   if (!requiresProofs(policy))
     return rejectUnless(!terms, 'it verifies inputs, which the policy does not enable for this cluster');
-  if (!terms) return rejectUnless(false, 'the policy requires verified inputs, but the round does not verify them');
+  if (!terms) return reject('the policy requires verified inputs, but the round does not verify them');
 
   // Check 2: the privacy unit is `request`, and the suite is `pad`.
   checkModes('policy.verified_inputs', config, 'verified', 'proofs');
@@ -102,7 +103,7 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
 
   // Checks 4 to 6: the proof system supports a vector of this size, and no sum of valid contributions wraps around.
   const problem = findTermsProblem(terms);
-  if (problem) return rejectUnless(false, problem);
+  if (problem) return reject(problem);
   const bits = verifiedWordBits(terms);
   rejectUnless(layout.word_bits >= bits, `valid contributions need words of ${bits} bits, got ${layout.word_bits}`);
 
