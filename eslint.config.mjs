@@ -44,7 +44,7 @@ const boundaries = [
   // Only types come from the client and the metrics.
   {
     sourceTag: 'lib:gateway-formats',
-    onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:tasks', 'lib:priors', 'lib:client', 'lib:metrics'],
+    onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:tasks', 'lib:client', 'lib:metrics'],
   },
   { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host', 'lib:comparison'] },
   {

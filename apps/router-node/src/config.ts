@@ -3,7 +3,6 @@ import { serviceUrl } from '@secagg/client';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { count, hostNames, listenHost, path, processFields, settingName } from '@secagg/host';
 import { limitsSchema } from '@secagg/http';
-import { SCORED_SHARE } from '@secagg/priors/internal';
 import { clusterHash, partyId } from '@secagg/schema';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import {
@@ -14,7 +13,7 @@ import {
   signalDeclarationFields,
 } from '@secagg/schema/internal';
 import { z } from 'zod';
-import { checkFeatureSettings, featureSettings } from './features/settings';
+import { checkFeatureSettings, featureSettings, SCORED_SHARE } from './features/settings';
 
 export const named = (field: keyof Config): string => settingName(field);
 

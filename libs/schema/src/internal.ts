@@ -45,6 +45,7 @@ export { getVectorSensitivity, MAX_EXAMPLES, parseGradient } from './layout/vect
 export { checkAfter, checkExampleBound } from './layout/vector-options';
 export { describeConflict, findConflict, getModes, listConflicts, type Mode, MODE_NAMES, type Modes } from './modes';
 export { describeFirstIssue } from './input';
+export { TOTALS } from './messages/total';
 export { type PrivacyUnit } from './messages/fields';
 export {
   getRoundVersion,
@@ -126,7 +127,7 @@ export { presentResult } from './layout/present-result';
 export { type DrawnRow, selectRows, trimLargest } from './layout/select-rows';
 export { addBounds } from './layout/result-bounds';
 export { SPEED_STATEMENT } from './signal/measures';
-export { countOutputTokens } from './signal/observation';
+export { countOutputTokens, type TokenUsage } from './signal/observation';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys, selectResultKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';

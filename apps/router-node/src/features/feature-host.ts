@@ -1,6 +1,6 @@
 /** Gives a feature its view of the core, which excludes the keys, the stores and the coordinator. */
 import { type FeatureHost, type RemoteJobs, type TotalStore } from '@secagg/node-feature/main';
-import { TOTALS } from '@secagg/priors';
+import { TOTALS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { CallTags } from '../worker/observations/call-tags';
 import { type RouterParts } from '../rounds/router-parts';

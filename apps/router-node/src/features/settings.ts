@@ -2,6 +2,9 @@
 import { checkComparisonSettings, comparisonSettings } from '@secagg/node-comparison/settings';
 import { parentSettings, routingSettings } from '@secagg/node-routing/settings';
 
+/** The default of `scoredShare`. The core declares that setting, because the trial's draw depends on it. */
+export { SCORED_SHARE } from '@secagg/priors/internal';
+
 export const featureSettings = { ...routingSettings, ...comparisonSettings, ...parentSettings };
 
 /** Checks the rules that involve several settings. */

@@ -1,8 +1,8 @@
 /** Sends verified rounds to the store's thread, where the trial and the features read them. */
 import { pause } from '@secagg/client';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { TOTALS } from '@secagg/priors';
 import { ofRoundKey, roundKey } from '@secagg/protocol';
+import { TOTALS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observations/observation-service';
 import { MAX_ROUNDS } from '../store/retention-limits';

@@ -3,7 +3,6 @@
  * predict it.
  */
 import { randomFillSync } from 'node:crypto';
-import { type Random } from '@secagg/priors';
 
 // Fetching the bytes in blocks is much faster.
 const block = Buffer.alloc(8192);
@@ -20,10 +19,10 @@ function take(length: number): number {
 }
 
 /** Returns a uniform number in [0, 1) with 52 random bits. */
-export const drawUniform: Random = () => {
+export function drawUniform(): number {
   const at = take(8);
   return (block.readUInt32LE(at) * 2 ** 20 + (block.readUInt32LE(at + 4) >>> 12)) / 2 ** 52;
-};
+}
 
 /** Returns `length` random bytes in base64url. */
 export function drawId(length: number): string {

@@ -7,8 +7,8 @@
  * outage.
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
-import { clamp, HOUR_MS } from '@secagg/schema/internal';
-import { type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';
+import { clamp, HOUR_MS, TOTALS } from '@secagg/schema/internal';
+import { type NoisyRatio, type RoundEvidence } from './evidence';
 import { getNoiseVariance } from './score-evidence';
 
 /** A dip is at least this deep, both in standard errors and as a success rate. */

@@ -3,9 +3,9 @@
  * when the evidence changes.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { isClosed } from '@secagg/schema/internal';
+import { isClosed, TOTALS } from '@secagg/schema/internal';
 import { type Dips, findBriefDips } from './brief-dips';
-import { type NoisyRatio, type OwnBucket, type RoundEvidence, TOTALS } from './evidence';
+import { type NoisyRatio, type OwnBucket, type RoundEvidence } from './evidence';
 import { type FleetAgreement, weighFleet } from './fleet-weight';
 import { isExact } from './likelihood';
 import { estimateOutputLengths, type PairOutput } from './output-length';

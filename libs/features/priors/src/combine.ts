@@ -5,7 +5,7 @@
  * that prediction with it (`posteriors.ts`), and describes the result.
  */
 import { splitSignalKey } from '@secagg/schema';
-import { HOUR_MS } from '@secagg/schema/internal';
+import { HOUR_MS, TOTALS } from '@secagg/schema/internal';
 import { capMass, fitBeta } from './beta';
 import { type Catalogue } from './catalogue';
 import {
@@ -15,7 +15,6 @@ import {
   type OwnStatistics,
   type RoundEvidence,
   type Summary,
-  TOTALS,
 } from './evidence';
 import { mixQualities } from './fleet-weight';
 import { hasSuccessLatency, readSuccessLatency, usesSuccessLatency } from './latency-definition';

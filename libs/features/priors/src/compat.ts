@@ -27,8 +27,8 @@ export {
   scored,
   type Summary,
   type SummedRound,
-  TOTALS,
 } from './evidence';
+export { TOTALS } from '@secagg/schema/internal';
 export { type Catalogue, type CatalogueEvidence, catalogueOf } from './catalogue';
 export { cellOf, drawnFrom, EXPLORATION, summariseBeta } from './combine';
 export { betaCdf, gammaCdf } from './special';

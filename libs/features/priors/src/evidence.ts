@@ -68,9 +68,6 @@ export interface ResultRound {
   readonly own?: { readonly layout: SummedRound['layout']; readonly vector: Float64Array };
 }
 
-/** The value of `cluster` that marks totals from other cohorts. */
-export const TOTALS = 'totals';
-
 export interface RoundEvidence {
   readonly cluster: string;
   readonly round: number;

@@ -6,16 +6,17 @@
  * stand out from the noise in the weighted sum of all rounds, and every round is read at those same knots.
  */
 import {
-  type HistogramMeasureName,
   decodeHistogram,
   findHistogram,
   hasVersion2Fields,
+  type HistogramMeasureName,
   limitKnots,
   readKnotCounts,
   selectKnots,
   sumKnots,
+  TOTALS,
 } from '@secagg/schema/internal';
-import { type MeasuredCell, TOTALS } from './evidence';
+import { type MeasuredCell } from './evidence';
 import { type WeightedCell } from './round-pooling';
 
 /** A pair's histogram in one round, without the router's own requests. */

@@ -21,7 +21,7 @@ export {
   estimateListCosts,
   findListPrice,
 } from './trial/list-costs';
-export { applyPrice, applyRates, isFreePrice, type TokenUsage } from './trial/prices';
+export { applyPrice, applyRates, isFreePrice } from './trial/prices';
 export { computePublishedPriors, computePublishedPriorsInSteps, type PublishedPriors } from './trial/published-priors';
 export { estimateQualities, type QualityBelief } from './trial/quality-beliefs';
 export { recomputePriors } from './pack';

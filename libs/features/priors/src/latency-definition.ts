@@ -1,6 +1,6 @@
 /** Separates the latency of successful requests from that of all requests, so that an estimate never mixes them. */
-import { omitsFailedLatencies } from '@secagg/schema/internal';
-import { NO_VALUES, type OwnStatistics, type RoundEvidence, type Summary, TOTALS } from './evidence';
+import { omitsFailedLatencies, TOTALS } from '@secagg/schema/internal';
+import { NO_VALUES, type OwnStatistics, type RoundEvidence, type Summary } from './evidence';
 
 export const hasSuccessLatency = ({ source }: RoundEvidence): boolean =>
   source.kind === 'sums' && omitsFailedLatencies(source.layout.fields);

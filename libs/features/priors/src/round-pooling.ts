@@ -6,7 +6,8 @@
  * Statistical Science 15, 2000).
  */
 import { DEFAULT_WITHHOLD_BELOW } from '@secagg/schema';
-import { type CellEvidence, type Measure, type NoisyRatio, type RoundEvidence, TOTALS } from './evidence';
+import { TOTALS } from '@secagg/schema/internal';
+import { type CellEvidence, type Measure, type NoisyRatio, type RoundEvidence } from './evidence';
 import { isExact } from './likelihood';
 import { type RoundWeight } from './round-weights';
 

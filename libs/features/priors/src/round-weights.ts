@@ -4,8 +4,8 @@
  * Every round has noise, however few requests it contains, so adding an idle round to a busy one would add only noise.
  * A round's weight depends on the average count of all its pairs, and is the same for each of them.
  */
-import { HOUR_MS, isClosed } from '@secagg/schema/internal';
-import { type ResultRound, type RoundEvidence, type SummedRound, TOTALS } from './evidence';
+import { HOUR_MS, isClosed, TOTALS } from '@secagg/schema/internal';
+import { type ResultRound, type RoundEvidence, type SummedRound } from './evidence';
 import { sum } from './helpers';
 import { type PriorOptions } from './prior';
 import { truncateAtZero } from './special';

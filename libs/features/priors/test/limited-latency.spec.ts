@@ -1,8 +1,7 @@
 import { accumulate, type RoundLayout } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { buildSignedFields, createSignedLayout, TOTALS } from '@secagg/schema/internal';
 import { priorOf, priorOptionsSchema, type RoundEvidence } from '../src';
 import { catalogueOf } from '../src/catalogue';
-import { TOTALS } from '../src/evidence';
 
 const KEY = 'm:general';
 const options = priorOptionsSchema.parse({});

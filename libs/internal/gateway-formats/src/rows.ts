@@ -1,7 +1,6 @@
 /** Defines the common row types that every ingest format is mapped to. */
-import { type TokenUsage } from '@secagg/priors/internal';
 import { missingFieldMessage, type RewardObservation, SecaggError, withoutNulls } from '@secagg/schema';
-import { describeFirstIssue } from '@secagg/schema/internal';
+import { describeFirstIssue, type TokenUsage } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type TaskOrigin } from './names';
 import { type Link, type RequestIds } from './request-ids';

@@ -1,7 +1,6 @@
 /** Reconciles the token counts and the cost of a call, because reporters disagree on whether totals include their parts. */
-import { type TokenUsage } from '@secagg/priors/internal';
 import { type RewardObservation } from '@secagg/schema';
-import { countOutputTokens } from '@secagg/schema/internal';
+import { countOutputTokens, type TokenUsage } from '@secagg/schema/internal';
 import { asNumber, asObject, type JsonObject } from './json-values';
 import { type ReportedUsage } from './rows';
 

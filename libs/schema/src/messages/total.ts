@@ -19,6 +19,9 @@ import {
 } from './fields';
 import { attestedOutcomeSchema } from './transcript';
 
+/** The value of `cluster` that marks totals from other cohorts in a list of rounds. */
+export const TOTALS = 'totals';
+
 const { keys, fields } = roundLayoutSchema.shape;
 
 const countedRoundSchema = z.strictObject({

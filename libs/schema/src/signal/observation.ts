@@ -77,6 +77,16 @@ function withoutEmptyIds(value: unknown): unknown {
 export const parseObservation = (value: unknown): RewardObservation =>
   parseOrRefuse(RewardObservation, withoutEmptyIds(withoutNulls(value)), 'observation');
 
+/** The tokens of one call. */
+export interface TokenUsage {
+  /** The whole prompt, including the tokens that were read from or written to the provider's cache. */
+  readonly input: number;
+  /** The whole answer, including reasoning. */
+  readonly output: number;
+  readonly cacheRead: number;
+  readonly cacheWrite: number;
+}
+
 /** Returns the length of the answer including reasoning. A part cannot exceed the whole, so it is then an addition. */
 export function countOutputTokens(observation: RewardObservation): number | undefined {
   const { output_tokens: output, reasoning_tokens: reasoning = 0 } = observation;

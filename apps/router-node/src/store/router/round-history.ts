@@ -5,8 +5,9 @@
 import { countPublished, type PublishedSignal } from '@secagg/client';
 import { type Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { type ResultRound, type SummedRound, TOTALS } from '@secagg/priors';
+import { type ResultRound, type SummedRound } from '@secagg/priors';
 import { type CountedRound, type RoundConfig, SecaggError } from '@secagg/schema';
+import { TOTALS } from '@secagg/schema/internal';
 import { DAY_MS, MAX_ROUNDS } from '../retention-limits';
 
 const MAX_BYTES = 32 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** Holds the verified rounds on the store's thread, for the trial and the features. */
 import { type KnownRound } from '@secagg/node-feature/core-types';
-import { TOTALS } from '@secagg/priors';
 import { roundKey } from '@secagg/protocol';
+import { TOTALS } from '@secagg/schema/internal';
 
 export interface RoundsChange {
   readonly added: readonly KnownRound[];

@@ -1,4 +1,5 @@
 /** Applies a list price to the tokens of a call. */
+import { type TokenUsage } from '@secagg/schema/internal';
 
 interface Rates {
   readonly input_usd_per_token: number;
@@ -9,15 +10,6 @@ interface Rates {
 
 export interface ListPrice extends Rates {
   readonly tiers?: (Rates & { readonly above_input_tokens: number })[];
-}
-
-export interface TokenUsage {
-  /** The whole prompt, including the tokens that were read from or written to the provider's cache. */
-  readonly input: number;
-  /** The whole answer, including reasoning. */
-  readonly output: number;
-  readonly cacheRead: number;
-  readonly cacheWrite: number;
 }
 
 export const isFreePrice = (price: ListPrice | undefined): boolean =>

@@ -15,9 +15,8 @@ import {
   type CostRequest,
   type Estimates,
   findListPrice,
-  type TokenUsage,
 } from '@secagg/priors/internal';
-import { clamp } from '@secagg/schema/internal';
+import { clamp, type TokenUsage } from '@secagg/schema/internal';
 import { type Price } from '../schemas';
 import { FULL_CALLS } from './cost-cells';
 import { DEFAULT_PROFILE, type Profile } from './cost-profiles';

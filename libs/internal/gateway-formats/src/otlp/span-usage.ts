@@ -1,5 +1,5 @@
 /** Reads the token counts and the cost of a span. */
-import { type TokenUsage } from '@secagg/priors/internal';
+import { type TokenUsage } from '@secagg/schema/internal';
 import { asNumber, asObject, type JsonObject } from '../fields';
 import { readCount, readUsageDetails, toTokenUsage } from '../token-usage';
 import { NAMES, readReasoningTokens, type Usage } from './conventions';
