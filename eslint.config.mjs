@@ -165,6 +165,7 @@ const nodeLayers = [
   ['committee', 'rounds'],
   ['features/feature-host', 'monitoring', 'recovery'],
   ['routes'],
+  ['startup'],
   ['features/main', 'features/worker', 'service'],
   ['main', 'observations-worker', 'span-count-worker'],
 ];

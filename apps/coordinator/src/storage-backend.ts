@@ -70,7 +70,7 @@ interface ReplicaOptions extends Pick<
 }
 
 /** The additional background tasks that a coordinator runs when it is one of several replicas. */
-interface ReplicaParts {
+export interface ReplicaParts {
   readonly clusters: Part & OtherReplicas;
   /** Aggregates, opens and finishes rounds, regardless of which replica closed them. */
   readonly tasks: Part;

@@ -79,7 +79,7 @@ async function open({ config, logger: log, start }: ServiceContext<Config>) {
   }
 
   const operations = createOperations({ id, secretKey }, store, cohorts, metrics, logins);
-  const { face, monitors } = httpServers(operations, config, {
+  const { api, monitors } = httpServers(operations, config, {
     logins,
     isPrivate: logins !== undefined,
     closing: new AbortController(),
@@ -89,8 +89,8 @@ async function open({ config, logger: log, start }: ServiceContext<Config>) {
     largestBodyBytes: 0,
   });
   await start({ stop: () => store.close() }, { stop: () => Promise.all(clients.map((client) => client.close())) });
-  await start(face, monitors, loops([addUp, ...cohorts.map(({ follow }) => follow)]));
-  const address = face.address();
+  await start(api, monitors, loops([addUp, ...cohorts.map(({ follow }) => follow)]));
+  const address = api.address();
   log.info({ ...address, cohorts: cohorts.length }, 'parent is listening');
   return { address, checkReadiness: () => listProblems(store, cohorts), methods: {} };
 }

@@ -118,6 +118,7 @@ export class AutoEpochs extends PeriodicTask {
 
   private findReason(state: CoordinatorState): string | undefined {
     const nowMs = this.runtime.now();
+    this.liveness.updateIdleMembers(state, nowMs);
     const lost = this.liveness.isCommitteeLost(state, nowMs)
       ? 'too many committee members are unresponsive'
       : undefined;

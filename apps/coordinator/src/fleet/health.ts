@@ -13,6 +13,7 @@ import { formatTime } from '../conditions/format';
 import { inCluster } from '../conditions/render';
 import { checkAdvancingMarks } from '../rounds/advancing-marks';
 import { buildBudgetReport } from '../rounds/budget';
+import { type NextRound } from '../rounds/next-round';
 import { explainWait, listObstacles, type NextFacts } from '../rounds/obstacles';
 import { checkOverdue } from '../rounds/overdue';
 import { checkParticipantLimit } from '../rounds/participant-limit';
@@ -29,6 +30,12 @@ type Sources = Pick<
   'clusters' | 'contacts' | 'memberLiveness' | 'readiness' | 'routerActivity' | 'triggers' | 'waiting'
 >;
 
+interface HealthQuery {
+  /** Whether the caller may see which parties are present and which are missing. */
+  readonly withParties: boolean;
+  readonly nowMs: number;
+}
+
 export interface ClusterHealth extends NextFacts {
   readonly policy: ClusterPolicy;
   readonly conditions: readonly Condition[];
@@ -44,26 +51,26 @@ interface Health extends Pick<Overview, 'committee' | 'epoch'> {
 
 const isBroken = (conditions: readonly Condition[]): boolean => getVerdict(conditions) === 'broken';
 
-/** @param withParties Whether the caller may see which parties are present and which are missing. */
-export function assessHealth(state: CoordinatorState, sources: Sources, withParties: boolean, nowMs: number): Health {
+/** Returns the conditions of the fleet and of each cluster. Call `MemberLiveness.updateIdleMembers` first. */
+export function assessHealth(state: CoordinatorState, sources: Sources, query: HealthQuery): Health {
+  const { withParties, nowMs } = query;
   const { view } = state;
   const { size, threshold, candidates } = view.policy.committee;
   const committee = { seats: size, to_decide: quorum(size, threshold), to_open: threshold };
   const epoch = describeCommittee(state, sources, nowMs);
-  const facts = {
+  const fleetFacts = {
+    view,
+    epoch,
+    committee,
+    nowMs,
     approvals: waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id),
     absentCandidates: candidates.filter((id) => !sources.memberLiveness.get(id, nowMs).isAnswering),
     freshness: freshnessOf(state, nowMs),
   };
-  const conditions = [
-    ...sources.readiness.listConditions(),
-    ...checkFleet({ ...facts, view, epoch, committee, nowMs }, withParties),
-  ];
+  const conditions = [...sources.readiness.listConditions(), ...checkFleet(fleetFacts, withParties)];
   const clusters = view.policy.clusters.map((policy) => {
-    const isBlockedByFleet = isBroken(
-      conditions.filter(({ reason }) => affectsCluster(state, sources, reason, policy)),
-    );
-    return assessCluster(state, sources, policy, { withParties, isBlockedByFleet, nowMs });
+    const relevantConditions = conditions.filter(({ reason }) => affectsCluster(state, sources, reason, policy));
+    return assessCluster(state, sources, policy, { ...query, isBlockedByFleet: isBroken(relevantConditions) });
   });
   return { committee, epoch, conditions, clusters };
 }
@@ -87,16 +94,50 @@ function assessCluster(
   state: CoordinatorState,
   sources: Sources,
   policy: ClusterPolicy,
-  { withParties, isBlockedByFleet, nowMs }: { withParties: boolean; isBlockedByFleet: boolean; nowMs: number },
+  { isBlockedByFleet, ...query }: HealthQuery & { readonly isBlockedByFleet: boolean },
 ): ClusterHealth {
+  const facts = describeNextRound(state, sources, policy, query);
+  const { cluster, next, canStart } = facts;
+  const planned = sources.clusters.get(cluster);
+  const conditions = listObstacles(facts);
+  const expectsMoreRounds = planned && next && next.finishedAfter === undefined;
+  if (expectsMoreRounds) {
+    const attendance = countAttendance(state, sources, planned, facts.needed, query.nowMs);
+    // Attendance is irrelevant while the policy rejects the planned round.
+    const isRejectedByPolicy = facts.budget?.refusal?.code === 'policy';
+    if (!isRejectedByPolicy) conditions.unshift(...checkAttendance(attendance, query.withParties));
+    // If several clusters admit every router, only the polls show which routers belong to this one.
+    const routers = Math.max(countRouters(state.view, policy), attendance.connected);
+    conditions.push(
+      ...checkParticipantLimit(state.view, planned.plan, routers),
+      ...checkClosedPairs(state, planned),
+      ...checkAdvancingMarks(state, planned.plan, sources.routerActivity, query.withParties, query.nowMs),
+    );
+    // Report an overdue result only if its cause is unknown, because a cause has a better remedy than its symptom.
+    const hasKnownCause = isBlockedByFleet || isBroken(conditions);
+    if (!hasKnownCause) conditions.unshift(...checkOverdue(state, planned, next, canStart, query.nowMs));
+  }
+  const isBlocked = isBlockedByFleet || isBroken(conditions);
+  // A blocked cluster waits for its remedy, and not for its schedule.
+  if (!isBlocked) conditions.push(...explainWait(facts));
+  return { ...facts, policy, conditions: inCluster(cluster, conditions), isBlocked };
+}
+
+/** Collects what is known about a cluster's next round. A cluster that has no plan has no next round. */
+function describeNextRound(
+  state: CoordinatorState,
+  sources: Sources,
+  policy: ClusterPolicy,
+  { withParties, nowMs }: HealthQuery,
+): NextFacts & { readonly next: NextRound | undefined } {
   const { cluster } = policy;
   const planned = sources.clusters.get(cluster);
   const plan = planned && withPeriodMinimum(state.view, planned.plan);
   const next = sources.triggers.next(cluster);
-  const { announced, ended } = pastRounds(state, cluster);
   const budget = planned && buildBudgetReport(state, planned, [], nowMs);
+  const { announced, ended } = pastRounds(state, cluster);
   const isInProgress = announced > ended;
-  const facts: NextFacts = {
+  return {
     cluster,
     isPlanned: planned !== undefined,
     canStart:
@@ -107,24 +148,9 @@ function assessCluster(
     waiting: withParties ? sources.waiting.countWaiting(cluster) : null,
     needed: plan ? plan.minParticipantsPerGroup * plan.groups : policy.min_participants_per_group,
   };
-  const found = listObstacles(facts);
-  if (planned && next && next.finishedAfter === undefined) {
-    const attendance = countAttendance(state, sources, planned, facts.needed, nowMs);
-    if (budget?.refusal?.code !== 'policy') found.unshift(...checkAttendance(attendance, withParties));
-    // If several clusters admit every router, only the polls show which routers belong to this one.
-    const routers = Math.max(countRouters(state.view, policy), attendance.connected);
-    found.push(...checkParticipantLimit(state.view, planned.plan, routers), ...checkClosedPairs(state, planned));
-    found.push(...checkAdvancingMarks(state, planned.plan, sources.routerActivity, withParties, nowMs));
-    // A known cause has a better remedy than its symptom.
-    if (!isBlockedByFleet && !isBroken(found))
-      found.unshift(...checkOverdue(state, planned, next, facts.canStart, nowMs));
-  }
-  const isBlocked = isBlockedByFleet || isBroken(found);
-  // A blocked cluster waits for its remedy, and not for its schedule.
-  if (!isBlocked) found.push(...explainWait(facts));
-  return { ...facts, policy, conditions: inCluster(cluster, found), isBlocked };
 }
 
+/** Compares the routers that are polling with the number that the cluster's next round needs. */
 function countAttendance(
   state: CoordinatorState,
   { contacts, memberLiveness }: Sources,
@@ -136,6 +162,7 @@ function countAttendance(
     ? listExpectedRouters(state, plan)
     : eligibleRouters(state.view, plan.cluster);
   const absent = routers.filter((router) => !contacts.isPolling(plan.cluster, router, nowMs));
+  // An absent router is missing if it is known to be disconnected. Shortly after a start, the others are still awaited.
   const missing = new Set(absent.filter((router) => contacts.get(router, nowMs).isConnected === false));
   return {
     needed: Math.max(minimum, trigger.kind === 'waiting' ? trigger.routers : 0),
@@ -146,6 +173,7 @@ function countAttendance(
   };
 }
 
+/** Returns the active epoch and the state of its members, or null if there is no such epoch. */
 function describeCommittee(
   state: CoordinatorState,
   { memberLiveness, contacts }: Sources,
@@ -153,13 +181,15 @@ function describeCommittee(
 ): Overview['epoch'] {
   const epoch = epochInForce(state, nowMs);
   if (!epoch) return null;
-  memberLiveness.getStatistics(state, nowMs);
   return {
     epoch: epoch.body.epoch,
     not_after: new Date(epoch.body.not_after_ms).toISOString(),
     members: epoch.body.members.map(({ id }) => {
       const contact = contacts.get(id, nowMs);
-      const { lastMs = contact.lastMs, isAnswering = contact.isConnected } = memberLiveness.get(id, nowMs);
+      const polls = memberLiveness.get(id, nowMs);
+      // If no poll for committee work has been seen, rely on the member's other contacts.
+      const lastMs = polls.lastMs ?? contact.lastMs;
+      const isAnswering = polls.isAnswering ?? contact.isConnected;
       const idle = isAnswering === true && memberLiveness.isIdle(id);
       return { party: id, last_seen: formatTime(lastMs), answers: isAnswering ?? null, idle };
     }),

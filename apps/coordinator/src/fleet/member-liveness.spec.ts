@@ -115,6 +115,7 @@ describe('when members poll but send no reports', () => {
       const nowMs = start + 1000 * seconds;
       for (const { identity } of fleet.members) liveness.recordPoll(identity.id, nowMs);
       for (const member of fleet.members.slice(0, reporting)) member.work(fleet.coordinator, nowMs);
+      liveness.updateIdleMembers(state, nowMs);
       return { ...liveness.getStatistics(state, nowMs), lost: liveness.isCommitteeLost(state, nowMs) };
     };
     const phase = () => state.rounds.get(announced.key)?.phase;

@@ -25,7 +25,7 @@ interface Idle {
 export class MemberLiveness {
   private readonly lastMs = new Map<string, number>();
   private readonly idle = new Map<string, Idle>();
-  /** The epoch that was active at the last check. */
+  /** The epoch that was active at the last update. */
   private epoch = 0;
 
   /** @param sinceMs When this process started tracking polls. */
@@ -92,12 +92,11 @@ export class MemberLiveness {
     return serveTogether(state.view, present).length >= state.view.policy.committee.size;
   }
 
+  /** Counts the seats, and the members that poll and were not idle at the last {@link updateIdleMembers}. */
   getStatistics(state: CoordinatorState, nowMs: number): CommitteeFigures {
     const epoch = epochInForce(state, nowMs);
     if (!epoch) return { seats: 0, answering: 0, quorum: 0 };
     const { body, quorum } = epoch;
-    this.epoch = body.epoch;
-    this.detectIdleMembers(state, body.epoch, nowMs);
     const serving = body.members.filter(({ id }) => this.isAnswering(id, nowMs) && !this.isIdle(id));
     return { seats: state.view.policy.committee.size, answering: serving.length, quorum };
   }
@@ -110,11 +109,15 @@ export class MemberLiveness {
 
   /**
    * Finds idle members from the rounds that are waiting for reports. Unlike polls, reports are signed and reliable.
+   * Call this before a method that depends on idleness, because those methods only read its result.
    *
    * A member that polls while a round waits for its report is first only suspected. The suspicion becomes certain if
    * the same round is still waiting after `IDLE_MS`. Within an epoch, only a report clears a certain suspicion.
    */
-  private detectIdleMembers(state: CoordinatorState, epoch: number, nowMs: number): void {
+  updateIdleMembers(state: CoordinatorState, nowMs: number): void {
+    const epoch = epochInForce(state, nowMs)?.body.epoch;
+    if (epoch === undefined) return;
+    this.epoch = epoch;
     const awaitedReports = listAwaitedReports(state, epoch);
     for (const [member, { isCertain }] of this.idle) {
       const hasReported = awaitedReports.get(member) === null;

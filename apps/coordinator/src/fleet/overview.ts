@@ -38,7 +38,8 @@ export async function buildOverview(
   const { state } = journal;
   const { view } = state;
   const nowMs = now();
-  const { committee, epoch, ...health } = assessHealth(state, sources, withParties, nowMs);
+  sources.memberLiveness.updateIdleMembers(state, nowMs);
+  const { committee, epoch, ...health } = assessHealth(state, sources, { withParties, nowMs });
   const clusters = await Promise.all(
     health.clusters.map((cluster) => describeCluster(state, sources, cluster, withParties, nowMs)),
   );

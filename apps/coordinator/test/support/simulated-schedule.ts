@@ -99,7 +99,6 @@ export class SimulatedSchedule {
       contacts: { isPolling: () => true, get: () => ({ isConnected: true }) },
       memberLiveness: {
         get: () => ({ isAnswering: true }),
-        getStatistics: () => undefined,
         hasObservedFullWindow: () => true,
         isIdle: () => false,
       },
@@ -108,7 +107,9 @@ export class SimulatedSchedule {
       triggers: this.createTriggers(state),
       waiting: this.waiting,
     };
-    return listDue(assessHealth(state, sources as never, true, this.nowMs).clusters[0].conditions);
+    return listDue(
+      assessHealth(state, sources as never, { withParties: true, nowMs: this.nowMs }).clusters[0].conditions,
+    );
   }
 
   private get marks(): Map<string, number> {

@@ -5,8 +5,10 @@ import { breaksPromise, effectiveBudget, protectionStatement } from '@secagg/pro
 import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/internal';
 import { type RouterParts, getRouterState } from './router-parts';
 
+export type BudgetSources = Pick<RouterParts, 'config' | 'context' | 'now' | 'store'>;
+
 /** Returns the effective budget, which combines the node's own limits with the fleet policy for its cluster. */
-export function bindingBudget(router: RouterParts): Budget {
+export function bindingBudget(router: BudgetSources): Budget {
   const { limits } = router.context;
   const policy = getRouterState(router).view.policy.clusters.find(({ cluster }) => cluster === router.config.cluster);
   return policy ? effectiveBudget(limits, policy) : limits.budget;

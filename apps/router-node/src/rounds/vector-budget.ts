@@ -2,8 +2,8 @@
 import { type ClusterBudget } from '@secagg/client';
 import { availableAt, ledgerBalance, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { HOUR_MS } from '@secagg/schema/internal';
-import { bindingBudget } from './budget';
-import { getRouterState, type RouterParts } from './router-parts';
+import { bindingBudget, type BudgetSources } from './budget';
+import { getRouterState } from './router-parts';
 import { type InsufficientBudget } from '../warnings/round-conditions';
 
 /** A caller keeps waiting if the budget returns this soon. */
@@ -11,7 +11,7 @@ const ACCEPTABLE_WAIT_MS = HOUR_MS;
 
 /** @param report the coordinator's latest budget report. It is unverified, so it may only inform the caller. */
 export function findExhaustedBudget(
-  router: RouterParts,
+  router: BudgetSources,
   report: ClusterBudget | undefined,
 ): InsufficientBudget | undefined {
   // A round in progress is charged at its worst case, and part of that charge may return within seconds.
@@ -26,7 +26,7 @@ export function findExhaustedBudget(
   return { isClusterWide, availableAtMs };
 }
 
-function findOwnAvailability(router: RouterParts, roundRho: number, nowMs: number): number | null {
+function findOwnAvailability(router: BudgetSources, roundRho: number, nowMs: number): number | null {
   const { ledger } = getRouterState(router);
   const budget = bindingBudget(router);
   if (roundRho === 0 || ledgerBalance(ledger, budget, nowMs).openUnits > 0) return nowMs;

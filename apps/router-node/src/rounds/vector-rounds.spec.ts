@@ -26,13 +26,8 @@ function createRouter(isCatchingUp: boolean): RouterParts {
     decided: { decisionBody: (key: string) => (key === roundKey(cluster, 4) ? abort : undefined) },
   };
   const progress = { reportedRound: undefined, isCatchingUp, undecided: new Set<string>() };
-  const vectors = new VectorService(
-    config,
-    store as never,
-    {} as never,
-    () => progress,
-    () => undefined,
-  );
+  const vectors = new VectorService(config, store as never, {} as never, () => undefined);
+  vectors.followRounds(() => progress);
   return { config, store, vectors, now: () => 0 } as unknown as RouterParts;
 }
 

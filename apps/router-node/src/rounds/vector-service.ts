@@ -48,6 +48,8 @@ export interface RoundProgress {
   readonly undecided: ReadonlySet<string>;
 }
 
+const NO_PROGRESS: RoundProgress = { reportedRound: undefined, isCatchingUp: true, undecided: new Set() };
+
 export class VectorService {
   private readonly changes = new Changes();
   private readonly closing = new AbortController();
@@ -58,14 +60,19 @@ export class VectorService {
   private planRequestedAtMs = -Infinity;
   /** The coordinator's latest budget report, unless a round has started since. */
   budgetReport: ClusterBudget | undefined;
+  private getProgress = (): RoundProgress => NO_PROGRESS;
 
   constructor(
     private readonly config: Pick<Node['config'], 'cluster' | 'privacyUnit'>,
     private readonly store: Pick<RouterStore, 'journal' | 'decided' | 'vectorResults'>,
     private readonly observations: Pick<ObservationStore, 'putVector'>,
-    private readonly getProgress: () => RoundProgress,
     private readonly checkBudget: (report: ClusterBudget | undefined) => InsufficientBudget | undefined,
   ) {}
+
+  /** Sets the source of the rounds' progress. The participant is that source, and is created after this service. */
+  followRounds(getProgress: () => RoundProgress): void {
+    this.getProgress = getProgress;
+  }
 
   /** Records the layout of the cluster's plan or, with `round`, of a verified announcement. */
   learn(layout: VectorLayout | undefined, round = 0): void {

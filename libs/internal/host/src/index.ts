@@ -1,5 +1,5 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
-export { closeAll, every, loops, type Part, registration, PeriodicTask } from './parts';
+export { closeAll, every, type Loop, loops, type Part, registration, PeriodicTask } from './parts';
 export { Polls } from './polls';
 export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
 export type { ServiceHandle, ServiceOptions, Settings } from './service-types';

@@ -82,8 +82,11 @@ export async function closeAll(closers: readonly (() => unknown)[]): Promise<voi
   if (failures.length > 0) throw failures[0];
 }
 
+/** Runs in the background until the signal aborts. */
+export type Loop = (signal: AbortSignal) => Promise<void>;
+
 /** Runs background loops. A loop that fails stops the service, unless the loops have already been stopped. */
-export function loops(runs: readonly ((signal: AbortSignal) => Promise<void>)[]): Part {
+export function loops(runs: readonly Loop[]): Part {
   const stopping = new AbortController();
   // Every timer and request in a loop adds a listener to this signal.
   setMaxListeners(0, stopping.signal);

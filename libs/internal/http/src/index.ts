@@ -14,7 +14,7 @@ export {
   signedCbor,
 } from './content';
 export { type DirectCaller } from './direct-caller';
-export { httpServers } from './servers';
+export { type HttpServers, httpServers } from './servers';
 export { limitsSchema } from './limits';
 export { Logins, type Session, sessionOperations } from './logins';
 export { restrictResults } from './monitor-access';

@@ -4,7 +4,7 @@ import { chmodSync, lstatSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect, type ListenOptions, type Socket } from 'node:net';
 import { type Duplex } from 'node:stream';
-import { type ExitCode, exitCodes, toHostFault, HostFault, logRejection, settingName } from '@secagg/host';
+import { type ExitCode, exitCodes, toHostFault, HostFault, logRejection, settingName, type Part } from '@secagg/host';
 import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Access, createAccess, withEarlyRejection } from './access';
@@ -45,15 +45,26 @@ interface ServerSetOptions
   onRejected?(cause: unknown, operation: string): void;
 }
 
-/**
- * Creates the main server (`face`), the `monitors` server if a monitor port is configured, and a `direct` caller for
- * code in the same process.
- */
+interface ServerPart extends Part {
+  /** Returns the listening address. Throws if the server has not started. */
+  address(): Address;
+}
+
+export interface HttpServers {
+  /** Serves every operation. */
+  readonly api: ServerPart;
+  /** Serves the probes and the metrics. Undefined unless a monitor port is configured. */
+  readonly monitors: ServerPart | undefined;
+  /** Calls the operations from code in the same process. */
+  readonly direct: DirectCaller;
+}
+
+/** Creates a service's servers without starting them. */
 export function httpServers(
   operations: readonly Operation[],
   config: Settings,
   { logins, isPrivate, closing, graceMs, log, metrics, onRejected, ...rest }: ServerSetOptions,
-) {
+): HttpServers {
   metrics.operationsKnown(operations.filter(({ waits }) => waits === undefined).map(({ id }) => id));
   const options = {
     ...rest,
@@ -68,7 +79,7 @@ export function httpServers(
   };
   // Every request in progress may add a listener to this signal.
   setMaxListeners(0, closing.signal);
-  const serving = (served: readonly Operation[], access: Access, where: Where) => {
+  const serving = (served: readonly Operation[], access: Access, where: Where): ServerPart => {
     const server = createHttpServer(served, { ...options, access });
     let address: Address | undefined;
     return {
@@ -79,8 +90,7 @@ export function httpServers(
         closing.abort();
         return server.close(graceMs);
       },
-      /** Returns the listening address. Throws if the server has not started. */
-      address: (): Address => {
+      address: () => {
         if (address === undefined) throw new Error('the server has not started');
         return address;
       },
@@ -90,7 +100,7 @@ export function httpServers(
   const settings = { host: settingName('monitorHost'), port: settingName('monitorPort') };
   return {
     direct: new DirectCaller(operations, options),
-    face: serving(operations, createAccess(config, { logins, isPrivate }), config),
+    api: serving(operations, createAccess(config, { logins, isPrivate }), config),
     monitors:
       port === undefined
         ? undefined

@@ -1,0 +1,95 @@
+/** Creates the readiness checks, and updates the gauges before each scrape. */
+import { FreshnessLog } from '@secagg/host';
+import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
+import { assessHealth } from '../fleet/health';
+import { listInvalidSenders } from '../fleet/invalid-inputs';
+import { Readiness } from '../fleet/readiness';
+import { computeBudgetMetrics } from '../rounds/budget';
+import { type RoundParts } from './rounds';
+import { type Schedule } from './schedule';
+import { type SharedParts } from './shared-parts';
+
+export interface Monitoring {
+  readonly readiness: Readiness;
+  /** Logs when the fleet documents become current or stale. */
+  readonly checkFreshness: () => void;
+  readonly refreshGauges: () => void;
+}
+
+export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedule: Schedule): Monitoring {
+  const { runtime, clusters, closing, logger, metrics, joining } = shared;
+  const checkFreshness = createFreshnessCheck(shared);
+  const readiness = new Readiness(runtime, clusters.all, closing.signal, logger, metrics, joining);
+  const refreshGauges = (): void => {
+    checkFreshness();
+    readiness.checkStoreInBackground();
+    readiness.check();
+    refreshResultGauges(shared, rounds);
+    refreshPresenceGauges(shared);
+    refreshScheduleGauges(shared, schedule, readiness);
+    refreshFleetGauges(shared);
+    refreshSuspicionGauges(shared);
+  };
+  return { readiness, checkFreshness, refreshGauges };
+}
+
+function createFreshnessCheck({ runtime, logger }: SharedParts): () => void {
+  const log = new FreshnessLog(logger, {
+    stale:
+      'no round or epoch can start; publish the latest policy, roster and freshness statement (secagg fleet publish)',
+    notRequired: 'the policy does not require freshness statements, so a withheld policy or roster would go undetected',
+  });
+  return () => {
+    const status = freshnessOf(runtime.journal.state, runtime.now());
+    log.report(status, freshnessProblem(status));
+  };
+}
+
+function refreshResultGauges({ metrics }: SharedParts, { served, regressions }: RoundParts): void {
+  // A scrape must not wait for the store. If this read fails, the next scrape repeats it.
+  served.refresh().catch(() => undefined);
+  regressions.refresh();
+  metrics.regressions(regressions.listActive());
+}
+
+function refreshPresenceGauges({ runtime, presence, metrics }: SharedParts): void {
+  const { state } = runtime.journal;
+  const nowMs = runtime.now();
+  metrics.nodesActive(presence.routerActivity.countActive(nowMs));
+  presence.memberLiveness.updateIdleMembers(state, nowMs);
+  metrics.committee(presence.memberLiveness.getStatistics(state, nowMs));
+}
+
+function refreshScheduleGauges(
+  { runtime, clusters, presence, metrics }: SharedParts,
+  { triggers }: Schedule,
+  readiness: Readiness,
+): void {
+  for (const { plan } of clusters.all)
+    metrics.roundsWaitFor(plan.cluster, triggers.next(plan.cluster)?.waitsFor ?? new Set());
+  const sources = { ...presence, clusters, readiness, triggers };
+  const health = assessHealth(runtime.journal.state, sources, { withParties: false, nowMs: runtime.now() });
+  metrics.resultsBlocked(health.clusters);
+}
+
+function refreshFleetGauges({ runtime, clusters, metrics }: SharedParts): void {
+  const { state } = runtime.journal;
+  const nowMs = runtime.now();
+  metrics.enrolmentsWaiting(waitingEnrolments(state, nowMs).length);
+  metrics.privacyBudget(computeBudgetMetrics(state, clusters.all, nowMs));
+  metrics.expiresIn({
+    ...secondsLeft(state, runtime.context.identity.id, nowMs),
+    ...(state.epoch ? { epoch: (state.epoch.body.not_after_ms - nowMs) / 1000 } : {}),
+  });
+  metrics.clustersKnown(state.view.policy.clusters.map(({ cluster }) => cluster));
+}
+
+function refreshSuspicionGauges({ runtime, scores, metrics }: SharedParts): void {
+  const { state } = runtime.journal;
+  const clusters = state.view.policy.clusters.map(({ cluster }) => {
+    const invalidSenders = listInvalidSenders(state, cluster);
+    return { cluster, invalidSenders, suspects: scores.count(state.view, cluster, invalidSenders) };
+  });
+  metrics.routersSuspected(new Map(clusters.map(({ cluster, suspects }) => [cluster, suspects])));
+  metrics.invalidSenders(new Map(clusters.map(({ cluster, invalidSenders }) => [cluster, invalidSenders.length])));
+}

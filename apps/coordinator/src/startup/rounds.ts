@@ -1,0 +1,58 @@
+/** Creates the parts that advance a round after its announcement, and that store and serve its result. */
+import { EvidenceRecorder } from '../fleet/misbehaviour';
+import { RegressionReports } from '../regressions/regression-reports';
+import { isFinal } from '../rounds/live-rounds';
+import { ProofSource, ViewSource } from '../rounds/proofs';
+import { RoundLister, ServedSignals } from '../rounds/results';
+import { RoundDriver } from '../rounds/round-driver';
+import { RoundFinisher } from '../rounds/round-finisher';
+import { type RouteParts } from '../routes/route';
+import { type RuntimeState } from '../runtime-state';
+import { type SharedParts } from './shared-parts';
+
+export interface RoundParts extends Pick<
+  RouteParts,
+  'finisher' | 'misbehaviour' | 'proofs' | 'refreshScores' | 'regressions' | 'rounds' | 'served' | 'views'
+> {
+  readonly driver: RoundDriver;
+}
+
+export function createRoundParts({ runtime, scores, logger, metrics, observer }: SharedParts): RoundParts {
+  const misbehaviour = new EvidenceRecorder(runtime, logger, metrics.misbehaviourProven);
+  const driver = new RoundDriver(runtime, observer.roundFailed);
+  const regressions = new RegressionReports(runtime, logger);
+  const refreshScores = async (cluster: string): Promise<void> => {
+    const newSuspects = await scores.refresh(runtime.journal.state.view, cluster);
+    observer.routersNamed(cluster, newSuspects);
+  };
+  const finisher = new RoundFinisher(
+    runtime,
+    async (record, round, result) => {
+      regressions.refresh([record.cluster]);
+      if (record.phase === 'published') await refreshScores(record.cluster);
+      observer.roundFinished(record, round, result);
+    },
+    observer.roundFailed,
+  );
+  return {
+    misbehaviour,
+    driver,
+    regressions,
+    refreshScores,
+    finisher,
+    views: createViewSource(runtime),
+    served: new ServedSignals(runtime, metrics),
+    proofs: new ProofSource(runtime),
+    rounds: new RoundLister(runtime),
+  };
+}
+
+/** Caches the contributions that committee members download, until their round has finished. */
+function createViewSource({ journal, store }: RuntimeState): ViewSource {
+  const hasFinished = (key: string) => isFinal(journal.state.rounds.get(key)?.phase ?? 'published');
+  const views = new ViewSource(store, hasFinished);
+  journal.onEvent((event) => {
+    if ('key' in event && hasFinished(event.key)) views.forget(event.key);
+  });
+  return views;
+}

@@ -1,0 +1,63 @@
+/** Creates the coordinator's HTTP servers, with their logins and operations. */
+import { createLoginReader } from '@secagg/host';
+import { type HttpServers, httpServers, Logins } from '@secagg/http';
+import { ReadAccess } from '../access/read-access';
+import { formatSetting } from '../config';
+import { HARD_CAP_BYTES } from '../rounds/contributions';
+import { createOperations } from '../routes';
+import { certifiedLogin } from '../routes/operator-requests';
+import { type Monitoring } from './monitoring';
+import { type Reloading } from './reloading';
+import { type RoundParts } from './rounds';
+import { type Schedule } from './schedule';
+import { type SharedParts } from './shared-parts';
+
+interface Subsystems {
+  readonly rounds: RoundParts;
+  readonly schedule: Schedule;
+  readonly monitoring: Monitoring;
+  readonly reloading: Reloading;
+}
+
+export function createServers(
+  shared: SharedParts,
+  { rounds, schedule, monitoring, reloading }: Subsystems,
+): HttpServers {
+  const { config, runtime, clusters, scores, presence, closing, logger, metrics } = shared;
+  const logins = createLogins(shared);
+  const operations = createOperations(runtime, {
+    ...presence,
+    ...rounds,
+    config,
+    clusters,
+    scores,
+    metrics,
+    triggers: schedule.triggers,
+    readiness: monitoring.readiness,
+    refreshGauges: monitoring.refreshGauges,
+    reload: reloading.reloadActive,
+    logins,
+    access: new ReadAccess(runtime, logins),
+    page: new URL('./dashboard/', import.meta.url),
+  });
+  return httpServers(operations, config, {
+    fresh: () => runtime.journal.fresh(),
+    reading: () => runtime.journal.reading(),
+    // Nodes compare their clocks with the `Date` header, so it must show the clock that dates the rounds.
+    now: runtime.now,
+    logins,
+    closing,
+    graceMs: config.shutdownGraceMs,
+    log: logger,
+    metrics,
+    onRejected: (cause) => rounds.misbehaviour.recordRejection(cause),
+    largestBodyBytes: HARD_CAP_BYTES,
+  });
+}
+
+function createLogins({ config, runtime }: SharedParts): Logins {
+  const { journal, context, now } = runtime;
+  const { loginsFile } = config;
+  const listLogins = loginsFile === undefined ? () => [] : createLoginReader(formatSetting('loginsFile'), loginsFile);
+  return new Logins(listLogins, context.identity.secretKey, now, (name) => certifiedLogin(journal.state, name, now()));
+}

@@ -1,0 +1,45 @@
+/** Creates the readiness check, and collects the sources of the status and the gauges. */
+import { type OpenedService } from '@secagg/host';
+import { type Feature } from '@secagg/node-feature/main';
+import { Gauges } from '../monitoring/gauges';
+import { Readiness } from '../monitoring/readiness';
+import { INGEST_SOURCES } from '../monitoring/setup-warnings';
+import { VerdictGauge } from '../monitoring/verdict-gauge';
+import { type RouterParts } from '../rounds/router-parts';
+import { buildStatus, type StatusSources } from '../routes/status';
+import { type Roles } from './roles';
+
+export interface Monitoring extends Pick<OpenedService<unknown>, 'checkReadiness'> {
+  readonly readiness: Readiness;
+  readonly statusSources: StatusSources;
+  /** Updates the gauges before a scrape. */
+  readonly refreshGauges: () => Promise<void>;
+}
+
+export function createMonitoring(
+  router: RouterParts,
+  { freshness, participant, member }: Roles,
+  features: readonly Feature[],
+): Monitoring {
+  const readiness = new Readiness(router, member !== undefined, participant);
+  const statusSources = { router, participant, readiness, member, features };
+  const gauges = new Gauges(router);
+  const getStatus = () => buildStatus(statusSources, { withForecast: false });
+  const verdict = new VerdictGauge(router.metrics, getStatus, router.now);
+  for (const source of INGEST_SOURCES.values()) router.reports.initialiseMetrics(source);
+  return {
+    readiness,
+    statusSources,
+    async refreshGauges() {
+      freshness.check();
+      readiness.show();
+      for (const feature of features) feature.refreshGauges?.();
+      await Promise.all([gauges.refresh(), verdict.refresh()]);
+    },
+    checkReadiness() {
+      // Start a store check, as `/readyz` does. A later call reports its result.
+      readiness.storeProblems();
+      return readiness.problems();
+    },
+  };
+}

@@ -1,0 +1,104 @@
+/** Creates the parts with which the node accepts reports, and contributes them to rounds. */
+import { type Condition } from '@secagg/conditions';
+import { createNames } from '@secagg/gateway-formats/names';
+import { Reports } from '@secagg/gateway-formats/report-counts';
+import { authorityKeysOf } from '@secagg/protocol';
+import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
+import { SignalService } from '../ingest/signal-service';
+import { ValueLog } from '../ingest/values';
+import { checkExposure, checkValues } from '../monitoring/setup-warnings';
+import { type Node } from '../node';
+import { type Stores } from '../recovery/open-stores';
+import { Exposure } from '../rounds/exposure';
+import { PeriodService } from '../rounds/period-service';
+import { ResultSchedule } from '../rounds/result-schedule';
+import { RoundFeed } from '../rounds/round-feed';
+import { type RouterParts } from '../rounds/router-parts';
+import { TrialService } from '../rounds/trial-service';
+import { findExhaustedBudget } from '../rounds/vector-budget';
+import { VectorService } from '../rounds/vector-service';
+import { isSignedTask } from '../store/observations/periods';
+import { logCondition } from '../warnings/reader';
+import { budgetExhausted } from '../warnings/round-conditions';
+import { type ObservationStore } from '../worker/observations/observation-service';
+import { type RunningFeatures } from './running-features';
+
+export function createRouterParts(node: Node, stores: Stores, features: RunningFeatures): RouterParts {
+  const { config, log, metrics } = node;
+  const { store, claims } = stores;
+  const misbehaviour = trackMisbehaviour(node, stores);
+  const values = new ValueLog(metrics, log);
+  addSetupWarnings(node, values);
+  const observations = addRoundWarnings(node, stores.observations);
+  const reports = new Reports(metrics, node.now);
+  const periods = new PeriodService(node, store.journal, observations);
+  const isListed = (key: string) => isSignedTask(periods.terms ?? periods.pairs, key) ?? values.isListed(key);
+  const trial = new TrialService(node, observations);
+  const roundFeed = new RoundFeed(node, store.history, observations, () => {
+    trial.refresh();
+    features.notifyRound();
+  });
+  return {
+    ...node,
+    store,
+    claims,
+    misbehaviour,
+    values,
+    observations,
+    reports,
+    periods,
+    trial,
+    roundFeed,
+    names: createNames(node.aliases, config, isListed),
+    exposure: new Exposure(node),
+    schedule: new ResultSchedule(),
+    signals: new SignalService(node, observations, values),
+    vectors: createVectorService(node, stores),
+    onIngested({ isFullOfUnlisted, stale, summaries, failures = [] }) {
+      metrics.unlistedQuotaFull(isFullOfUnlisted);
+      reports.setStaleCount(stale);
+      for (const name of failures) log.error(`the ${name} feature failed to read a report; rounds are not affected`);
+      features.notifyReports(summaries);
+    },
+  };
+}
+
+/** Stores the evidence of misbehaviour that rejected fleet documents contain. */
+function trackMisbehaviour(node: Node, { store }: Stores): MisbehaviourTracker {
+  const tracker = new MisbehaviourTracker(store.misbehaviour, node.metrics, node.log, node.now);
+  node.fleet.onRejected = (error, view) => tracker.recordFromError(authorityKeysOf(view), error);
+  return tracker;
+}
+
+/** Makes the status warn about settings that expose the node, and about the values that the gateway reports. */
+function addSetupWarnings({ config, log, warnings }: Node, values: ValueLog): void {
+  const exposure = checkExposure(config);
+  for (const condition of exposure) logCondition(log, condition);
+  warnings.addDetector(() => [...exposure, ...checkValues(values)]);
+}
+
+/** Wraps the store, so that the status shows the warnings from the preparation of the latest round. */
+function addRoundWarnings({ warnings }: Node, observations: ObservationStore): ObservationStore {
+  let latestWarnings: readonly Condition[] = [];
+  warnings.addDetector(() => latestWarnings);
+  return {
+    ...observations,
+    async prepare(preparation) {
+      const prepared = await observations.prepare(preparation);
+      latestWarnings = prepared.warnings;
+      return prepared;
+    },
+  };
+}
+
+function createVectorService(node: Node, { store, observations }: Stores): VectorService {
+  const budgetSources = { ...node, store };
+  const vectors = new VectorService(node.config, store, observations, (report) =>
+    findExhaustedBudget(budgetSources, report),
+  );
+  node.warnings.addDetector(() => {
+    const exhausted = vectors.findExhaustedBudget();
+    return exhausted ? [budgetExhausted(exhausted)] : [];
+  });
+  return vectors;
+}
