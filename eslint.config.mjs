@@ -3,10 +3,12 @@ import { builtinModules } from 'node:module';
 import js from '@eslint/js';
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { featureBoundary } from './tools/build/feature-boundary.mjs';
 import { libraries as publishedLibraries, locateLibrary } from './tools/build/published-libraries.cjs';
 import portableLibraries from './tools/build/packages/src/portable-libraries.cjs';
 
-const featureLibraries = [
+/** The libraries that every feature of the node may import. */
+const nodeFeatureBase = [
   'client',
   'conditions',
   'coordinator-api',
@@ -46,10 +48,10 @@ const boundaries = [
     sourceTag: 'lib:gateway-formats',
     onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:tasks', 'lib:client', 'lib:metrics'],
   },
-  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...featureLibraries, 'lib:host', 'lib:comparison'] },
+  { sourceTag: 'lib:node-feature', onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:host', 'lib:comparison'] },
   {
     sourceTag: 'lib:node-routing',
-    onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
+    onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:node-feature', 'lib:host', 'lib:protocol', 'lib:routing'],
   },
   { sourceTag: 'lib:comparison', onlyDependOnLibsWithTags: ['lib:schema', 'lib:gateway-formats'] },
   {
@@ -59,7 +61,7 @@ const boundaries = [
   {
     sourceTag: 'lib:node-comparison',
     onlyDependOnLibsWithTags: [
-      ...featureLibraries,
+      ...nodeFeatureBase,
       'lib:node-feature',
       'lib:host',
       'lib:comparison',
@@ -68,7 +70,7 @@ const boundaries = [
   },
   {
     sourceTag: 'lib:node-regressions',
-    onlyDependOnLibsWithTags: [...featureLibraries, 'lib:node-feature', 'lib:regressions'],
+    onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:node-feature', 'lib:regressions'],
   },
   {
     sourceTag: 'lib:dashboard',
@@ -383,24 +385,6 @@ export default tseslint.config(
     },
   },
   {
-    // The node's core reaches its features only through the lists in `features`.
-    files: ['apps/router-node/src/**/*.ts'],
-    ignores: ['**/*.spec.ts', 'apps/router-node/src/features/{main,settings,worker}.ts'],
-    rules: {
-      'no-restricted-imports': [
-        'error',
-        {
-          patterns: [
-            {
-              regex: '^@secagg/(routing|comparison|gateway-client|node-(?!feature/))',
-              message: 'the core must not import a feature; use @secagg/node-feature',
-            },
-          ],
-        },
-      ],
-    },
-  },
-  {
     files: ['apps/cli/src/**/*.ts'],
     ignores: ['apps/cli/src/program.ts'],
     rules: {
@@ -417,6 +401,12 @@ export default tseslint.config(
       ],
     },
   },
+  {
+    // A service reads as a list of parts, so no closure may refer to a part that is created later.
+    files: ['apps/*/src/{service,startup/*}.ts'],
+    rules: { '@typescript-eslint/no-use-before-define': ['error', { functions: false, typedefs: false }] },
+  },
+  featureBoundary,
   ...protocolZones,
   ...nodeZones,
 );
