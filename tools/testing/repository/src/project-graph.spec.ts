@@ -86,9 +86,43 @@ it.each(['schema', 'crypto', 'dp-noise', 'metrics'])('lets %s depend on no highe
   expect(['schema', 'test-support', 'mock-services']).toEqual(expect.arrayContaining(listDependencies(name)));
 });
 
-it('keeps the two services independent', () => {
-  expect(listDependencies('coordinator')).not.toContain('router-node');
-  expect(listDependencies('router-node')).not.toContain('coordinator');
+describe('the two services', () => {
+  /** Returns the node, the parser of reports and the features. */
+  const listNodeProjects = () =>
+    projects.filter(
+      ({ name, data }) => ['router-node', 'gateway-formats'].includes(name) || data.root.startsWith('libs/features/'),
+    );
+  const listAffected = (paths: readonly string[]): string[] =>
+    runNx('show', 'projects', '--affected', `--files=${paths.join(',')}`, '--json');
+
+  it('do not depend on each other', () => {
+    expect(listDependencies('coordinator')).not.toContain('router-node');
+    expect(listDependencies('router-node')).not.toContain('coordinator');
+  });
+
+  it('share neither the parser of reports nor any feature', () => {
+    const names = listNodeProjects().map(({ name }) => name);
+    expect(listDependencies('router-node')).toEqual(expect.arrayContaining(['gateway-formats', 'routing']));
+    expect(listDependencies('coordinator').filter((name) => names.includes(name))).toEqual([]);
+  });
+
+  it("leave the coordinator unaffected by changes to the node's projects", () => {
+    const paths = listNodeProjects().map(({ data }) => trackedFiles(`${data.root}/src`)[0]);
+    const affected = listAffected([...paths, 'apps/router-node/page/src/main.tsx']);
+    expect(affected).toContain('router-node');
+    expect(affected).not.toContain('coordinator');
+  });
+
+  it('leave the node unaffected by changes to the coordinator', () => {
+    const affected = listAffected(['apps/coordinator/src/service.ts', 'apps/coordinator/page/src/main.tsx']);
+    expect(affected).toContain('coordinator');
+    expect(affected).not.toContain('router-node');
+  });
+});
+
+it('has only programs in apps', () => {
+  const roots = projects.map(({ data }) => data.root).filter((path) => path.startsWith('apps/'));
+  expect(roots.filter((path) => !files.has(`${path}/src/main.ts`))).toEqual([]);
 });
 
 it('declares every program that a spec starts', () => {

@@ -1,0 +1,47 @@
+/** Checks which source files are in each service's bundle, according to the source maps of the shipped programs. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, posix } from 'node:path';
+import { findShippedProgram } from '@secagg/fixtures/programs';
+
+/** Returns the workspace's files that are in a service's bundle or in its page. */
+function listInputs(service: 'coordinator' | 'router-node'): string[] {
+  const directory = dirname(findShippedProgram(service));
+  const maps = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.map'));
+  const sources = maps.flatMap((name): string[] => JSON.parse(readFileSync(join(directory, name), 'utf8')).sources);
+  // Every bundle is built three directories below the workspace.
+  const paths = sources.map((source) => posix.join('a/b/c', source));
+  return [...new Set(paths)].filter((path) => /^(apps|libs)\//.test(path));
+}
+
+describe("the coordinator's bundle", () => {
+  it('contains the service, its page and the protocol', () => {
+    expect(listInputs('coordinator')).toEqual(
+      expect.arrayContaining([
+        'apps/coordinator/src/service.ts',
+        'apps/coordinator/page/src/coordinator-page.tsx',
+        'libs/protocol/src/core/coordinator/open-sums.ts',
+      ]),
+    );
+  });
+
+  it('contains nothing from the node, report parsing or a feature', () => {
+    const foreign = /^(apps\/(?!coordinator\/)|libs\/(features|client|internal\/(gateway-formats|node-feature))\/)/;
+    expect(listInputs('coordinator').filter((path) => foreign.test(path))).toEqual([]);
+  });
+});
+
+describe("the node's bundle", () => {
+  it('contains the service, its worker and its page', () => {
+    expect(listInputs('router-node')).toEqual(
+      expect.arrayContaining([
+        'apps/router-node/src/service.ts',
+        'apps/router-node/src/observations-worker.ts',
+        'apps/router-node/page/src/router-page.tsx',
+      ]),
+    );
+  });
+
+  it('contains nothing from another app', () => {
+    expect(listInputs('router-node').filter((path) => /^apps\/(?!router-node\/)/.test(path))).toEqual([]);
+  });
+});
