@@ -18,7 +18,10 @@ const sources = [
   'apps/parent/src',
   'apps/router-node/src',
   'libs/internal/host/src',
-  ...readdirSync(join(workspace, 'libs/features')).map((name) => `libs/features/${name}/src`),
+  'libs/internal/node-feature/src',
+  ...readdirSync(join(workspace, 'libs/features'))
+    .filter((name) => name.startsWith('node-'))
+    .map((name) => `libs/features/${name}/src`),
 ].flatMap((folder) =>
   readdirSync(join(workspace, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !file.endsWith('.spec.ts'))
