@@ -20,7 +20,14 @@ const WITHOUT_PACKAGE = `
 const hasLoaded = ({ process: { pid } }: Running): boolean =>
   readFileSync(`/proc/${pid}/maps`, 'utf8').includes('sodium-native');
 
-it('publishes the exact sum with and without native libsodium', async () => {
+const listImplementationLines = (service: Running): unknown[] =>
+  service
+    .log()
+    .split('\n')
+    .filter((line) => line.includes('for signatures'))
+    .map((line) => JSON.parse(line));
+
+it('publishes the exact sum with and without native libsodium, and logs which', async () => {
   writeFileSync(fleet.at('without-package.cjs'), WITHOUT_PACKAGE);
   const without = { NODE_OPTIONS: `--require ${fleet.at('without-package.cjs')}` };
   await fleet.initialise({ options: '--models m --tasks chat', isExact: true });
@@ -34,5 +41,12 @@ it('publishes the exact sum with and without native libsodium', async () => {
   for (const [i, id] of fleet.ids.entries()) await fleet.observe(id, i + 1);
   const { signal } = await fleet.readResult(await fleet.runRound());
   expect(signal.reward_signals['m:chat'].total_samples).toBe(15);
+  const fallback = {
+    level: 40,
+    msg: expect.stringContaining('node:crypto for signatures and libsodium-wrappers for stored secrets'),
+    reasons: ['sodium-native failed to load: not installed'],
+  };
+  const native = { level: 30, msg: 'using sodium-native for signatures and stored secrets' };
+  expect([...nodes, coordinator].map(listImplementationLines)).toMatchObject([[native], [fallback], [fallback]]);
   if (process.platform === 'linux') expect([...nodes, coordinator].map(hasLoaded)).toEqual([true, false, false]);
 });

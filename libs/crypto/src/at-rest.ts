@@ -3,7 +3,7 @@ import { type PartyId, type RandomBytes, SecaggError } from '@secagg/schema';
 import { checkBytes, drawBytes } from '@secagg/schema/internal';
 import { domainMessage } from './transcript/hashing';
 import { preferLibsodium, type Libsodium } from './libsodium';
-import { loadWasmCipher, type XChaCha20Poly1305 } from './libsodium-wasm';
+import { loadWasmCipherOnce, type XChaCha20Poly1305 } from './libsodium-wasm';
 import { copySecret, secretBytes, wipe } from './wipe';
 import { checkLength } from './check-length';
 
@@ -139,8 +139,9 @@ export const aeadOverNoble: XChaCha20Poly1305 = {
  */
 function createPortableCipher(): XChaCha20Poly1305 {
   let cipher = aeadOverNoble;
-  loadWasmCipher().then(
+  loadWasmCipherOnce().then(
     (loaded) => (cipher = loaded),
+    // `loadCryptoImplementation` reports the error.
     () => undefined,
   );
   return { seal: (...args) => cipher.seal(...args), open: (...args) => cipher.open(...args) };

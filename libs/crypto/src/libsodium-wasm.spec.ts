@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type * as NodeModule from 'node:module';
 import released from '../vectors/at-rest.json';
 import type * as AtRestModule from './at-rest';
+import type * as ImplementationModule from './implementation';
 import type * as WasmModule from './libsodium-wasm';
 
 interface Wrappers {
@@ -18,7 +19,7 @@ function loadWithout(...hidden: string[]) {
   const requested: string[] = [];
   const load = (name: string): unknown => {
     requested.push(name);
-    if (hidden.includes(name)) throw new Error(`Cannot find module '${name}'`);
+    if (hidden.includes(name)) throw new Error(`Cannot find module '${name}'\nRequire stack:`);
     return jest.requireActual(name);
   };
   jest.doMock('node:module', () => ({
@@ -27,12 +28,13 @@ function loadWithout(...hidden: string[]) {
   }));
   const { atRest } = jest.requireActual<typeof AtRestModule>('./at-rest');
   const { loadWasmCipher } = jest.requireActual<typeof WasmModule>('./libsodium-wasm');
+  const { loadCryptoImplementation } = jest.requireActual<typeof ImplementationModule>('./implementation');
   const store = atRest(Buffer.from(released.key, 'hex'), random);
   const expectReleasedBlobsToOpen = () => {
     for (const { blob, context, plaintext } of released.cases)
       expect(hex(store.open(Buffer.from(blob, 'hex'), context))).toBe(plaintext);
   };
-  return { store, loadWasmCipher, requested, expectReleasedBlobsToOpen };
+  return { store, loadWasmCipher, loadCryptoImplementation, requested, expectReleasedBlobsToOpen };
 }
 const getWrappers = () => jest.requireActual<Wrappers>('libsodium-wrappers');
 const yieldToEventLoop = () => new Promise((resolve) => setImmediate(resolve));
@@ -64,6 +66,36 @@ describe('without native libsodium', () => {
     expectReleasedBlobsToOpen();
     await yieldToEventLoop();
     expectReleasedBlobsToOpen();
+  });
+});
+
+describe('the reported implementation', () => {
+  const missing = (name: string) => `${name} failed to load: Cannot find module '${name}'`;
+
+  it('is native libsodium if that loads', async () => {
+    const { loadCryptoImplementation, requested } = loadWithout();
+    const expected = { signatures: 'sodium-native', atRest: 'sodium-native', fallbackReasons: [] };
+    expect(await loadCryptoImplementation()).toEqual(expected);
+    expect(requested).toEqual(['sodium-native']);
+  });
+
+  it('is the WebAssembly cipher that stored secrets then use', async () => {
+    const { loadCryptoImplementation, requested, expectReleasedBlobsToOpen } = loadWithout('sodium-native');
+    expect(await loadCryptoImplementation()).toEqual({
+      signatures: 'node:crypto',
+      atRest: 'libsodium-wrappers',
+      fallbackReasons: [missing('sodium-native')],
+    });
+    expectReleasedBlobsToOpen();
+    expect(requested).toEqual(['sodium-native', 'libsodium-wrappers']);
+  });
+
+  it('includes both reasons if neither package loads', async () => {
+    expect(await loadWithout('sodium-native', 'libsodium-wrappers').loadCryptoImplementation()).toEqual({
+      signatures: 'node:crypto',
+      atRest: '@noble/ciphers',
+      fallbackReasons: [missing('sodium-native'), missing('libsodium-wrappers')],
+    });
   });
 });
 

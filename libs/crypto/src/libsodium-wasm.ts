@@ -36,6 +36,14 @@ export async function loadWasmCipher(): Promise<XChaCha20Poly1305> {
   return createCipher(sodium.libsodium);
 }
 
+let loading: Promise<XChaCha20Poly1305> | undefined;
+
+/** Calls {@link loadWasmCipher} at most once, so that all callers receive the same cipher or the same error. */
+export function loadWasmCipherOnce(): Promise<XChaCha20Poly1305> {
+  loading ??= loadWasmCipher();
+  return loading;
+}
+
 function createCipher(wasm: WasmModule): XChaCha20Poly1305 {
   /** Encrypts or decrypts `length` bytes in place. Returns false if authentication fails. */
   type Operation = (

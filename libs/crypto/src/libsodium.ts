@@ -34,7 +34,13 @@ export interface Libsodium {
 
 /** This must be at the top level, because CommonJS transpilers replace it with a `require` call. */
 const requireBase = import.meta.url;
-let loaded: { readonly sodium?: Libsodium } | undefined;
+
+/** The library, or the error that prevents its use. */
+interface LoadResult {
+  readonly sodium?: Libsodium;
+  readonly failure?: unknown;
+}
+let loaded: LoadResult | undefined;
 
 /**
  * Returns native libsodium, or undefined if the optional package is not installed or has no build for this platform.
@@ -42,9 +48,12 @@ let loaded: { readonly sodium?: Libsodium } | undefined;
  * ms and 3 MB.
  */
 export function libsodium(): Libsodium | undefined {
-  loaded ??= { sodium: load() };
+  loaded ??= load();
   return loaded.sodium;
 }
+
+/** Returns the reason why {@link libsodium} has returned undefined. */
+export const getNativeFailure = (): unknown => loaded?.failure;
 
 /**
  * Returns a getter that selects the libsodium implementation if it is available, and the fallback otherwise. The choice
@@ -61,12 +70,13 @@ export function preferLibsodium<T>(overLibsodium: (sodium: Libsodium) => T, othe
   };
 }
 
-function load(): Libsodium | undefined {
+function load(): LoadResult {
   try {
     const sodium = createRequire(requireBase)('sodium-native') as Libsodium;
-    return isCofactorless(sodium) ? sodium : undefined;
-  } catch {
-    return undefined;
+    if (isCofactorless(sodium)) return { sodium };
+    return { failure: new Error('it verifies signatures with the cofactor, which the protocol does not allow') };
+  } catch (failure) {
+    return { failure };
   }
 }
 

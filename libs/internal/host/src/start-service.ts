@@ -8,6 +8,7 @@ import { type NotReady, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type z } from 'zod';
 import { toHostFault } from './faults';
+import { logCryptoImplementation } from './log-crypto';
 import { closeAll, type Part } from './parts';
 import { createServiceLogger } from './service-logger';
 import { type MetricsRegistry, type ServiceHandle, type ServiceOptions, type Settings } from './service-types';
@@ -98,6 +99,7 @@ export async function startService<Config extends { id: string; logLevel: string
   const { config, logger, environment } = owned ?? prepare(name, schema, settings, options);
   const lifecycle = new Lifecycle(logger, owned?.exit ?? options.onFailure);
   try {
+    await logCryptoImplementation(logger);
     const { address, checkReadiness, methods } = await open({
       config,
       logger,
