@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
+import { RELEASES } from '@secagg/testbed/last-release';
 import { readText, root, trackedFiles } from './tree';
 
 it('has one image in the README', () => {
@@ -20,26 +21,24 @@ it.each(['docs/design', 'docs/design/adr'])('links to every page of %s from its 
   expect(pages.filter((name) => !index.includes(`](${name})`))).toEqual(['README.md']);
 });
 
-// Lint checks that the link in each pointer page leads to an existing page.
-describe('released documentation paths', () => {
+it('has no page outside the guide, the reference and the design', () => {
+  expect(trackedFiles('docs/*.md').filter((path) => !/^docs\/(guide|reference|design)\//.test(path))).toEqual([]);
+});
+
+describe('the documentation paths that releases print', () => {
+  /** Version 0.5.0 moved the pages to their current directories. */
+  const releases = RELEASES.slice(0, RELEASES.indexOf('d4c6b0b7') + 1);
   const pages = trackedFiles('docs/*.md');
 
-  it.each(trackedFiles('tools/testing/testbed/releases'))('has every page that the programs in %s name', (archive) => {
-    const programs = brotliDecompressSync(readFileSync(join(root, archive))).toString();
+  it.each(releases)('exist for %s', (release) => {
+    const archive = readFileSync(join(root, `tools/testing/testbed/releases/${release}.json.br`));
+    const files: Record<string, string> = JSON.parse(brotliDecompressSync(archive).toString()).files;
+    // Released migrations never change, so their SQL comments still name earlier pages.
+    const programs = Object.values(files)
+      .join('\n')
+      .replace(/^ +-- .*/gm, '');
     const named = [...new Set(programs.match(/docs\/[\w/-]+\.md/g))];
     expect(named).not.toEqual([]);
     expect(named.filter((path) => !pages.includes(path))).toEqual([]);
-  });
-
-  // The archives do not contain the files in `deploy`.
-  it('has every page that released alert rules and deployment files name', () => {
-    const operations = ['configuration', 'monitoring', 'rounds', 'set-up', 'troubleshooting'];
-    const names = ['alerts', 'deploy', 'fleet', 'litellm', ...operations.map((name) => `operations/${name}`)];
-    expect(names.filter((name) => !pages.includes(`docs/${name}.md`))).toEqual([]);
-  });
-
-  it('has only pointers outside the guide, the reference and the design', () => {
-    const others = pages.filter((path) => !/^docs\/(guide|reference|design)\//.test(path));
-    expect(others.filter((path) => !/^.*\]\(.+\.md\b.*\n$/.test(readText(path)))).toEqual([]);
   });
 });
