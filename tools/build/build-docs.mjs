@@ -23,7 +23,9 @@ if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(join(site, 
 // Copy the pages into the site directory so that those dependencies resolve.
 const pages = join(site, 'pages');
 rmSync(pages, { recursive: true, force: true });
-const readmes = ['examples', ...libraries.map(locateLibrary)].map((directory) => `${directory}/README.md`);
+const readmes = ['examples', 'libs/features', ...libraries.map(locateLibrary)].map(
+  (directory) => `${directory}/README.md`,
+);
 for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', ...readmes])
   cpSync(join(root, name), join(pages, name), { recursive: true });
 // Serve the example programs as files. Without the variable, VitePress treats a link to a Python file as a page.

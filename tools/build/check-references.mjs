@@ -28,7 +28,7 @@ function isValidLink([, target], path) {
 
 /** The Markdown files that build-docs.mjs turns into pages. */
 const SITE_PAGE = new RegExp(
-  `^(README|CHANGELOG|CONTRIBUTING|SECURITY|docs/.*|(examples|${libraries.map(locateLibrary).join('|')})/README)\\.md$`,
+  `^(README|CHANGELOG|CONTRIBUTING|SECURITY|docs/.*|(examples|libs/features|${libraries.map(locateLibrary).join('|')})/README)\\.md$`,
 );
 /** The other files that the site serves. */
 const SITE_ASSET = /^(docs\/.*\.(png|svg)|examples\/.*(?<!\.md))$/;
@@ -78,6 +78,8 @@ const SOURCE_FILE = /`(\w[\w./-]*\.ts)`/g;
 const MEMBER = /`([A-Z][a-z]\w*)\.(?!js\b)([a-z]\w*)[`(]/g;
 /** The changelog may name code that no longer exists. */
 const CURRENT_PAGE = /(?<!CHANGELOG)\.md$/;
+/** Released migrations never change, so their comments may cite pages that no longer exist. */
+const CURRENT_SOURCE = /(?<!migrations)\.(ts|mjs)$/;
 
 /** Each rule has the files that it applies to, the text that it finds, a check of that text, and an error message. */
 const RULES = [
@@ -87,7 +89,7 @@ const RULES = [
   [CURRENT_PAGE, PROJECT_PATH, isProjectPath, 'no such path in the project'],
   [CURRENT_PAGE, SOURCE_FILE, ([, path]) => isPathSuffix(path), 'no such source file'],
   [CURRENT_PAGE, MEMBER, isMember, 'no such class or member'],
-  [/\.(ts|mjs)$/, CITATION, isValidCitation, 'no such document or heading'],
+  [CURRENT_SOURCE, CITATION, isValidCitation, 'no such document or heading'],
   [/\.(ts|mjs|md)$/, /(?:docs\/design\/adr\/|\bADR )(\d{4})([\w-]*)/g, isDecision, 'no such decision record'],
   [/\.(ts|mjs)$/, /(?:PROTOCOL|\.md,?)\s+(?:sections?|§)\s*\d[\d.]*/g, () => false, 'cite a heading, not a number'],
 ];

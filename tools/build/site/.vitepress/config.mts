@@ -42,7 +42,7 @@ export default defineConfig({
     sidebar: [
       group('Guide', ['README.md', ...listPages('docs/guide')]),
       group('Reference', listPages('docs/reference'), true),
-      group('Libraries', ['examples/README.md', ...libraryPages], true),
+      group('Libraries', ['examples/README.md', ...libraryPages, 'libs/features/README.md'], true),
       group('Design', listPages('docs/design'), true),
       group('Decisions', listPages('docs/design/adr'), true),
       group('Project', ['CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md']),
