@@ -1,4 +1,5 @@
-// Measures the CPU time and size of one contribution, including its noise, encryption and signature.
+// Measures the CPU time and size of one contribution, including its noise, encryption and signature. The
+// recommended fleet also adds a proof.
 import assert from 'node:assert/strict';
 import {
   createSecureAggregationKeys,
@@ -7,7 +8,10 @@ import {
 } from '@secagg/protocol';
 
 const ROUTERS = 10;
-const ROUNDS = 25;
+const FLEETS = [
+  { label: 'without proofs', options: { unit: 'request' }, roundCount: 25 },
+  { label: 'with proofs', options: { owners: 'several' }, roundCount: 7 },
+];
 
 function measure(work) {
   const start = process.cpuUsage();
@@ -26,22 +30,24 @@ function runRound(coordinator, nodes, signal) {
   return { router: built.ms, coordinator: collected.ms, bytes };
 }
 
-for (const pairs of [1, 84]) {
+function measureFleet({ label, options, roundCount }, pairs) {
   const catalogue = Array.from({ length: pairs }, (_, i) => `model-${i}:code`);
   const entry = { success_rate: 0.9, avg_latency: 1.5, total_samples: 5000 };
   const reward_signals = Object.fromEntries(catalogue.map((pair) => [pair, entry]));
-  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, unit: 'request' });
+  const keys = createSecureAggregationKeys(ROUTERS, { catalogue, ...options });
   const coordinator = new SecureRewardAggregatorCoordinator(keys);
   const nodes = keys.routers.map((router) => new SecureRewardAggregatorNode(router, coordinator));
 
-  const startMs = Date.now() - ROUNDS * 1000;
-  const rounds = Array.from({ length: ROUNDS }, (_, i) => {
+  const startMs = Date.now() - roundCount * 1000;
+  const rounds = Array.from({ length: roundCount }, (_, i) => {
     const [period_start, timestamp] = [i, i + 1].map((second) => new Date(startMs + second * 1000).toISOString());
     return runRound(coordinator, nodes, { reward_signals, period_start, timestamp, request_bounds: { latency_s: 60 } });
   });
   // The median discards the slow first round. The JIT compiler remains active in the other rounds, and its CPU
   // time is included. `npm run bench` measures a warm process.
-  const getMedian = (role) => rounds.toSorted((a, b) => a[role] - b[role])[ROUNDS >> 1][role].toFixed(2);
+  const getMedian = (role) => rounds.toSorted((a, b) => a[role] - b[role])[roundCount >> 1][role].toFixed(2);
   const times = `router ${getMedian('router')} ms, coordinator ${getMedian('coordinator')} ms`;
-  console.log(`catalogue of ${pairs}: ${times}, ${rounds[0].bytes} bytes`);
+  console.log(`${label}, catalogue of ${pairs}: ${times}, ${rounds[0].bytes} bytes`);
 }
+
+for (const fleet of FLEETS) for (const pairs of [1, 84]) measureFleet(fleet, pairs);
