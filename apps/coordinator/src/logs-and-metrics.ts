@@ -47,7 +47,7 @@ export function attachLogsAndMetrics(
       metrics.roundFailed(problem.code);
       logger.error({ ...ofRoundKey(key), ...failureFields(problem, error) }, 'round failed to make progress');
     },
-    roundRefused: (cluster: string, problem: SecaggError, cause: unknown) => {
+    roundNotStarted: (cluster: string, problem: SecaggError, cause: unknown) => {
       metrics.roundFailed(problem.code);
       const warn = () =>
         logger.warn({ cluster, ...failureFields(problem, cause) }, 'failed to start a scheduled round');
@@ -62,7 +62,7 @@ export function attachLogsAndMetrics(
         logger.warn({ cluster, detail: warning }, "the cluster's plan or schedule does not fit the fleet policy");
     },
     /** Reports that scheduled rounds were deferred, have resumed, or are now deferred for a different reason. */
-    roundsPutOff: (cluster: string, found: Deferral | undefined) => {
+    deferralChanged: (cluster: string, found: Deferral | undefined) => {
       metrics.roundsPutOff(cluster, found?.reason);
       if (!found) return logger.info({ cluster }, 'rounds are no longer deferred');
       const { reason, detail, untilMs } = found;

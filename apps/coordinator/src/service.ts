@@ -1,6 +1,5 @@
 /** Assembles the coordinator from the subsystems in `startup`. Its parts start in order and stop in reverse order. */
 import {
-  every,
   type HostOptions,
   type OpenedService,
   ProcessContext,
@@ -18,8 +17,8 @@ import { loadState } from './load-state';
 import { LiveClusters } from './rounds/clusters';
 import { createRetentionTask } from './rounds/retention';
 import { traceRounds } from './rounds/round-traces';
+import { createConfiguration } from './startup/configuration';
 import { createMonitoring } from './startup/monitoring';
-import { createClusterReloader, createReloading, createReplica } from './startup/reloading';
 import { createRoundParts } from './startup/rounds';
 import { createSchedule } from './startup/schedule';
 import { createServers } from './startup/servers';
@@ -31,8 +30,6 @@ interface Methods extends Pick<Coordinator, 'reload'> {
 }
 
 export type Service = Coordinator & Methods;
-
-const FRESHNESS_CHECK_MS = 1000;
 
 /**
  * Starts a coordinator in this process. libs/internal/library/src/index.ts has the public documentation.
@@ -62,6 +59,7 @@ async function openCoordinator(
   // Open the traces, the keys and the database.
   const traces = await startTraces('coordinator', config.id, logger, environment);
   let hasStarted = false;
+  // The first part stops last, so it can log that the shutdown is complete.
   await start({ stop: () => hasStarted && logger.info('coordinator has stopped') }, traces);
   const state = await loadState(context);
 
@@ -71,26 +69,29 @@ async function openCoordinator(
   const rounds = createRoundParts(shared);
   const schedule = createSchedule(shared);
   const monitoring = createMonitoring(shared, rounds, schedule);
-  const reloader = createClusterReloader(shared, monitoring);
-  const replica = createReplica(shared, rounds, reloader, settings);
-  const reloading = createReloading(shared, reloader, replica, settings);
-  const servers = createServers(shared, { rounds, schedule, monitoring, reloading });
+  const configuration = createConfiguration(shared, rounds, monitoring, settings);
+  const servers = createServers(shared, { rounds, schedule, monitoring, configuration });
   const retention = createRetentionTask(runtime, config, observer.unexpected);
   traceRounds(runtime, traces);
 
+  const { replica } = configuration;
   await start(
+    // Export the metrics to an embedding application.
     registry && registration(() => metrics.addTo(registry, monitoring.refreshGauges)),
+    // Finish the work that is already in the database.
     replica?.clusters,
     rounds.regressions,
-    // On a replica, the shared tasks call the finisher, which then does not follow the journal itself.
+    // A replica does not start the finisher, because `replica.tasks` calls it for the rounds that this replica claims.
     replica ? { stop: () => rounds.finisher.stop() } : rounds.finisher,
     replica?.tasks,
+    // Accept requests, and record which nodes send them.
     persistContacts(runtime, presence.contacts, observer.unexpected),
     servers.api,
     servers.monitors,
     ...(replica?.activityTasks ?? []),
+    // Run the timers: deadlines, checks, new epochs and rounds, and the deletion of old rounds.
     rounds.driver,
-    every(FRESHNESS_CHECK_MS, monitoring.checkFreshness, true),
+    monitoring.freshnessCheck,
     joining,
     monitoring.readiness,
     schedule.epochs,
@@ -105,7 +106,7 @@ async function openCoordinator(
   return {
     address,
     checkReadiness: () => readiness.checkStore().then(() => readiness.problems()),
-    methods: { reload: reloading.reload, applyRetention: retention.applyRetention },
+    methods: { reload: configuration.reload, applyRetention: retention.applyRetention },
   };
 }
 

@@ -62,7 +62,7 @@ interface ReplicaOptions extends Pick<
 > {
   readonly runtime: RuntimeState;
   /** Applies cluster plans that another replica loaded. Throws if the fleet policy rejects a plan. */
-  readonly take: (clusters: readonly TriggeredCluster[]) => void;
+  readonly applyClusters: (clusters: readonly TriggeredCluster[]) => void;
   /** The modification time of the configuration file, in milliseconds since the Unix epoch. */
   readonly changedMs: number | undefined;
   readonly roundFailed: (error: unknown, key: string) => void;

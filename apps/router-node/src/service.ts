@@ -48,7 +48,8 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   if (config.auditorsPerRound !== undefined)
     logger.warn(`${named('auditorsPerRound')} has no effect; run \`secagg audit\` on a schedule instead`);
 
-  // Open the keys, the traces, the client for the coordinator, and the databases.
+  // Open the keys, the traces, the client for the coordinator, and the databases. A part that has only `stop` releases
+  // its resource at shutdown, or if a later step fails.
   const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
   await start({ stop: () => wipeStoreKey(files.storeKey) });
   const traces = await startTraces('router-node', config.id, logger, environment);
@@ -67,11 +68,14 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   const servers = createServers(router, monitoring, files);
 
   await start(
+    // Export the metrics to an embedding application.
     registry && registration(() => node.metrics.addTo(registry, monitoring.refreshGauges)),
+    // Accept calls, first from this process and then over HTTP.
     servers.direct,
     { stop: () => router.vectors.close() },
     servers.api,
     servers.monitors,
+    // Take part in rounds, and run the background work.
     loops([
       ...(config.standalone ? [] : roles.loops),
       (signal) => monitoring.readiness.run(signal),

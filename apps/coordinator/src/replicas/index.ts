@@ -68,7 +68,7 @@ export async function openReplica(
       contributionStore,
       store,
       replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
-        clusters: new ClusterShare(store, clusters, rest.take, runtime.now, unexpected, rest.changedMs),
+        clusters: new ClusterShare(store, clusters, rest.applyClusters, runtime.now, unexpected, rest.changedMs),
         tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs, rest.roundFailed),
         activityTasks: [
           shareWaiting(store, waiting, clusters.all, unexpected),

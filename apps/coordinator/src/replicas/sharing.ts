@@ -36,13 +36,13 @@ export class ClusterShare extends PeriodicTask implements OtherReplicas {
   private isFromOthers = false;
 
   /**
-   * @param take Applies a configuration. Throws if the fleet policy rejects it.
+   * @param applyClusters Applies a configuration. Throws if the fleet policy rejects it.
    * @param fileChangedMs The modification time of the local configuration file.
    */
   constructor(
     private readonly store: Pick<ReplicaStore, 'sharedClusters' | 'shareClusters'>,
     private readonly live: Pick<LiveClusters, 'all'>,
-    private readonly take: (clusters: Clusters) => void,
+    private readonly applyClusters: (clusters: Clusters) => void,
     private readonly now: () => number,
     private readonly onError: (error: unknown) => void,
     private readonly fileChangedMs = 0,
@@ -83,7 +83,7 @@ export class ClusterShare extends PeriodicTask implements OtherReplicas {
       if (this.unannounced.length > 0) await this.announce();
       const shared = parseShared(await this.store.sharedClusters());
       if (!shared?.replaced.includes(hashClusters(this.live.all)) || this.unannounced.length > 0) return;
-      this.take(shared.clusters);
+      this.applyClusters(shared.clusters);
       this.isFromOthers = true;
     } catch (error) {
       this.onError(error);

@@ -1,5 +1,5 @@
 /** Creates the readiness checks, and updates the gauges before each scrape. */
-import { FreshnessLog } from '@secagg/host';
+import { every, FreshnessLog, type Part } from '@secagg/host';
 import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
 import { assessHealth } from '../fleet/health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
@@ -9,10 +9,12 @@ import { type RoundParts } from './rounds';
 import { type Schedule } from './schedule';
 import { type SharedParts } from './shared-parts';
 
+const FRESHNESS_CHECK_MS = 1000;
+
 export interface Monitoring {
   readonly readiness: Readiness;
   /** Logs when the fleet documents become current or stale. */
-  readonly checkFreshness: () => void;
+  readonly freshnessCheck: Part;
   readonly refreshGauges: () => void;
 }
 
@@ -30,7 +32,8 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     refreshFleetGauges(shared);
     refreshSuspicionGauges(shared);
   };
-  return { readiness, checkFreshness, refreshGauges };
+  const runsImmediately = true;
+  return { readiness, freshnessCheck: every(FRESHNESS_CHECK_MS, checkFreshness, runsImmediately), refreshGauges };
 }
 
 function createFreshnessCheck({ runtime, logger }: SharedParts): () => void {
@@ -44,6 +47,8 @@ function createFreshnessCheck({ runtime, logger }: SharedParts): () => void {
     log.report(status, freshnessProblem(status));
   };
 }
+
+// Each method of `metrics` below sets the gauge of that name.
 
 function refreshResultGauges({ metrics }: SharedParts, { served, regressions }: RoundParts): void {
   // A scrape must not wait for the store. If this read fails, the next scrape repeats it.

@@ -24,8 +24,8 @@ export function createSchedule(shared: SharedParts): Schedule {
     runtime,
     clusters.all,
     presence.waiting,
-    observer.roundRefused,
-    observer.roundsPutOff,
+    observer.roundNotStarted,
+    observer.deferralChanged,
     (cluster) => presence.routerActivity.listMarks(cluster, runtime.now()),
   );
   return { triggers, epochs: config.autoEpochs ? createAutoEpochs(shared) : undefined };

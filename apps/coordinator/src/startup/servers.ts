@@ -6,8 +6,8 @@ import { formatSetting } from '../config';
 import { HARD_CAP_BYTES } from '../rounds/contributions';
 import { createOperations } from '../routes';
 import { certifiedLogin } from '../routes/operator-requests';
+import { type Configuration } from './configuration';
 import { type Monitoring } from './monitoring';
-import { type Reloading } from './reloading';
 import { type RoundParts } from './rounds';
 import { type Schedule } from './schedule';
 import { type SharedParts } from './shared-parts';
@@ -16,12 +16,12 @@ interface Subsystems {
   readonly rounds: RoundParts;
   readonly schedule: Schedule;
   readonly monitoring: Monitoring;
-  readonly reloading: Reloading;
+  readonly configuration: Configuration;
 }
 
 export function createServers(
   shared: SharedParts,
-  { rounds, schedule, monitoring, reloading }: Subsystems,
+  { rounds, schedule, monitoring, configuration }: Subsystems,
 ): HttpServers {
   const { config, runtime, clusters, scores, presence, closing, logger, metrics } = shared;
   const logins = createLogins(shared);
@@ -35,12 +35,13 @@ export function createServers(
     triggers: schedule.triggers,
     readiness: monitoring.readiness,
     refreshGauges: monitoring.refreshGauges,
-    reload: reloading.reloadActive,
+    reload: configuration.reread,
     logins,
     access: new ReadAccess(runtime, logins),
     page: new URL('./dashboard/', import.meta.url),
   });
   return httpServers(operations, config, {
+    // A request sees the latest state, and is answered only once the state that it has read is durable.
     fresh: () => runtime.journal.fresh(),
     reading: () => runtime.journal.reading(),
     // Nodes compare their clocks with the `Date` header, so it must show the clock that dates the rounds.

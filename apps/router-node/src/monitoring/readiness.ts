@@ -74,7 +74,8 @@ export class Readiness {
     else this.log.report(found);
   }
 
-  show(): void {
+  /** Updates the gauge of the reasons why the node is not ready. */
+  updateGauge(): void {
     this.log.show(this.problems());
   }
 
@@ -101,8 +102,13 @@ export class Readiness {
 
   /** Returns the result of the last store check. Waiting for a new check would reveal how busy this node is. */
   storeProblems(): NotReady[] {
-    if (performance.now() - this.checkedAtMs > STORE_CHECK_INTERVAL_MS) void this.checkStore();
+    this.checkStoreInBackground();
     return this.isWritable ? [] : [toNotReady(storeUnwritable())];
+  }
+
+  /** Starts a store check unless the last one is recent. */
+  checkStoreInBackground(): void {
+    if (performance.now() - this.checkedAtMs > STORE_CHECK_INTERVAL_MS) void this.checkStore();
   }
 
   private async checkStore(): Promise<void> {

@@ -26,7 +26,7 @@ const MAX_WAIT_PERIODS = 4;
 const MIN_ROUND_ALLOWANCE_MS = 30 * MINUTE_MS;
 /** Limits how long a coordinator can postpone the alert by claiming a deferral. */
 const MAX_DEFERRAL_MS = 30 * DAY_MS;
-/** A hinted time that is further from the present is ignored. An extreme value would not even be a valid date. */
+/** A hinted time that is further than this from the present is ignored. An extreme value would not even be a valid date. */
 const MAX_HINT_DISTANCE_MS = 400 * DAY_MS;
 /** The coordinator starts the first period up to this much later, to include more nodes (docs/reference/rounds.md). */
 export const MAX_START_DELAY_MS = 10 * MINUTE_MS;

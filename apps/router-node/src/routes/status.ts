@@ -223,7 +223,7 @@ export const getNodeReadiness = ({ store, fleet, now }: RouterParts, readiness: 
       'node that is not ready may still accept observations',
     { fleet_known: z.boolean(), documents: documentsStatusSchema },
     async () => {
-      readiness.storeProblems();
+      readiness.checkStoreInBackground();
       const also = { fleet_known: store.journal.hasBegun, documents: documentsReport(fleet.known, now()) };
       return { reasons: readiness.problems(), also };
     },

@@ -32,13 +32,13 @@ export function createMonitoring(
     statusSources,
     async refreshGauges() {
       freshness.check();
-      readiness.show();
+      readiness.updateGauge();
       for (const feature of features) feature.refreshGauges?.();
       await Promise.all([gauges.refresh(), verdict.refresh()]);
     },
     checkReadiness() {
-      // Start a store check, as `/readyz` does. A later call reports its result.
-      readiness.storeProblems();
+      // As with `/readyz`, a later call reports the result of this check.
+      readiness.checkStoreInBackground();
       return readiness.problems();
     },
   };

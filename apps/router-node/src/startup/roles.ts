@@ -52,6 +52,7 @@ function followDocuments(node: Node, { store }: RouterParts): FreshnessPoller {
 
 async function warnWithoutStoreKey({ fleet, context, now, log }: Node, signal: AbortSignal): Promise<void> {
   const view = await fleet.untilKnown(signal).catch(() => undefined);
-  if (view && !certificateProblem(view, context.identity, 'committee', now()))
+  const isCertifiedForCommittee = view && !certificateProblem(view, context.identity, 'committee', now());
+  if (isCertifiedForCommittee)
     log.warn(`this node may serve on the committee, but cannot take a seat without ${named('storeKeyFile')}`);
 }

@@ -32,7 +32,8 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
   const observations = addRoundWarnings(node, stores.observations);
   const reports = new Reports(metrics, node.now);
   const periods = new PeriodService(node, store.journal, observations);
-  const isListed = (key: string) => isSignedTask(periods.terms ?? periods.pairs, key) ?? values.isListed(key);
+  // The policy determines which tasks the node may detect in prompts. If it has no such terms, the catalogue does.
+  const mayDetect = (key: string) => isSignedTask(periods.terms ?? periods.pairs, key) ?? values.isListed(key);
   const trial = new TrialService(node, observations);
   const roundFeed = new RoundFeed(node, store.history, observations, () => {
     trial.refresh();
@@ -49,7 +50,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     periods,
     trial,
     roundFeed,
-    names: createNames(node.aliases, config, isListed),
+    names: createNames(node.aliases, config, mayDetect),
     exposure: new Exposure(node),
     schedule: new ResultSchedule(),
     signals: new SignalService(node, observations, values),
@@ -70,11 +71,11 @@ function trackMisbehaviour(node: Node, { store }: Stores): MisbehaviourTracker {
   return tracker;
 }
 
-/** Makes the status warn about settings that expose the node, and about the values that the gateway reports. */
+/** Makes the status warn about an open port without a token, and about the values that the gateway reports. */
 function addSetupWarnings({ config, log, warnings }: Node, values: ValueLog): void {
-  const exposure = checkExposure(config);
-  for (const condition of exposure) logCondition(log, condition);
-  warnings.addDetector(() => [...exposure, ...checkValues(values)]);
+  const accessWarnings = checkExposure(config);
+  for (const condition of accessWarnings) logCondition(log, condition);
+  warnings.addDetector(() => [...accessWarnings, ...checkValues(values)]);
 }
 
 /** Wraps the store, so that the status shows the warnings from the preparation of the latest round. */

@@ -81,7 +81,7 @@ export class StoredRequests {
   isListed(key: string): boolean {
     const { buckets, catalogue } = this.tables;
     if (buckets.signed) return !buckets.isUnlisted(key);
-    return (!catalogue.isKnown && !this.names.planned) || this.names.isListed(key);
+    return (!catalogue.isKnown && !this.names.planned) || this.names.isInCatalogue(key);
   }
 
   listBusiestModels({ rows, signals }: Arrivals): AccountPeriod['models'] {

@@ -100,7 +100,7 @@ export class ObservationService {
     const names = createNames(
       aliases,
       options.config,
-      (key) => isSignedTask(tables.periods.terms ?? tables.buckets.signed, key) ?? this.waitingNames.isListed(key),
+      (key) => isSignedTask(tables.periods.terms ?? tables.buckets.signed, key) ?? this.waitingNames.isInCatalogue(key),
     );
     this.openBatches = new OpenBatches(
       { ...options.config, hasOwnTag: new CallTags(options.identity.secretKey).isTagged },
@@ -306,13 +306,13 @@ export class ObservationService {
   async deleteExpired(nowMs = this.now()): Promise<void> {
     for (let isDone = false; !isDone;)
       isDone = await this.runJob('routine', () => {
-        const unlistedBefore = this.waitingNames.countUnlisted();
+        const unlistedBefore = this.waitingNames.countUnlistedObservations();
         const step = deleteExpiredChunk(this.tables, this.options.config, nowMs, () =>
           this.account.stored.countAllWaiting(),
         );
         this.expired += step.observations;
         if (step.observations > 0) {
-          this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlisted();
+          this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlistedObservations();
           this.resetSample();
         }
         if (step.isDone) {

@@ -124,7 +124,7 @@ export class RequestForecast {
 
   private isListed(key: string): boolean {
     const { buckets } = this.tables;
-    return buckets.signed ? !buckets.isUnlisted(key) : this.names.isListed(key);
+    return buckets.signed ? !buckets.isUnlisted(key) : this.names.isInCatalogue(key);
   }
 }
 

@@ -7,6 +7,8 @@
  * 1. The pairs that the policy signs.
  * 2. The catalogue of the latest announced round.
  * 3. The catalogue that the coordinator plans, before the first round.
+ *
+ * A method with `Catalogue` in its name skips the first source.
  */
 import { type Aliases, createAliases, MAX_RULES, parseAliases } from '@secagg/gateway-formats/aliases';
 import { decodeText, parseJson, type Step } from '@secagg/host';
@@ -28,6 +30,7 @@ const KEYS_PER_STEP = 100;
 const ALIAS_LEVELS = 2;
 
 type KeyCount = [key: string, requests: number];
+/** The top-level `unlisted` counts only observations. The counts in `names` also include the requests in signals. */
 type NameStatus = Pick<StoreStatus, 'unlisted' | 'missingKeys' | 'names'>;
 
 /** Counts the requests in the waiting signals. */
@@ -48,11 +51,13 @@ export class WaitingNames {
     private readonly tables: Pick<ObservationTables, 'observations' | 'localSignal' | 'catalogue' | 'buckets'>,
   ) {}
 
-  /**
-   * Returns true if the announced catalogue, or else the planned one, lists the key. Returns false if neither is known.
-   * This method ignores the signed pairs.
-   */
-  isListed(key: string): boolean {
+  /** The model–task pairs that the policy signs, or undefined if it signs none. */
+  private get signedPairs(): ObservationTables['buckets']['signed'] {
+    return this.tables.buckets.signed;
+  }
+
+  /** Returns true if the announced catalogue, or else the planned one, lists the key. Returns false if neither is known. */
+  isInCatalogue(key: string): boolean {
     const { catalogue } = this.tables;
     if (catalogue.isKnown) return catalogue.lists(key);
     return this.planned?.has(key) ?? false;
@@ -60,20 +65,20 @@ export class WaitingNames {
 
   /** Returns the part of the store's status that concerns names. */
   describe(): NameStatus & Pick<StoreStatus, 'nearMatch'> {
-    const status = this.tables.buckets.signed ? this.compareWithSignedPairs() : this.compareWithCatalogue();
+    const status = this.signedPairs ? this.compareWithSignedPairs() : this.compareWithCatalogue();
     return { ...status, nearMatch: this.selectNearMatch(status.missingKeys) };
   }
 
   /** Counts the waiting observations that the signed pairs or the announced catalogue lack. Signals do not count. */
-  countUnlisted(): number {
-    const { observations, catalogue, buckets } = this.tables;
-    if (buckets.signed) return this.compareWithSignedPairs().unlisted;
+  countUnlistedObservations(): number {
+    const { observations, catalogue } = this.tables;
+    if (this.signedPairs) return this.compareWithSignedPairs().unlisted;
     if (!catalogue.isKnown) return 0;
     return observations.counts().waiting - observations.countListed();
   }
 
   /** Counts the waiting requests, including those in signals, that the announced or planned catalogue lists or lacks. */
-  counts(): NameCounts {
+  countAgainstCatalogue(): NameCounts {
     const { observations } = this.tables;
     const { waiting } = observations.counts();
     const source = this.getCatalogueSource();
@@ -99,6 +104,7 @@ export class WaitingNames {
     const explainer = new NameExplainer(this.listFleetKeys(), aliases, this.tables.buckets.matcher);
     const remaining = this.listBusiestKeys();
     return () => {
+      // `servedKey` names the model that responded. `keyIsAnswer` is set if the gateway's own label already does so.
       for (const { key, waiting, servedKey, keyIsAnswer } of remaining.splice(0, KEYS_PER_STEP))
         explainer.add(key, waiting, servedKey, keyIsAnswer);
       if (remaining.length > 0) return undefined;
@@ -110,7 +116,7 @@ export class WaitingNames {
   private compareWithCatalogue(): NameStatus {
     const { observations, catalogue } = this.tables;
     const missingKeys = catalogue.isKnown ? this.selectMissingKeys(observations.listUnlisted(MAX_MISSING_KEYS)) : {};
-    return { unlisted: this.countUnlisted(), missingKeys, names: this.counts() };
+    return { unlisted: this.countUnlistedObservations(), missingKeys, names: this.countAgainstCatalogue() };
   }
 
   /** Rounds with signed pairs count an observation under the model that served it, and not under the gateway's label. */
@@ -160,15 +166,15 @@ export class WaitingNames {
 
   /** The counts are cached until the signals or the list change, because every status request and scrape needs them. */
   private countSignals(): SignalCounts {
-    const { localSignal, catalogue, buckets } = this.tables;
-    const fleetList = buckets.signed ?? [catalogue.list(), this.planned];
+    const { localSignal, catalogue } = this.tables;
+    const fleetList = this.signedPairs ?? [catalogue.list(), this.planned];
     return this.signalCounts.get([localSignal.revision, fleetList], () => this.recountSignals());
   }
 
   private recountSignals(): SignalCounts {
     const { localSignal, buckets } = this.tables;
     const all = localSignal.countByKey();
-    const missing = all.filter(([key]) => (buckets.signed ? buckets.isUnlisted(key) : !this.isListed(key)));
+    const missing = all.filter(([key]) => (this.signedPairs ? buckets.isUnlisted(key) : !this.isInCatalogue(key)));
     const unlisted = sumCounts(missing);
     return {
       listed: sumCounts(all) - unlisted,
@@ -180,19 +186,19 @@ export class WaitingNames {
 
   /** Returns the keys that the fleet lists, or undefined if the node does not know them yet. */
   private listFleetKeys(): readonly string[] | undefined {
-    const { catalogue, buckets } = this.tables;
-    if (buckets.signed) return listSignedKeys(buckets.signed);
+    const { catalogue } = this.tables;
+    if (this.signedPairs) return listSignedKeys(this.signedPairs);
     if (catalogue.isKnown) return catalogue.list();
     return this.planned && [...this.planned];
   }
 
   /** Lists the keys of the waiting observations and signals, starting with the key that has the most requests. */
   private listBusiestKeys(): ServedCount[] {
-    const { observations, localSignal, buckets } = this.tables;
+    const { observations, localSignal } = this.tables;
     // Observations count under their served model with signed pairs, and under their label otherwise. Signals have only
     // a label.
-    const byServedModel = buckets.signed ? observations.served.countWaiting() : [];
-    const labelledObservations = buckets.signed ? [] : observations.waitingByKey(MAX_REPORTED_KEYS);
+    const byServedModel = this.signedPairs ? observations.served.countWaiting() : [];
+    const labelledObservations = this.signedPairs ? [] : observations.waitingByKey(MAX_REPORTED_KEYS);
     const labelTotals = selectLargest([...labelledObservations, ...localSignal.countByKey()], MAX_REPORTED_KEYS);
     const byLabel = labelTotals.map(([key, waiting]): ServedCount => ({ key, servedKey: key, waiting }));
     return [...byLabel, ...byServedModel].sort((a, b) => b.waiting - a.waiting).slice(0, MAX_REPORTED_KEYS);
@@ -201,7 +207,7 @@ export class WaitingNames {
   /** Signed pairs count as a planned catalogue until a round has been announced. */
   private getCatalogueSource(): NameCounts['catalogue'] {
     if (this.tables.catalogue.isKnown) return 'announced';
-    if (this.planned || this.tables.buckets.signed) return 'planned';
+    if (this.planned || this.signedPairs) return 'planned';
     return null;
   }
 

@@ -201,7 +201,7 @@ describe('when a round does not list a pair', () => {
   it('names the pair', () => {
     expect(explain('signal_not_in_catalogue')).toMatch(/^5 requests.*"m:chat"/);
     const names = new WaitingNames(store);
-    expect([names.counts().unlisted, names.describe().missingKeys]).toEqual([5, { 'm:chat': 5 }]);
+    expect([names.countAgainstCatalogue().unlisted, names.describe().missingKeys]).toEqual([5, { 'm:chat': 5 }]);
   });
 
   it('contributes it once to a later round that lists it', () => {

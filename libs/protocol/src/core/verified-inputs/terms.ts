@@ -99,7 +99,9 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
     rejectUnless(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
     const maxScored = Math.min(requests, routerLimits.max_scored_per_router);
     rejectUnless(scored <= maxScored, `expected at most ${maxScored} scored requests per router, got ${scored}`);
-  } else rejectUnless(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
+  } else {
+    rejectUnless(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
+  }
 
   // Checks 4 to 6: the proof system supports a vector of this size, and no sum of valid contributions wraps around.
   const problem = findTermsProblem(terms);
@@ -174,7 +176,7 @@ function planPairInputs(plan: InputPlan): PlannedInputs {
 /**
  * Adapts a plan to a policy that requires verified inputs, or returns undefined if the policy does not.
  * @param plan If the policy signs pairs, the plan must already have the signed keys, fields and limits.
- * @throws SecaggError `invalid` if the plan is for vectors, or its privacy unit or suite does not support them.
+ * @throws SecaggError `invalid` if the plan is for vectors, or its privacy unit or suite does not support proofs.
  */
 export function planInputs(
   { suites }: Pick<FleetPolicy, 'suites'>,
@@ -226,8 +228,8 @@ export function computeTruncationDelta(config: RoundConfig, epsilon: number, con
 
 /**
  * Returns how far a sum of this many valid contributions can be from a sum of requests, in the Euclidean norm. Returns
- * undefined if the round does not verify inputs. This is the allowance n·nu in
- * docs/design/verified-inputs.md, "Auditing".
+ * undefined if the round does not verify inputs. The auditor allows this deviation when it checks that a sum is
+ * plausible (docs/design/verified-inputs.md, "Auditing").
  */
 export function computeProvenDeviation(config: RoundConfig, contributions: number): number | undefined {
   const terms = readInputTerms(config);
