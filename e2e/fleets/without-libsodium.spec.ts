@@ -41,12 +41,16 @@ it('publishes the exact sum with and without native libsodium, and logs which', 
   for (const [i, id] of fleet.ids.entries()) await fleet.observe(id, i + 1);
   const { signal } = await fleet.readResult(await fleet.runRound());
   expect(signal.reward_signals['m:chat'].total_samples).toBe(15);
-  const fallback = {
+  const warning = (text: string) => ({
     level: 40,
-    msg: expect.stringContaining('node:crypto for signatures and libsodium-wrappers for stored secrets'),
+    msg: expect.stringContaining(text),
     reasons: ['sodium-native failed to load: not installed'],
-  };
-  const native = { level: 30, msg: 'using sodium-native for signatures and stored secrets' };
-  expect([...nodes, coordinator].map(listImplementationLines)).toMatchObject([[native], [fallback], [fallback]]);
+  });
+  expect([...nodes, coordinator].map(listImplementationLines)).toMatchObject([
+    [{ level: 30, msg: 'using sodium-native for signatures and sodium-native for stored secrets' }],
+    [warning('using node:crypto for signatures and libsodium-wrappers for stored secrets,')],
+    // The coordinator has no store key.
+    [warning('using node:crypto for signatures,')],
+  ]);
   if (process.platform === 'linux') expect([...nodes, coordinator].map(hasLoaded)).toEqual([true, false, false]);
 });

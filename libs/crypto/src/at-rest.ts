@@ -141,7 +141,7 @@ function createPortableCipher(): XChaCha20Poly1305 {
   let cipher = aeadOverNoble;
   loadWasmCipherOnce().then(
     (loaded) => (cipher = loaded),
-    // `loadCryptoImplementation` reports the error.
+    // `loadAtRestImplementation` reports the error.
     () => undefined,
   );
   return { seal: (...args) => cipher.seal(...args), open: (...args) => cipher.open(...args) };

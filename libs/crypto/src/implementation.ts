@@ -2,26 +2,32 @@
 import { getNativeFailure, libsodium } from './libsodium';
 import { loadWasmCipherOnce } from './libsodium-wasm';
 
-/** Every choice of libraries gives the same results, and only their speed differs. */
-export interface CryptoImplementation {
-  /** The library for signatures and key agreement. */
-  readonly signatures: 'sodium-native' | 'node:crypto';
-  /** The library that encrypts stored secrets. */
-  readonly atRest: 'sodium-native' | 'libsodium-wrappers' | '@noble/ciphers';
+/** Every choice of library gives the same results, and only their speed differs. */
+export interface Implementation {
+  readonly library: 'sodium-native' | 'node:crypto' | 'libsodium-wrappers' | '@noble/ciphers';
   /** Explains why each preferred package is not in use. It is empty if native libsodium has loaded. */
   readonly fallbackReasons: readonly string[];
 }
 
-/** Loads the libraries if necessary, and returns those that this thread uses. */
-export async function loadCryptoImplementation(): Promise<CryptoImplementation> {
-  if (libsodium()) return { signatures: 'sodium-native', atRest: 'sodium-native', fallbackReasons: [] };
-  const nativeReason = describeFailure('sodium-native', getNativeFailure());
+/** Returns the library that this thread uses for signatures and key agreement. */
+export function loadSignatureImplementation(): Implementation {
+  if (libsodium()) return { library: 'sodium-native', fallbackReasons: [] };
+  return { library: 'node:crypto', fallbackReasons: [describeFailure('sodium-native', getNativeFailure())] };
+}
+
+/**
+ * Returns the library that this thread uses to encrypt stored secrets. Call it only if there are such secrets, because
+ * it may load a WebAssembly module, which reserves about 10 GB of address space.
+ */
+export async function loadAtRestImplementation(): Promise<Implementation> {
+  const { library, fallbackReasons } = loadSignatureImplementation();
+  if (library === 'sodium-native') return { library, fallbackReasons };
   try {
     await loadWasmCipherOnce();
-    return { signatures: 'node:crypto', atRest: 'libsodium-wrappers', fallbackReasons: [nativeReason] };
+    return { library: 'libsodium-wrappers', fallbackReasons };
   } catch (error) {
-    const fallbackReasons = [nativeReason, describeFailure('libsodium-wrappers', error)];
-    return { signatures: 'node:crypto', atRest: '@noble/ciphers', fallbackReasons };
+    const wasmReason = describeFailure('libsodium-wrappers', error);
+    return { library: '@noble/ciphers', fallbackReasons: [...fallbackReasons, wasmReason] };
   }
 }
 

@@ -28,13 +28,13 @@ function loadWithout(...hidden: string[]) {
   }));
   const { atRest } = jest.requireActual<typeof AtRestModule>('./at-rest');
   const { loadWasmCipher } = jest.requireActual<typeof WasmModule>('./libsodium-wasm');
-  const { loadCryptoImplementation } = jest.requireActual<typeof ImplementationModule>('./implementation');
+  const implementation = jest.requireActual<typeof ImplementationModule>('./implementation');
   const store = atRest(Buffer.from(released.key, 'hex'), random);
   const expectReleasedBlobsToOpen = () => {
     for (const { blob, context, plaintext } of released.cases)
       expect(hex(store.open(Buffer.from(blob, 'hex'), context))).toBe(plaintext);
   };
-  return { store, loadWasmCipher, loadCryptoImplementation, requested, expectReleasedBlobsToOpen };
+  return { store, loadWasmCipher, implementation, requested, expectReleasedBlobsToOpen };
 }
 const getWrappers = () => jest.requireActual<Wrappers>('libsodium-wrappers');
 const yieldToEventLoop = () => new Promise((resolve) => setImmediate(resolve));
@@ -73,27 +73,32 @@ describe('the reported implementation', () => {
   const missing = (name: string) => `${name} failed to load: Cannot find module '${name}'`;
 
   it('is native libsodium if that loads', async () => {
-    const { loadCryptoImplementation, requested } = loadWithout();
-    const expected = { signatures: 'sodium-native', atRest: 'sodium-native', fallbackReasons: [] };
-    expect(await loadCryptoImplementation()).toEqual(expected);
+    const { implementation, requested } = loadWithout();
+    const native = { library: 'sodium-native', fallbackReasons: [] };
+    expect(implementation.loadSignatureImplementation()).toEqual(native);
+    expect(await implementation.loadAtRestImplementation()).toEqual(native);
+    expect(requested).toEqual(['sodium-native']);
+  });
+
+  it('needs no WebAssembly for signatures', () => {
+    const { implementation, requested } = loadWithout('sodium-native');
+    const expected = { library: 'node:crypto', fallbackReasons: [missing('sodium-native')] };
+    expect(implementation.loadSignatureImplementation()).toEqual(expected);
     expect(requested).toEqual(['sodium-native']);
   });
 
   it('is the WebAssembly cipher that stored secrets then use', async () => {
-    const { loadCryptoImplementation, requested, expectReleasedBlobsToOpen } = loadWithout('sodium-native');
-    expect(await loadCryptoImplementation()).toEqual({
-      signatures: 'node:crypto',
-      atRest: 'libsodium-wrappers',
-      fallbackReasons: [missing('sodium-native')],
-    });
+    const { implementation, requested, expectReleasedBlobsToOpen } = loadWithout('sodium-native');
+    const expected = { library: 'libsodium-wrappers', fallbackReasons: [missing('sodium-native')] };
+    expect(await implementation.loadAtRestImplementation()).toEqual(expected);
     expectReleasedBlobsToOpen();
     expect(requested).toEqual(['sodium-native', 'libsodium-wrappers']);
   });
 
   it('includes both reasons if neither package loads', async () => {
-    expect(await loadWithout('sodium-native', 'libsodium-wrappers').loadCryptoImplementation()).toEqual({
-      signatures: 'node:crypto',
-      atRest: '@noble/ciphers',
+    const { implementation } = loadWithout('sodium-native', 'libsodium-wrappers');
+    expect(await implementation.loadAtRestImplementation()).toEqual({
+      library: '@noble/ciphers',
       fallbackReasons: [missing('sodium-native'), missing('libsodium-wrappers')],
     });
   });

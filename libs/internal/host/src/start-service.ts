@@ -71,6 +71,13 @@ export interface ServiceDefinition<Config, Methods> {
   open(context: ServiceContext<Config>): Promise<OpenedService<Methods>>;
 }
 
+/** The settings that this module reads. */
+interface CommonConfig {
+  readonly id: string;
+  readonly logLevel: string;
+  readonly storeKeyFile?: string | undefined;
+}
+
 /** Separates the configuration file from the settings that override it. */
 export function splitSettings(settings: Settings<object>): { configFile?: string; values: object } {
   if (typeof settings === 'string' || settings instanceof URL) return splitSettings({ configFile: settings });
@@ -90,7 +97,7 @@ export const readServiceSettings = <Config>(
 ) => readSettings(schema, environment, splitSettings(settings));
 
 /** @throws the error that prevented the start, after releasing everything that was opened */
-export async function startService<Config extends { id: string; logLevel: string }, Methods extends object>(
+export async function startService<Config extends CommonConfig, Methods extends object>(
   { name, schema, open }: ServiceDefinition<Config, Methods>,
   settings: Settings<object> | ProcessContext<Config>,
   options: HostOptions,
@@ -99,7 +106,7 @@ export async function startService<Config extends { id: string; logLevel: string
   const { config, logger, environment } = owned ?? prepare(name, schema, settings, options);
   const lifecycle = new Lifecycle(logger, owned?.exit ?? options.onFailure);
   try {
-    await logCryptoImplementation(logger);
+    await logCryptoImplementation(logger, config, environment);
     const { address, checkReadiness, methods } = await open({
       config,
       logger,
@@ -121,7 +128,7 @@ export async function startService<Config extends { id: string; logLevel: string
   }
 }
 
-function prepare<Config extends { id: string; logLevel: string }>(
+function prepare<Config extends CommonConfig>(
   service: string,
   schema: z.ZodType<Config>,
   settings: Settings<object>,

@@ -34,7 +34,11 @@ export const hooks: readonly Patch[] = [
     replace: `export { failpoint } from 'simulator/hooks'; export const enableFailpoints = () => undefined;`,
   },
   // The simulator hides libsodium on purpose, so the warning about the fallback would be noise in every trace.
-  { file: 'libs/internal/host/src/start-service.ts', find: 'await logCryptoImplementation(logger);', replace: '' },
+  {
+    file: 'libs/internal/host/src/start-service.ts',
+    find: 'await logCryptoImplementation(logger, config, environment);',
+    replace: '',
+  },
   // Report phase transitions for coverage.
   {
     file: 'libs/protocol/src/core/role.ts',
