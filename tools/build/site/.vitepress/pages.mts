@@ -1,10 +1,15 @@
 /** Lists the pages of the sidebar. All paths are relative to the repository's root. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { libraries, locateLibrary } from '../../published-libraries.cjs';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
+// Vite would bundle an imported module into this file, where that module's own `require` does not work.
+const { libraries, locateLibrary } = createRequire(import.meta.url)('../../published-libraries.cjs') as {
+  libraries: string[];
+  locateLibrary: (name: string) => string;
+};
 
 export const readText = (path: string): string => readFileSync(join(root, path), 'utf8');
 
