@@ -123,7 +123,7 @@ function assessCluster(
   return { ...facts, policy, conditions: inCluster(cluster, conditions), isBlocked };
 }
 
-/** Collects what is known about a cluster's next round. A cluster that has no plan has no next round. */
+/** Collects the facts about a cluster's next round. A cluster that has no plan has no next round. */
 function describeNextRound(
   state: CoordinatorState,
   sources: Sources,

@@ -1,4 +1,4 @@
-/** Lists the features that run on the main thread. Only this directory may import a feature. */
+/** Lists the features that run on the main thread. */
 import { startComparison } from '@secagg/node-comparison/main';
 import { startSharing } from '@secagg/node-comparison/sharing/main';
 import { type Feature } from '@secagg/node-feature/main';

@@ -11,7 +11,7 @@ import { type BehaviourRow, type Outcome } from './behaviour-table';
 import { NodeFleet } from './fleet';
 import { TestNode } from './test-node';
 
-/** What the caller and the node observed in one case. */
+/** The observations of the caller and the node in one case. */
 interface Observed extends Omit<Outcome, 'counts'> {
   /** One of the values of an outcome, or the number of calls if the node counted several. */
   readonly counts: string;

@@ -18,7 +18,7 @@ const RETRY_MS = 3000;
 interface AppProps {
   /** The page that a visitor sees after logging in. */
   readonly Page: ComponentType<PageProps>;
-  /** Tells a visitor how to obtain a token. */
+  /** Explains how to obtain a token. */
   readonly loginHelp: string;
 }
 

@@ -21,7 +21,7 @@ import { type InitOptions, LOCAL_DEFAULTS } from './init-options';
 import { chooseNodeDefaults } from './node-defaults';
 import { chooseDefaultMinimum, chooseOwnerDefaults } from './owner-defaults';
 
-/** What a cluster aggregates: the reward signals of model–task pairs, or vectors. */
+/** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
 type Content = SignalSettings | VectorSettings;
 
 /** The settings that `fleet up --local` overrides in the coordinator's plan. */

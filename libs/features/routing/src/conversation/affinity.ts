@@ -95,7 +95,7 @@ interface Turn {
   readonly nowMs: number;
 }
 
-/** Where a conversation is before its request is routed. */
+/** The state of a conversation before its request is routed. */
 interface Placement {
   readonly binding: Binding | undefined;
   /** The binding's failover at the time of the lookup. */
