@@ -115,13 +115,13 @@ jobs:
         working-directory: secagg-main (1)
       - run: npm test
         working-directory: secagg-main (1)
-      - run: npm pack
+      - run: npm run pack
         working-directory: secagg-main (1)
       - name: Install the package, start a fleet and publish a round
         shell: bash
         run: |
           mkdir trial && cd trial
-          npm install ../secagg-main*/secagg-*.tgz
+          npm install ../secagg-main*/dist/tarballs/*.tgz
           npx secagg fleet up trial --local --models small,large,reasoning >up.log 2>&1 &
           for _ in $(seq 120); do grep -qs 'is up at' up.log && break; sleep 1; done
           cat up.log
