@@ -35,6 +35,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   f8a6cc4a: { requests: routedRequests, reads: allReads },
   d7019ca6: { requests: routedRequests, reads: allReads },
   '6a3c4c12': { requests: routedRequests, reads: allReads },
+  fa8a1713: { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */
 const REPEATS = 100;
