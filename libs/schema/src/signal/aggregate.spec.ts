@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { aggregateRewardSignals, signalFromObservations } from './aggregate';
 import { type RewardObservation } from './observation';
-import { type FederatedRewardSignal, parseSignal, type RewardSignal } from './signal';
+import { parseSignal } from './parse-signal';
+import { type FederatedRewardSignal, type RewardSignal } from './signal';
 
 const header = { aggregation_round: 1, cluster_hash: 'ab'.repeat(16), timestamp: '2024-01-01T00:00:00Z' };
 const signal = (

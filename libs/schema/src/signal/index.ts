@@ -3,5 +3,6 @@ export { aggregateRewardSignals, signalFromObservations, type SignalHeader } fro
 export { createClusterHash } from './cluster-hash';
 export * from './key';
 export * from './observation';
+export { parseSignal } from './parse-signal';
 export * from './request-signal';
-export { FederatedRewardSignal, parseSignal, RewardSignal } from './signal';
+export { FederatedRewardSignal, RewardSignal } from './signal';

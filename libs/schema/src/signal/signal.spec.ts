@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { SecaggError } from '../problems';
-import { FederatedRewardSignal, MAX_SIGNAL_KEYS, parseSignal } from './signal';
+import { parseSignal } from './parse-signal';
+import { FederatedRewardSignal, MAX_SIGNAL_KEYS } from './signal';
 
 const entry = { success_rate: 0.5, avg_latency: 1.25, total_samples: 4 };
 const valid = (): Record<string, unknown> => ({

@@ -1,8 +1,6 @@
 import { z } from 'zod';
-import { withoutNulls } from '../input';
 import { signalKeySchema } from './key';
 import { isoTimestamp, quantity, wholeNumber } from './numbers';
-import { parseOrRefuse } from './parse';
 
 /** The default limit on the number of keys in an untrusted signal. */
 export const MAX_SIGNAL_KEYS = 4096;
@@ -69,28 +67,3 @@ export const createSignalSchema = (maxKeys: number) =>
 /** The GAP-371 federated reward signal, schema version 1, with at most `MAX_SIGNAL_KEYS` keys. */
 export const FederatedRewardSignal = createSignalSchema(MAX_SIGNAL_KEYS);
 export type FederatedRewardSignal = z.infer<typeof FederatedRewardSignal>;
-
-/**
- * Validates an untrusted signal, and removes null and unknown fields. Set `maxKeys` for a larger catalogue.
- * @throws `invalid`, with the offending field in `details.path` (`''` if the value is not an object).
- * @example
- * ```ts
- * import { type FederatedRewardSignal, parseSignal, type RewardSignal } from '@secagg/schema';
- *
- * const code: RewardSignal = { success_rate: 0.9, avg_latency: 1.5, total_samples: 800 }; // latency in seconds
- * const signal: FederatedRewardSignal = parseSignal({
- *   schema_version: 1,
- *   aggregation_round: 1,
- *   cluster_hash: 'ab'.repeat(32),
- *   participant_count: 1,
- *   timestamp: '2026-01-01T00:00:00Z',
- *   reward_signals: { 'gpt-4:code': code },
- * });
- * ```
- */
-export function parseSignal(value: unknown, options: { maxKeys?: number } = {}): FederatedRewardSignal {
-  const { maxKeys } = options;
-  const schema = maxKeys === undefined ? FederatedRewardSignal : createSignalSchema(maxKeys);
-  // Strip nulls from three levels: the signal, its map and the map's entries.
-  return parseOrRefuse(schema, withoutNulls(value, 3), 'signal');
-}
