@@ -6,11 +6,11 @@ import { limitsSchema } from '@secagg/http';
 import { clusterHash, partyId } from '@secagg/schema';
 import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import {
-  CONTINUOUS_MEASURE_NAMES,
   DAY_MS,
   HOUR_MS,
   signalClusterHash,
   signalDeclarationFields,
+  signalMeasuresSchema,
 } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { checkFeatureSettings, featureSettings, SCORED_SHARE } from './features/settings';
@@ -143,8 +143,7 @@ const settings = z.strictObject({
     .default(false)
     .describe('Join rounds that add no noise. Use this only for trials with data that needs no protection.'),
   ...signalDeclarationFields,
-  signalMeasures: z
-    .array(z.enum(CONTINUOUS_MEASURE_NAMES))
+  signalMeasures: signalMeasuresSchema
     .describe(
       'The measures that every request in your precomputed signals has. Latency and cost also need their bounds.',
     )

@@ -8,7 +8,12 @@ export {
   parseRouterKeys,
   type RouterKeys,
 } from './local/party-keys';
-export { type LocalSignal, type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
+export {
+  type AggregatorNodeOptions,
+  type LocalSignal,
+  type RoundSource,
+  SecureRewardAggregatorNode,
+} from './local/aggregator-node';
 export type { SignalDeclarations, SignalReport, SignalWarning, WithheldField } from '@secagg/schema/internal';
 export {
   type AggregationOutcome,

@@ -13,6 +13,7 @@ export {
   signalDeclarationFields,
   type SignalDeclarations,
 } from './signal/declarations';
+export { addDeclaredMeasures, type DeclaredMeasures, signalMeasuresSchema } from './signal/declared-measures';
 export {
   BOUNDED_MEASURES,
   CONTINUOUS_MEASURE_NAMES,

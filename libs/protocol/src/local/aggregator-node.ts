@@ -16,19 +16,12 @@ import {
 } from '@secagg/schema';
 import {
   checkCluster,
-  checkEntries,
   checkPeriod,
-  encodeAndReport,
-  findMaxRoundedEffect,
-  parseDeclarations,
   type ParsedSignal,
   parseLocalSignal,
   type PreviousSignal,
-  selectPairs,
   type SignalDeclarations,
   type SignalReport,
-  sumRequestSignal,
-  sumRouterSignal,
   type WithheldField,
 } from '@secagg/schema/internal';
 import { type PublishedResult } from '../core/result/published-result';
@@ -39,7 +32,8 @@ import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link'
 import { readBytes, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
 import { checkExpiry, type RouterKeys } from './party-keys';
-import { sleep, systemRandom } from './system';
+import { type Declarations, encodeLocalSignal, resolveDeclarations } from './signal-encoding';
+import { sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 import { screenResult } from './withheld-advice';
 
@@ -51,6 +45,21 @@ export interface RoundSource {
 
 /** A router's own signal. Only `reward_signals` is required. */
 export type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
+
+/** Options for {@link SecureRewardAggregatorNode}. The `signal` options declare what a router's signals cannot show. */
+export interface AggregatorNodeOptions extends SignalDeclarations {
+  /**
+   * Declares that every request in the router's signals has these measures, that no request exceeds the bounds, and that
+   * each mean is unweighted. If that is false, epsilon does not hold. The bounds are those that the keys sign with
+   * `owners`, and otherwise 60 seconds and USD 0.0001 per token.
+   *
+   * With the privacy unit `request`, the node sends a latency, quality or cost only if this option or the signal itself
+   * declares it.
+   */
+  readonly signalMeasures?: readonly ('latency' | 'quality' | 'cost')[] | undefined;
+  /** The result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`. It records failures and the budget. */
+  readonly metrics?: NodeMetrics;
+}
 
 /** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
 const SEND_DELAY_MS = 250;
@@ -78,31 +87,27 @@ export class SecureRewardAggregatorNode {
   private readonly coordinator: RoundSource | CoordinatorLink;
   private missing: readonly string[] = [];
   private report: SignalReport | undefined;
-  private readonly declared: SignalDeclarations;
+  private readonly declared: Declarations;
   private readonly metrics: NodeMetrics | undefined;
   private epochBody: Bytes | undefined;
   private isParticipating = false;
 
-  /**
-   * @param options The declarations state what the signals of an existing GAP-371 router cannot show. `metrics` is the
-   * result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`, and records this node's failures and budget.
-   * @throws SecaggError `invalid` if the keys or the options are invalid
-   */
+  /** @throws SecaggError `invalid` if the keys or the options are invalid */
   constructor(
     private readonly keys: RouterKeys,
     coordinator: RoundSource | CoordinatorConnection,
-    options: SignalDeclarations & { readonly metrics?: NodeMetrics } = {},
+    options: AggregatorNodeOptions = {},
   ) {
     if (typeof options !== 'object' || options === null)
       throw new SecaggError('invalid', 'invalid options: expected an object');
     const { metrics, ...declarations } = options;
     checkMetrics(metrics, 'router-node');
     this.metrics = metrics;
-    this.declared = parseDeclarations(declarations);
     if (!keys?.party || !keys.id)
       throw new SecaggError('invalid', 'invalid keys: expected one of keys.routers or the result of parseRouterKeys');
     if (typeof coordinator !== 'object' || coordinator === null)
       throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
+    this.declared = resolveDeclarations(declarations, keys.party.state.view.policy.clusters[0]);
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
     this.updateBudgetMetrics();
@@ -290,17 +295,10 @@ export class SecureRewardAggregatorNode {
     const round = checkRound(party.state, party, open, nowMs);
     const isPerRequest = config.privacy.unit === 'request';
     const previous = this.findPreviousSignal();
-    if (isPerRequest) {
-      checkEntries(signal, this.declared);
-      checkPeriod(signal, this.declared, previous, nowMs);
-    }
-    const { signalRateDecimals: decimals } = this.declared;
-    const rounding = decimals ? { decimals, maxEffect: findMaxRoundedEffect(config.layout.fields) } : undefined;
-    const totals = isPerRequest ? sumRequestSignal(signal, rounding) : sumRouterSignal(signal);
-    const catalogue = party.catalogue ? { keys: [...party.catalogue] } : config.layout;
-    const { vector, report } = encodeAndReport(config, totals, systemRandom, catalogue);
+    if (isPerRequest) checkPeriod(signal, this.declared, previous, nowMs);
+    const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, party.catalogue);
     const bytes = party.build(round, vector, nowMs);
-    this.missing = Object.keys(selectPairs(totals, catalogue, false).pairs);
+    this.missing = missing;
     this.report = { ...report, warnings: report.warnings.concat(warning ?? []), notes: [...report.notes, ...notes] };
     if (isPerRequest)
       party.lastSignal = {

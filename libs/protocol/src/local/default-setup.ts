@@ -37,8 +37,10 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
       ? { unitsPerRequest: fitUnitsToWords(n * maxRequestsPerRouter, chooseUnitsPerRequest(rho, honest, 1), options) }
       : !noNoise && { unitsPerRequest: chooseUnitsPerRequest(rho, honest, maxRequestsPerRouter) }),
   });
+  const catalogue = [...new Set(options.catalogue)].sort();
   return {
     committee,
+    catalogue,
     cluster: {
       min_participants_per_group: minParticipants,
       min_assumed_colluders: assumedColluders,
@@ -53,7 +55,7 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
       budget: { units: Math.min(rounds * roundUnits, Number.MAX_SAFE_INTEGER), window: 'lifetime' },
     },
     plan: {
-      keys: [...new Set(options.catalogue)].sort(),
+      keys: catalogue,
       fields,
       maxRequestsPerRouter,
       minParticipantsPerGroup: minParticipants,

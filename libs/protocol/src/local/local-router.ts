@@ -44,7 +44,7 @@ export interface LastSignal {
 
 export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   lastSignal: LastSignal | undefined;
-  /** The sorted pairs that the high-level API sends, if the policy signs more. The other pairs are zero. */
+  /** The sorted pairs that the high-level API sends. For a round's other pairs, it sends only noise. */
   catalogue: readonly string[] | undefined;
 
   constructor(

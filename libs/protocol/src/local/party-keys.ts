@@ -95,11 +95,11 @@ const computeChecksum = (type: KeysType, secret: Bytes): string => toBase64(doma
 
 /**
  * Returns the lowest version whose readers handle the keys correctly. A reader of version 1 would not bound each request
- * of a signal, and a reader of version 2 would send signed pairs that are not in the catalogue.
+ * of a signal, and a reader of version 2 would send pairs that are not in the catalogue.
  */
-function chooseVersion({ policy }: FleetView): number {
+function chooseVersion({ policy }: FleetView, state: StoredRouter | StoredCoordinator): number {
   const [{ layout, privacy_units: units }] = policy.clusters;
-  if (layout?.pairs) return 3;
+  if (layout?.pairs || ('catalogue' in state && state.catalogue)) return 3;
   return units.includes('request') ? 2 : 1;
 }
 
@@ -113,7 +113,7 @@ interface KeysJson {
   readonly checksum: string;
 }
 
-function encodeParty<State>(
+function encodeParty<State extends StoredRouter | StoredCoordinator>(
   type: KeysType,
   view: FleetView,
   identity: Identity,
@@ -125,7 +125,7 @@ function encodeParty<State>(
   const secret = encodeCanonical(party);
   return {
     type,
-    version: chooseVersion(view),
+    version: chooseVersion(view, state),
     id: identity.id,
     secret: toBase64(secret),
     checksum: computeChecksum(type, secret),

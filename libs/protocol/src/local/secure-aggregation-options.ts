@@ -86,7 +86,7 @@ export const BOUND_OPTIONS = ['latencyBoundSeconds', 'costBoundUsdPerToken'] as 
 
 /** The parts of a fleet's policy, its routers' limits and its round plan that depend on the options. */
 export interface FleetSetup extends Pick<LocalFleetOptions, 'committee' | 'cluster' | 'policy' | 'limits'> {
-  /** The sorted pairs that routers send and results show, if the policy signs more pairs than these. */
-  readonly catalogue?: readonly string[];
+  /** The sorted pairs that routers send and results show, even if a round has more. */
+  readonly catalogue: readonly string[];
   readonly plan: Pick<RoundPlan, 'keys' | 'fields' | 'maxRequestsPerRouter' | 'minParticipantsPerGroup' | 'privacy'>;
 }

@@ -16,6 +16,15 @@ export function emitWarning(message: string, code: string): void {
   process.emitWarning(message, { code });
 }
 
+const emittedCodes = new Set<string>();
+
+/** Like {@link emitWarning}, but only for the first warning with this code in the process. */
+export function emitWarningOnce(message: string, code: string): void {
+  if (emittedCodes.has(code)) return;
+  emittedCodes.add(code);
+  emitWarning(message, code);
+}
+
 /** Returns a function that reports the seconds since this call. */
 export function startStopwatch(): () => number {
   const startMs = readMonotonicMs();

@@ -1,6 +1,7 @@
 /** Checks a signal against its own declarations, and against those that the router's owner makes once. */
 import { z } from 'zod';
 import { SecaggError } from '../problems';
+import { type DeclaredMeasures, signalMeasuresSchema } from './declared-measures';
 import { BOUNDED_MEASURES, OPTIONAL_MEASURES } from './measures';
 import { parseOrRefuse } from './parse';
 import { type RequestSignal, type SignalEntry } from './request-signal';
@@ -32,9 +33,14 @@ export const signalDeclarationFields = {
     .optional(),
 };
 
+const declarationsSchema = z.strictObject({
+  ...signalDeclarationFields,
+  signalMeasures: signalMeasuresSchema.optional(),
+});
+
 /** @throws SecaggError `invalid` */
-export const parseDeclarations = (value: unknown): SignalDeclarations =>
-  parseOrRefuse(z.strictObject(signalDeclarationFields), value, 'declarations');
+export const parseDeclarations = (value: unknown): SignalDeclarations & Pick<DeclaredMeasures, 'signalMeasures'> =>
+  parseOrRefuse(declarationsSchema, value, 'declarations');
 
 /** The condition of the privacy unit `request` that only the router can meet. */
 export const ROUTED_REQUESTS_NOTE = {

@@ -9,10 +9,12 @@ import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
 import { decodeText, parseJson } from '@secagg/host';
 import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import {
+  addDeclaredMeasures,
   addTotals,
   checkCluster,
   checkEntries,
   clampMeans,
+  type DeclaredMeasures,
   isWatchKey,
   parseLocalSignal,
   type SignalDeclarations,
@@ -26,7 +28,6 @@ import { type SignalSubmission } from '../../store/observations/accepted-signals
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry, isKeyedRetry } from './check-repetition';
-import { addDeclaredMeasures, type DeclaredMeasures } from './declared-measures';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'catalogue' | 'periods' | 'account' | 'durably' | 'transaction'>;
 

@@ -1,8 +1,16 @@
 /** Adds the owner's declarations to an unmodified GAP-371 signal, which cannot show its bounds and counts. */
-import { type RequestSignal } from '@secagg/schema';
-import { type Config } from '../../config';
+import { z } from 'zod';
+import { CONTINUOUS_MEASURE_NAMES } from './measures';
+import { type RequestSignal } from './request-signal';
 
-export type DeclaredMeasures = Pick<Config, 'signalMeasures' | 'signalMaxLatencyS' | 'signalMaxCostUsdPerToken'>;
+export const signalMeasuresSchema = z.array(z.enum(CONTINUOUS_MEASURE_NAMES));
+
+/** The measures that every request of a router has, and the bounds that none of its requests exceeds. */
+export interface DeclaredMeasures {
+  readonly signalMeasures?: readonly (typeof CONTINUOUS_MEASURE_NAMES)[number][] | undefined;
+  readonly signalMaxLatencyS?: number | undefined;
+  readonly signalMaxCostUsdPerToken?: number | undefined;
+}
 
 /** Changes the signal in place. Its own declarations have precedence, and nothing is inferred from its values. */
 export function addDeclaredMeasures(signal: RequestSignal, declared: DeclaredMeasures): void {

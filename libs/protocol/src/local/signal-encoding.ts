@@ -1,0 +1,121 @@
+/** Applies the owner's declarations to a signal, and encodes the signal as the vector of a round. */
+import { type ClusterPolicy, type RequestSignal, type RoundConfig, SecaggError } from '@secagg/schema';
+import {
+  addDeclaredMeasures,
+  BOUNDED_MEASURES,
+  checkEntries,
+  clampMeans,
+  CONTINUOUS_MEASURES,
+  type DeclaredMeasures,
+  encodeAndReport,
+  findMaxRoundedEffect,
+  getSignedBounds,
+  parseDeclarations,
+  selectPairs,
+  type SignalDeclarations,
+  type SignalReport,
+  type SignalTotals,
+  type SignalWarning,
+  sumPairs,
+  sumRequestSignal,
+  sumRouterSignal,
+  toRecord,
+} from '@secagg/schema/internal';
+import { emitWarningOnce, systemRandom } from './system';
+
+export type Declarations = SignalDeclarations & DeclaredMeasures;
+
+export interface EncodedSignal {
+  readonly vector: Float64Array;
+  readonly report: SignalReport;
+  /** The pairs of the signal that the round or the catalogue lacks. */
+  readonly missing: readonly string[];
+}
+
+const DEFAULT_BOUNDS = toRecord(BOUNDED_MEASURES, ({ name, bound }) => [name, bound.default]);
+
+/**
+ * Validates a node's declarations, and adds the bounds that `signalMeasures` refers to. The bounds never come from an
+ * announcement, because the coordinator could then change what the owner has declared.
+ * @throws SecaggError `invalid`
+ */
+export function resolveDeclarations(options: unknown, { layout }: ClusterPolicy): Declarations {
+  const declared = parseDeclarations(options);
+  if (declared.signalRateDecimals !== undefined && declared.signalMeasures?.length) {
+    const problem = 'rounded signals supply only success rates; omit signalMeasures or signalRateDecimals';
+    throw new SecaggError('invalid', problem, { path: 'signalMeasures' });
+  }
+  const { latency, cost } = layout ? getSignedBounds(layout) : DEFAULT_BOUNDS;
+  return { ...declared, signalMaxLatencyS: latency, signalMaxCostUsdPerToken: cost };
+}
+
+/**
+ * Encodes a signal for a verified round. This changes the signal in place.
+ * @param catalogue The only pairs that may leave the router. Keys from an earlier release may lack it.
+ * @throws SecaggError `invalid` if the signal contradicts its own declarations.
+ */
+export function encodeLocalSignal(
+  signal: RequestSignal,
+  declared: Declarations,
+  config: RoundConfig,
+  catalogue: readonly string[] | undefined,
+): EncodedSignal {
+  const isPerRequest = config.privacy.unit === 'request';
+  const falseBounds = isPerRequest ? applyDeclarations(signal, declared) : [];
+  const { signalRateDecimals: decimals } = declared;
+  const rounding = decimals ? { decimals, maxEffect: findMaxRoundedEffect(config.layout.fields) } : undefined;
+  const totals = isPerRequest ? sumRequestSignal(signal, rounding) : sumRouterSignal(signal);
+
+  const allowed = catalogue && new Set(catalogue);
+  const sent = allowed ? { keys: config.layout.keys.filter((key) => allowed.has(key)) } : config.layout;
+  const { vector, report } = encodeAndReport(config, totals, systemRandom, sent);
+  if (falseBounds.length > 0) report.warnings.push(describeFalseBounds(falseBounds));
+  if (!rounding) warnAboutLostMeasures(report, totals, declared);
+  return { vector, report, missing: Object.keys(selectPairs(totals, sent, false).pairs) };
+}
+
+/** @returns the names of the bounds that the signal has shown to be false */
+function applyDeclarations(signal: RequestSignal, declared: Declarations): string[] {
+  addDeclaredMeasures(signal, declared);
+  // An unmodified router does not know its bounds. Rejecting its signal would lose exactly the slowest periods.
+  const falseBounds = declared.signalMeasures?.length ? clampMeans(signal) : [];
+  checkEntries(signal, declared);
+  return falseBounds;
+}
+
+const describeFalseBounds = (bounds: readonly string[]): SignalWarning => ({
+  code: 'signal_bound_exceeded',
+  detail:
+    `a mean exceeded the declared bound of ${bounds.join(' and ')}, so epsilon does not cover these values of this ` +
+    "router's requests; the node clamped the mean and retained the counts",
+  action:
+    'make the router clamp each request, or create keys with a higher bound; without owners, also state that bound ' +
+    "in each signal's request_bounds",
+});
+
+/** Few programs read `signalReport`, and a result without these measures looks plausible. */
+function warnAboutLostMeasures(
+  { withheld, warnings }: SignalReport,
+  totals: SignalTotals,
+  declared: Declarations,
+): void {
+  const undeclared = CONTINUOUS_MEASURES.filter(
+    ({ name, mean }) => withheld.some(({ field }) => field === mean) && sumPairs(totals, `${name}_withheld`) > 0,
+  );
+  if (undeclared.length > 0) {
+    const names = new Set([...(declared.signalMeasures ?? []), ...undeclared.map(({ policyName }) => policyName)]);
+    emitWarningOnce(
+      `a signal's ${undeclared.map(({ mean }) => mean).join(', ')} did not count, because no declaration limits the ` +
+        "effect of one request. Without a declared latency, a result's avg_latency can be a substitute. Pass the option " +
+        `signalMeasures: [${[...names].map((name) => `'${name}'`).join(', ')}] to SecureRewardAggregatorNode if every ` +
+        `request has those measures, within the bounds (${declared.signalMaxLatencyS} s and USD ` +
+        `${declared.signalMaxCostUsdPerToken} per token), and the means are unweighted. Otherwise, epsilon does not hold`,
+      'secagg_undeclared_measures',
+    );
+  }
+  // The remaining cause of a withheld measure is a declared bound above the fleet's.
+  const hasHighBound = withheld.length > undeclared.length;
+  for (const { code, detail, action } of warnings)
+    if (code === 'signal_bound_exceeded' || (code === 'signal_fields_withheld' && hasHighBound))
+      emitWarningOnce(`${detail}; ${action}`, `secagg_${code}`);
+}
