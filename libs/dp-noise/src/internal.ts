@@ -7,3 +7,4 @@ export {
   type Sampling,
   unamplifiedRho,
 } from './accountant/sampling';
+export { inheritCosts } from './ledger/state';

@@ -3,6 +3,7 @@ export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { auditAfterPresence, auditPresence } from './auditor/audit-round';
 export { listNoiseByKey } from './cohorts/cohort-sums';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
+export { createDecayAllocation, type DecayAllocation } from './core/coordinator/ledger';
 export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
 export { assemblePresence, assembleTranscript } from './core/coordinator/transcripts';

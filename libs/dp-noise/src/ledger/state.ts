@@ -198,6 +198,23 @@ export function endOpenCharges(state: LedgerState, longestDays: number): LedgerS
 }
 
 /**
+ * Adds the costs of a router's earlier ledger, so that each one leaves the window on the day on which it would have. An
+ * open charge counts in full on its last day, because no outcome can settle it any longer. Round numbers are not copied,
+ * so the new ledger accepts a new sequence of rounds.
+ * @param earlier a ledger in which every open charge has an end day (see {@link endOpenCharges})
+ */
+export function inheritCosts(state: LedgerState, earlier: LedgerState): LedgerState {
+  let { settled } = state;
+  for (const [day, total] of earlier.settled)
+    settled = addSettled(settled, day, { ...total, requestUnits: getRequestUnits(total) });
+  for (const charge of earlier.open.values()) {
+    const { units, carriedUnits = 0 } = charge;
+    settled = addSettled(settled, getEndDay(charge), { units, rounds: 1, requestUnits: carriedUnits + units });
+  }
+  return withJson({ ...state, settled, latestDay: Math.max(state.latestDay, earlier.latestDay) });
+}
+
+/**
  * Adds an assumed cost to a ledger that may have lost charges, such as one restored from a backup. The `units` count as
  * spent on the day of `atMs`, and any single request may have been charged all of them. The lost charges were made no
  * later than that day, so they would leave the window no later than the assumed cost does.

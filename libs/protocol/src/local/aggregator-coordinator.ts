@@ -11,13 +11,13 @@ import {
 import { DAY_MS } from '@secagg/schema/internal';
 import { type ImplausibleGroup } from '../accountability/robust/plausibility';
 import { auditTranscript } from '../auditor/audit-round';
-import { announceRound } from '../core/coordinator/announce-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
 import { roundOf } from '../core/coordinator/state';
 import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { type RoundSource } from './aggregator-node';
 import { CoordinatorEndpoint } from './coordinator-endpoint';
+import { announceNextRound } from './decay';
 import { createSaver, type SaveKeys, withBase64Json } from './json';
 import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
@@ -130,7 +130,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     // For a string, the `in` operator would throw an error that quotes the secret keys.
     if (typeof keys === 'object' && keys !== null && 'fleet' in keys) {
       this.fleet = keys.fleet;
-      this.keys = { clusterHash: keys.clusterHash, party: keys.fleet.coordinator, plan: keys.plan, clock: keys.clock };
+      const { clusterHash, plan, decay, clock } = keys;
+      this.keys = { clusterHash, party: keys.fleet.coordinator, plan, decay, clock };
     } else if (!keys?.party || !keys.plan) {
       throw new SecaggError('invalid', 'invalid keys: expected keys.coordinator or the result of parseCoordinatorKeys');
     } else if (typeof options?.save !== 'function') {
@@ -192,14 +193,14 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * @throws SecaggError `budget_exhausted` or `policy` if no round can be announced.
    */
   openRound(): Bytes {
-    const { party, plan, clock } = this.keys;
+    const { party, clock } = this.keys;
     if (this.current === undefined) {
       const fleet = this.requireFleet();
       const nowMs = clock();
       try {
         checkExpiry(this.keys);
         if (this.needsEpoch()) fleet.startEpoch(nowMs);
-        this.current = fleet.announce(plan, nowMs).key;
+        this.current = announceNextRound(this.keys, fleet.routers, nowMs);
       } catch (error) {
         this.metrics?.roundFailed(getErrorCode(error));
         throw error;
@@ -272,9 +273,8 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   }
 
   private async collectAndOpen(options: Required<RunRoundOptions>): Promise<AggregationOutcome> {
-    const { party, plan, clusterHash: cluster, clock } = this.keys;
-    party.commit(announceRound(party.state, party.context, { ...plan, cluster }, clock(), true));
-    const key = roundKey(cluster, party.state.latestRound.get(cluster) as number);
+    const { party, plan, clock } = this.keys;
+    const key = announceNextRound(this.keys, [], clock());
     try {
       await this.save();
     } catch (error) {

@@ -19,7 +19,6 @@ import {
   checkPeriod,
   type ParsedSignal,
   parseLocalSignal,
-  type PreviousSignal,
   type SignalDeclarations,
   type SignalReport,
   type WithheldField,
@@ -32,6 +31,7 @@ import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link'
 import { readBytes, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
 import { checkExpiry, type RouterKeys } from './party-keys';
+import { inheritFromKeys } from './previous-keys';
 import { type Declarations, encodeLocalSignal, resolveDeclarations } from './signal-encoding';
 import { sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
@@ -57,6 +57,12 @@ export interface AggregatorNodeOptions extends SignalDeclarations {
    * declares it.
    */
   readonly signalMeasures?: readonly ('latency' | 'quality' | 'cost')[] | undefined;
+  /**
+   * This router's keys from before a rotation, in their latest saved version. The new keys inherit their privacy costs and
+   * the end of their last signal, so a rotation does not refill the budget. Stop the old node first, because any later
+   * cost is not inherited. Passing the same keys again, as after a restart, has no further effect.
+   */
+  readonly previousKeys?: RouterKeys | undefined;
   /** The result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`. It records failures and the budget. */
   readonly metrics?: NodeMetrics;
 }
@@ -91,6 +97,8 @@ export class SecureRewardAggregatorNode {
   private readonly metrics: NodeMetrics | undefined;
   private epochBody: Bytes | undefined;
   private isParticipating = false;
+  /** Set until the keys have been saved with what they inherited from `previousKeys`. */
+  private isUnsaved = false;
 
   /** @throws SecaggError `invalid` if the keys or the options are invalid */
   constructor(
@@ -100,7 +108,7 @@ export class SecureRewardAggregatorNode {
   ) {
     if (typeof options !== 'object' || options === null)
       throw new SecaggError('invalid', 'invalid options: expected an object');
-    const { metrics, ...declarations } = options;
+    const { metrics, previousKeys, ...declarations } = options;
     checkMetrics(metrics, 'router-node');
     this.metrics = metrics;
     if (!keys?.party || !keys.id)
@@ -110,6 +118,8 @@ export class SecureRewardAggregatorNode {
     this.declared = resolveDeclarations(declarations, keys.party.state.view.policy.clusters[0]);
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
+    if (previousKeys !== undefined) inheritFromKeys(keys, previousKeys);
+    this.isUnsaved = previousKeys !== undefined;
     this.updateBudgetMetrics();
   }
 
@@ -169,6 +179,7 @@ export class SecureRewardAggregatorNode {
     this.report = undefined;
     try {
       checkExpiry(this.keys);
+      if (this.isUnsaved) await this.saveInherited(link);
       return await this.runRound(link, valid, abortSignal);
     } catch (error) {
       if (error !== abortSignal?.reason) this.metrics?.messageRefused(getErrorCode(error));
@@ -185,7 +196,9 @@ export class SecureRewardAggregatorNode {
    */
   async serveCommittee({ abortSignal }: { readonly abortSignal: AbortSignal }): Promise<void> {
     try {
-      await this.requireLink().pollUntil(() => undefined, undefined, abortSignal);
+      const link = this.requireLink();
+      if (this.isUnsaved) await this.saveInherited(link);
+      await link.pollUntil(() => undefined, undefined, abortSignal);
     } catch (error) {
       if (error === abortSignal.reason) return;
       this.metrics?.messageRefused(getErrorCode(error));
@@ -204,6 +217,11 @@ export class SecureRewardAggregatorNode {
 
   private updateBudgetMetrics(): void {
     this.metrics?.privacyBudget?.(describeBudget(this.keys.party, this.keys.clock()));
+  }
+
+  private async saveInherited(link: CoordinatorLink): Promise<void> {
+    await link.save();
+    this.isUnsaved = false;
   }
 
   private requireLink(): CoordinatorLink {
@@ -294,7 +312,7 @@ export class SecureRewardAggregatorNode {
     const nowMs = clock();
     const round = checkRound(party.state, party, open, nowMs);
     const isPerRequest = config.privacy.unit === 'request';
-    const previous = this.findPreviousSignal();
+    const previous = party.findPreviousSignal();
     if (isPerRequest) checkPeriod(signal, this.declared, previous, nowMs);
     const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, party.catalogue);
     const bytes = party.build(round, vector, nowMs);
@@ -310,15 +328,6 @@ export class SecureRewardAggregatorNode {
       };
     this.updateBudgetMetrics();
     return bytes;
-  }
-
-  /** Returns the latest signal that a round has published or may still publish. */
-  private findPreviousSignal(): PreviousSignal | undefined {
-    const { lastSignal, state } = this.keys.party;
-    const outcome = lastSignal && state.participations.get(lastSignal.roundKey)?.outcome;
-    if (outcome !== 'aborted' && outcome !== 'left_out') return lastSignal;
-    const { previousEndMs: endMs, previousSequence: sequence } = lastSignal ?? {};
-    return endMs === undefined ? undefined : { endMs, sequence };
   }
 
   /**

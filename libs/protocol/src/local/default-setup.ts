@@ -1,12 +1,15 @@
 /** Derives the policy and the round plan of the aggregator classes without `owners`. Released programs rely on them. */
-import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
 import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
+import { getDecayedUnits } from './decay';
 import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
 import { emitWarning } from './system';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
 
 const DEFAULT_MAX_REQUESTS = { router: 1000, request: 10_000_000 };
+/** With a decay, the resolution allows for rounds that cost this many times less than the first, or have 64 times its noise. */
+const DECAY_RANGE = 64 ** 2;
 const defaultCommittee = (n: number) =>
   n >= 4 ? { size: 4, threshold: 2 } : n === 3 ? { size: 3, threshold: 2 } : { size: 1, threshold: 1 };
 
@@ -17,7 +20,7 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
     throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
   warnOfIgnoredBounds(options);
   const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
-  const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100 } = options.privacy ?? {};
+  const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100, decay } = options.privacy ?? {};
   const noNoise = options.unsafeNoNoise === true;
   const committee = options.committee ?? defaultCommittee(n);
   // Committee members are also routers of the cluster, so noise from those that may be corrupt does not count.
@@ -28,14 +31,23 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
     throw invalid('minParticipants', `${few}, so minParticipants must be at least ${assumedColluders + 1}`);
   const rho = epsilonToRho(epsilon, 1 / deltaInverse);
   const roundUnits = rhoToBudgetUnits(rho);
+  const budgetUnits = Math.min(rounds * roundUnits, Number.MAX_SAFE_INTEGER);
+  const lowestRho =
+    decay === undefined ? rho : unitsToRho(getDecayedUnits(decay, budgetUnits, roundUnits)) / DECAY_RANGE;
   const fields = defaultFields({
     cost: true,
     quality: true,
     latencySamples: unit === 'request',
     ...options.fields,
     ...(unit === 'request'
-      ? { unitsPerRequest: fitUnitsToWords(n * maxRequestsPerRouter, chooseUnitsPerRequest(rho, honest, 1), options) }
-      : !noNoise && { unitsPerRequest: chooseUnitsPerRequest(rho, honest, maxRequestsPerRouter) }),
+      ? {
+          unitsPerRequest: fitUnitsToWords(
+            n * maxRequestsPerRouter,
+            chooseUnitsPerRequest(lowestRho, honest, 1),
+            options,
+          ),
+        }
+      : !noNoise && { unitsPerRequest: chooseUnitsPerRequest(lowestRho, honest, maxRequestsPerRouter) }),
   });
   const catalogue = [...new Set(options.catalogue)].sort();
   return {
@@ -46,13 +58,19 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
       min_assumed_colluders: assumedColluders,
       privacy_units: [unit],
       unsafe_no_noise: noNoise,
+      // The coordinator plans each round from the signed budget. A window of 0 days never refills.
+      ...(decay !== undefined && {
+        max_round_rho_units: roundUnits,
+        budget_rho_units: budgetUnits,
+        budget_window_days: 0,
+      }),
     },
     limits: {
       privacyUnit: unit,
       minHonestPerGroup: honest,
       unsafeNoNoise: noNoise,
       maxRoundRhoUnits: roundUnits,
-      budget: { units: Math.min(rounds * roundUnits, Number.MAX_SAFE_INTEGER), window: 'lifetime' },
+      budget: { units: budgetUnits, window: 'lifetime' },
     },
     plan: {
       keys: catalogue,

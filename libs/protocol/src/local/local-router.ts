@@ -9,7 +9,7 @@ import {
   type Transcript,
   voteBodyMessage,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, type PreviousSignal } from '@secagg/schema/internal';
 import { type Identity } from '../core/wire/documents';
 import { type FleetView } from '../core/fleet/fleet-view';
 import { type VerifiedRound } from '../core/round/verified-round';
@@ -46,6 +46,10 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   lastSignal: LastSignal | undefined;
   /** The sorted pairs that the high-level API sends. For a round's other pairs, it sends only noise. */
   catalogue: readonly string[] | undefined;
+  /** Set if the coordinator derives each round's cost from its own record of the remaining budget. */
+  hasDecay: true | undefined;
+  /** The public keys of this router's earlier identities, whose costs the ledger already contains. */
+  inheritedKeys: readonly Bytes[] | undefined;
 
   constructor(
     view: FleetView,
@@ -54,6 +58,15 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
     private readonly random: RandomBytes,
   ) {
     super(routerRole(view.authorityKey), emptyRouter(view));
+  }
+
+  /** Returns the latest signal that a round has published or may still publish. */
+  findPreviousSignal(): PreviousSignal | undefined {
+    const { lastSignal, state } = this;
+    const outcome = lastSignal && state.participations.get(lastSignal.roundKey)?.outcome;
+    if (outcome !== 'aborted' && outcome !== 'left_out') return lastSignal;
+    const { previousEndMs: endMs, previousSequence: sequence } = lastSignal ?? {};
+    return endMs === undefined ? undefined : { endMs, sequence };
   }
 
   /** Checks the open round and builds a contribution from a vector of clipped integers. */

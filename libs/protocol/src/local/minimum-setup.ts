@@ -45,6 +45,13 @@ export function choosePairMinimum(
   return minimum;
 }
 
+/** The threshold of a pair rises with each round's noise, whereas the requests that a router can supply are fixed. */
+export const warnAboutDecay = (): void =>
+  emitWarning(
+    'with privacy.decay, later rounds have more noise, so their pairs need more routers, and more pairs stay encrypted',
+    WARNING_CODE,
+  );
+
 function chooseDefault(
   routers: number | undefined,
   plan: (routers: number) => PlannedMinimum,

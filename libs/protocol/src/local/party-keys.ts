@@ -45,6 +45,8 @@ export interface CoordinatorKeys {
   readonly clusterHash: ClusterHash;
   readonly party: LocalCoordinator;
   readonly plan: Omit<RoundPlan, 'round' | 'cluster'>;
+  /** The option `privacy.decay`. */
+  readonly decay?: number | undefined;
   readonly clock: () => number;
 }
 
@@ -72,6 +74,8 @@ interface StoredRouter {
   readonly router: unknown;
   readonly lastSignal?: LastSignal;
   readonly catalogue?: readonly string[];
+  readonly hasDecay?: true;
+  readonly inheritedKeys?: readonly Bytes[];
   readonly member?: { readonly snapshot: unknown; readonly secrets: [number, EpochSecrets | null][] };
 }
 
@@ -80,7 +84,9 @@ interface StoredCoordinator {
   readonly epochEvents: CoordinatorEvent[];
 }
 
-type CoordinatorSettings = Pick<CoordinatorKeys, 'clusterHash' | 'plan'> & { readonly timings: CoordinatorTimings };
+type CoordinatorSettings = Pick<CoordinatorKeys, 'clusterHash' | 'plan' | 'decay'> & {
+  readonly timings: CoordinatorTimings;
+};
 
 /** @throws SecaggError `policy` if the keys have expired, because no party could then complete a round. */
 export function checkExpiry({ party, clock }: RouterKeys | CoordinatorKeys): void {
@@ -95,9 +101,15 @@ const computeChecksum = (type: KeysType, secret: Bytes): string => toBase64(doma
 
 /**
  * Returns the lowest version whose readers handle the keys correctly. A reader of version 1 would not bound each request
- * of a signal, and a reader of version 2 would send pairs that are not in the catalogue.
+ * of a signal, a reader of version 2 would send pairs that are not in the catalogue, and a reader of version 3 would
+ * ignore a decay.
  */
-function chooseVersion({ policy }: FleetView, state: StoredRouter | StoredCoordinator): number {
+function chooseVersion(
+  { policy }: FleetView,
+  state: StoredRouter | StoredCoordinator,
+  settings: RouterLimits | CoordinatorSettings,
+): number {
+  if ('decay' in settings && settings.decay !== undefined) return 4;
   const [{ layout, privacy_units: units }] = policy.clusters;
   if (layout?.pairs || ('catalogue' in state && state.catalogue)) return 3;
   return units.includes('request') ? 2 : 1;
@@ -125,7 +137,7 @@ function encodeParty<State extends StoredRouter | StoredCoordinator>(
   const secret = encodeCanonical(party);
   return {
     type,
-    version: chooseVersion(view, state),
+    version: chooseVersion(view, state, settings),
     id: identity.id,
     secret: toBase64(secret),
     checksum: computeChecksum(type, secret),
@@ -135,7 +147,7 @@ function encodeParty<State extends StoredRouter | StoredCoordinator>(
 function decodeParty<State>(type: KeysType, json: unknown): StoredParty<State> & { readonly view: FleetView } {
   const schema = z.object({
     type: z.literal(type),
-    version: z.literal([1, 2, 3]),
+    version: z.literal([1, 2, 3, 4]),
     id: z.string(),
     secret: z.string(),
     checksum: z.string(),
@@ -160,6 +172,8 @@ export function createRouterKeys(party: LocalRouter, member: LocalMember | undef
       router: routerRole(view.authorityKey).snapshot(party.state),
       lastSignal: party.lastSignal,
       catalogue: party.catalogue,
+      hasDecay: party.hasDecay,
+      inheritedKeys: party.inheritedKeys,
       member: member && {
         snapshot: memberRole(view.authorityKey).snapshot(member.state),
         secrets: [...member.state.seats].map(([epoch, { secrets }]) => [epoch, secrets ?? null]),
@@ -189,6 +203,8 @@ export function parseRouterKeys(json: unknown, options: ParseKeysOptions = {}): 
   Object.assign(router.state, routerRole(view.authorityKey).restore(state.router));
   router.lastSignal = state.lastSignal;
   router.catalogue = state.catalogue;
+  router.hasDecay = state.hasDecay;
+  router.inheritedKeys = state.inheritedKeys;
   if (!state.member) return createRouterKeys(router, undefined, clock);
 
   const member = new LocalMember(view, identity, random);
@@ -217,7 +233,8 @@ function listEpochEvents({ epochs, epoch: active }: CoordinatorState): Coordinat
 export function createCoordinatorKeys(keys: CoordinatorKeys): CoordinatorKeys {
   const toJSON = (): KeysJson => {
     const { state, context } = keys.party;
-    const settings: CoordinatorSettings = { clusterHash: keys.clusterHash, plan: keys.plan, timings: context.timings };
+    const { clusterHash, plan, decay } = keys;
+    const settings: CoordinatorSettings = { clusterHash, plan, decay, timings: context.timings };
     return encodeParty<StoredCoordinator>('secagg-coordinator-keys', state.view, context.identity, settings, {
       snapshot: coordinatorRole(state.view.authorityKey).snapshot(state),
       epochEvents: listEpochEvents(state),
@@ -240,9 +257,9 @@ export function createCoordinatorKeys(keys: CoordinatorKeys): CoordinatorKeys {
  */
 export function parseCoordinatorKeys(json: unknown, options: Pick<ParseKeysOptions, 'clock'> = {}): CoordinatorKeys {
   const { view, identity, settings, state } = decodeParty<StoredCoordinator>('secagg-coordinator-keys', json);
-  const { clusterHash, plan, timings } = JSON.parse(settings) as CoordinatorSettings;
+  const { clusterHash, plan, decay, timings } = JSON.parse(settings) as CoordinatorSettings;
   const party = new LocalCoordinator(view, identity, timings);
   coordinatorRole(view.authorityKey).restore(state.snapshot, party.state);
   party.commit({ events: state.epochEvents, reply: undefined });
-  return createCoordinatorKeys({ clusterHash, party, plan, clock: options.clock ?? systemClock });
+  return createCoordinatorKeys({ clusterHash, party, plan, decay, clock: options.clock ?? systemClock });
 }

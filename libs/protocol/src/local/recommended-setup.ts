@@ -14,7 +14,8 @@ import { z } from 'zod';
 import { type Owners, recommendTerms, type RecommendedTerms } from '../core/fleet/recommended-terms';
 import { planPairMinimum } from '../core/round/pair-minimum';
 import { estimateProvenBytes, MAX_CONTRIBUTIONS_BYTES } from '../core/verified-inputs/capacity';
-import { choosePairMinimum } from './minimum-setup';
+import { getDecayedUnits } from './decay';
+import { choosePairMinimum, warnAboutDecay } from './minimum-setup';
 import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
 
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
@@ -23,7 +24,12 @@ const other = z.unknown().optional();
 /** Rejects misspelt and misplaced options, which would otherwise leave a privacy setting at its default. */
 const optionsSchema = z.strictObject({
   privacy: z
-    .strictObject({ epsilon: z.number().positive(), deltaInverse: z.int().min(2), rounds: z.int().min(1) })
+    .strictObject({
+      epsilon: z.number().positive(),
+      deltaInverse: z.int().min(2),
+      rounds: z.int().min(1),
+      decay: z.number(),
+    })
     .partial()
     .optional(),
   committee: z
@@ -65,7 +71,7 @@ export function createRecommendedSetup(n: number, owners: Owners, options: Secur
     epsilon: privacy.epsilon,
   });
   checkSize(n, terms);
-  const { deltaInverse = 1_000_000, rounds } = privacy;
+  const { deltaInverse = 1_000_000, rounds, decay } = privacy;
   const rho = epsilonToRho(terms.epsilon, 1 / deltaInverse);
   const roundUnits = rhoToBudgetUnits(rho);
   const budgetUnits =
@@ -84,9 +90,14 @@ export function createRecommendedSetup(n: number, owners: Owners, options: Secur
     max_round_rho_units: roundUnits,
     budget_rho_units: budgetUnits,
   };
+  const costUnits = decay === undefined ? undefined : getDecayedUnits(decay, budgetUnits, roundUnits);
   const minimum = choosePairMinimum(options, terms, (routers) =>
-    planPairMinimum({ ...noiseTerms, layout: createLayout(n, catalogue, terms, options) }, routers, { routers: n }),
+    planPairMinimum({ ...noiseTerms, layout: createLayout(n, catalogue, terms, options) }, routers, {
+      routers: n,
+      costUnits,
+    }),
   );
+  if (minimum && decay !== undefined) warnAboutDecay();
   const layout = createLayout(n, catalogue, terms, options, minimum);
   const noNoise = unsafeNoNoise === true;
   return {

@@ -2,6 +2,7 @@
 import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
+import { checkDecay } from './decay';
 import { createDefaultSetup } from './default-setup';
 import { LocalFleet } from './local-fleet';
 import { checkMinimumOption } from './minimum-setup';
@@ -19,6 +20,8 @@ export interface SecureAggregationKeys {
   /** The coordinator and committee. Use them with exactly one {@link SecureRewardAggregatorCoordinator}. */
   readonly fleet: LocalFleet;
   readonly plan: Omit<RoundPlan, 'round' | 'cluster'>;
+  /** The option `privacy.decay`. */
+  readonly decay?: number | undefined;
   readonly clock: () => number;
 }
 
@@ -47,6 +50,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (!Number.isInteger(minParticipants) || minParticipants < 1 || minParticipants > n)
     throw invalid('minParticipants', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`);
   checkMinimumOption(options);
+  checkDecay(options);
   const { catalogue, ...setup } =
     owners === undefined ? createDefaultSetup(n, options) : createRecommendedSetup(n, owners, options);
   const fleet = new LocalFleet({
@@ -60,7 +64,11 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
     policy: { ...setup.policy, clock_tolerance_ms: DAY_MS },
     limits: setup.limits,
   });
-  for (const router of fleet.routers) router.catalogue = catalogue;
+  const decay = options.privacy?.decay;
+  for (const router of fleet.routers) {
+    router.catalogue = catalogue;
+    if (decay !== undefined) router.hasDecay = true;
+  }
   const plan: SecureAggregationKeys['plan'] = {
     ...setup.plan,
     maxParticipants: n,
@@ -72,9 +80,10 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   return {
     clusterHash: fleet.cluster,
     routers: fleet.routers.map((party, i) => createRouterKeys(party, fleet.members[i], clock)),
-    coordinator: createCoordinatorKeys({ clusterHash: fleet.cluster, party: fleet.coordinator, plan, clock }),
+    coordinator: createCoordinatorKeys({ clusterHash: fleet.cluster, party: fleet.coordinator, plan, decay, clock }),
     fleet,
     plan,
+    decay,
     clock,
   };
 }

@@ -72,7 +72,17 @@ export interface SecureAggregationOptions {
    * With `owners`, epsilon defaults to 0.5, and the budget applies to any 30 days. It is epsilon 8 unless you set
    * `rounds`, which is enough for a round every six hours.
    */
-  readonly privacy?: { readonly epsilon?: number; readonly deltaInverse?: number; readonly rounds?: number };
+  readonly privacy?: {
+    readonly epsilon?: number;
+    readonly deltaInverse?: number;
+    readonly rounds?: number;
+    /**
+     * Limits the cost of a round to this fraction of the remaining budget, so that the noise grows as the budget is spent.
+     * A round never costs more than `epsilon`, and `rounds` still sets the size of the budget. Choose about one divided
+     * by the number of rounds that the budget must last. By default, every round has the same cost.
+     */
+    readonly decay?: number;
+  };
   /**
    * Disables noise, so that the only protection is that individual contributions are hidden in the sum. Use only for
    * experiments and tests.

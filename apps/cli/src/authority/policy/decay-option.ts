@@ -1,17 +1,17 @@
 /** The option `fleet init --decay`, which adjusts each round's noise to the remaining privacy budget. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { createDecayAllocation } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';
 import { UsageError } from '../../output';
 import { type PolicyOptions } from './policy-options';
 
-const DENOMINATOR = 1_000_000;
-
 /** Parses `0.02`, `2%` or `1/50`, and rounds the fraction to millionths. */
 export function parseDecay(text: string): number {
   const quotient = text.trim().replace(/%$/, '/100');
   const [numerator, denominator = 1, ...rest] = quotient.split('/').map(Number);
-  const fraction = Math.round((numerator / denominator) * DENOMINATOR) / DENOMINATOR;
+  const allocation = createDecayAllocation(numerator / denominator);
+  const fraction = allocation.numerator / allocation.denominator;
   if (rest.length === 0 && fraction > 0 && fraction < 1) return fraction;
   throw new InvalidArgumentError('It must be a fraction from 0.000001 to 0.999999, such as 0.02, 2% or 1/50.');
 }
@@ -25,19 +25,6 @@ export function checkDecay(options: PolicyOptions & { readonly decay?: number; r
   if (options.budgetProtects === 'event')
     throw new UsageError('--decay requires --budget-protects window, because otherwise rounds share no budget');
 }
-
-/** The value of `privacy.allocation` in the coordinator's plan. */
-export interface DecayAllocation {
-  readonly kind: 'decay';
-  readonly numerator: number;
-  readonly denominator: number;
-}
-
-export const createDecayAllocation = (fraction: number): DecayAllocation => ({
-  kind: 'decay',
-  numerator: Math.round(fraction * DENOMINATOR),
-  denominator: DENOMINATOR,
-});
 
 /** Returns the rho of a round, counted from 1, if the earlier rounds cost their maximum and no budget has returned. */
 export function predictDecayedRho(policy: ClusterPolicy, fraction: number, round: number): number {

@@ -4,7 +4,7 @@
  * limits.
  */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
-import { DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
+import { createDecayAllocation, type DecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import {
   type ClusterPolicy,
   DEFAULT_ROUND_PLAN,
@@ -14,7 +14,7 @@ import {
   requestNorm,
 } from '@secagg/schema';
 import { clamp, SAMPLED_ROUND_INTERVAL_MS } from '@secagg/schema/internal';
-import { createDecayAllocation, type DecayAllocation, predictDecayedRho } from './decay-option';
+import { predictDecayedRho } from './decay-option';
 import { EPSILON_IS_A_LIMIT } from './signed-terms/describe';
 import { pluralise } from '../../output';
 

@@ -73,6 +73,17 @@ function findNextAllocationTime(
   return returns.find((atMs) => allocate(ledgerBalance(ledger, budget, atMs)) >= 1) ?? null;
 }
 
+export type DecayAllocation = Extract<Allocation, { kind: 'decay' }>;
+
+const DECAY_DENOMINATOR = 1_000_000;
+
+/** Returns the allocation that gives each round this fraction of the remaining budget, rounded to millionths. */
+export const createDecayAllocation = (fraction: number): DecayAllocation => ({
+  kind: 'decay',
+  numerator: Math.round(fraction * DECAY_DENOMINATOR),
+  denominator: DECAY_DENOMINATOR,
+});
+
 /**
  * Returns the rho that an allocation assigns to the next round.
  * @param terms `expectedParticipants` is the expected number of routers per group. The budget saved by groups larger

@@ -1,0 +1,62 @@
+/** Carries a router's privacy state over to new keys, for the option `previousKeys` of the high-level API. */
+import { identityPublicKey } from '@secagg/crypto';
+import { inheritCosts } from '@secagg/dp-noise/internal';
+import { type Bytes, SecaggError } from '@secagg/schema';
+import { sameBytes } from '../core/wire/documents';
+import { type LocalRouter } from './local-router';
+import { type RouterKeys } from './party-keys';
+
+/** Matches no round. The old key could match an unrelated round, because new keys count from 1 in the same cluster. */
+const NO_ROUND = '';
+
+const invalid = (problem: string): SecaggError =>
+  new SecaggError('invalid', `invalid previousKeys: ${problem}`, { path: 'previousKeys' });
+
+const getPublicKey = ({ identity }: LocalRouter): Bytes => identityPublicKey(identity.secretKey);
+
+/**
+ * Adds the costs and the last signal of `previous` to `keys`, unless they already contain them. The record of that is
+ * part of the keys, so one save stores both.
+ * @throws SecaggError `invalid`, in which case nothing has changed.
+ */
+export function inheritFromKeys({ party: router }: RouterKeys, previous: RouterKeys): void {
+  const earlier = previous?.party;
+  if (!earlier?.state?.ledger || !earlier.limits)
+    throw invalid("expected one of the old keys.routers, or the result of parseRouterKeys for the old keys' JSON");
+  checkCompatible(router, earlier);
+  const earlierKey = getPublicKey(earlier);
+  const { inheritedKeys = [], state } = router;
+  if (inheritedKeys.some((key) => sameBytes(key, earlierKey))) return;
+
+  state.ledger = inheritCosts(state.ledger, earlier.state.ledger);
+  const { exact } = earlier.state;
+  if (exact && exact.atMs > (state.exact?.atMs ?? 0)) state.exact = exact;
+  inheritLastSignal(router, earlier);
+  router.inheritedKeys = [...inheritedKeys, ...(earlier.inheritedKeys ?? []), earlierKey];
+}
+
+function checkCompatible(router: LocalRouter, earlier: LocalRouter): void {
+  if (sameBytes(getPublicKey(router), getPublicKey(earlier)))
+    throw invalid("they are the node's own keys; pass the keys from before the rotation, or omit the option");
+  const [unit, earlierUnit] = [router, earlier].map(({ limits }) => limits.privacyUnit);
+  if (unit !== earlierUnit)
+    throw invalid(
+      `expected the privacy unit ${unit}, got ${earlierUnit}; the costs of different units cannot be added`,
+    );
+  if (router.hasDecay)
+    throw invalid(
+      'the new keys have privacy.decay, but their coordinator does not know the earlier costs, and would announce ' +
+        'rounds that this router cannot pay for; create the new keys without privacy.decay',
+    );
+}
+
+/** Retains the signal's own `aggregation_round`, by which the node recognises a signal that is sent again. */
+function inheritLastSignal(router: LocalRouter, earlier: LocalRouter): void {
+  const inherited = earlier.findPreviousSignal();
+  if (!inherited) return;
+  const { endMs, sequence } = inherited;
+  const own = router.lastSignal;
+  if (!own || own.endMs < endMs) router.lastSignal = { roundKey: NO_ROUND, endMs, sequence };
+  else if ((own.previousEndMs ?? -Infinity) < endMs)
+    router.lastSignal = { ...own, previousEndMs: endMs, previousSequence: sequence };
+}
