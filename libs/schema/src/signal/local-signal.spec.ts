@@ -38,6 +38,8 @@ it.each([
   ['2026-01-31T12:00-05:00[America/Port-au-Prince]', '2026-01-31T17:00:00Z'],
   ['2026-01-31T12:00:01Z[Etc/UTC]', '2026-01-31T12:00:01Z'],
   ['2026-01-31T12:00Z', '2026-01-31T12:00:00Z'],
+  ['2026-01-31 12:00:00+00:00', '2026-01-31T12:00:00Z'],
+  ['2026-01-31 12:00:01.123456-03:30', '2026-01-31T15:30:01.123Z'],
 ])('reads the time %s', (time, utc) => {
   const { timestamp, period_start: start = '' } = parse({ timestamp: time, period_start: time }).signal;
   for (const parsed of [timestamp, start]) expect(Date.parse(parsed)).toBe(Date.parse(utc));
@@ -46,7 +48,7 @@ it.each([
 it.each([
   [{ timestamp: '2026-01-31T12:00:00.123456' }, 'timestamp: has no time zone'],
   [{ period_start: '2026-01-31 12:00:00' }, 'period_start: has no time zone'],
-  [{ timestamp: '2026-01-31 12:00:00+00:00' }, 'timestamp: must be a time such as 2026-01-31T12:00:00+01:00'],
+  [{ timestamp: '2026-02-30 12:00:00+00:00' }, 'timestamp: must be a time such as 2026-01-31T12:00:00+01:00'],
   [{ period_start: '2026-01-31T12:00:00+0000' }, 'period_start: must be a time such as 2026-01-31T12:00:00+01:00'],
   [{ timestamp: undefined }, 'timestamp: is missing'],
   [{ reward_signals: undefined }, 'reward_signals'],

@@ -11,9 +11,6 @@ export interface ParsedSignal {
   readonly notes: readonly SignalWarning[];
 }
 
-/** Java's `ZonedDateTime` omits zero seconds, and appends the name of the zone to the offset (RFC 9557). */
-const ZONED_TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d)(:[\d.]+)?(Z|[+-]\d\d:\d\d)(?:\[[\w/+:-]+\])?$/;
-
 const isRecord = (value: unknown): value is Record<string, unknown> =>
   Object.prototype.toString.call(value) === '[object Object]';
 
@@ -22,7 +19,9 @@ const isRecord = (value: unknown): value is Record<string, unknown> =>
  * @throws SecaggError `invalid`, with the offending field in `details.path`
  */
 export function parseLocalSignal(value: unknown, maxKeys = MAX_SIGNAL_KEYS): ParsedSignal {
-  const input = isRecord(value) ? normaliseFields(value) : undefined;
+  const input = isRecord(value) ? { ...value } : undefined;
+  // Go encodes a nil map as null.
+  if (input?.reward_signals === null) input.reward_signals = {};
   const given = input?.reward_signals;
   const pairs = isRecord(given) ? given : {};
   const keys = Object.keys(pairs);
@@ -37,20 +36,6 @@ export function parseLocalSignal(value: unknown, maxKeys = MAX_SIGNAL_KEYS): Par
   if (idle.length > 0) notes.push(describeIdlePairs(idle));
   const lost = invalid.reduce((sum, key) => sum + (countRequests(pairs[key]) ?? 0), 0);
   return { signal, notes, warning: invalid.length > 0 ? describeInvalidNames(invalid, lost) : undefined };
-}
-
-function normaliseFields(signal: Record<string, unknown>): Record<string, unknown> {
-  const copy = { ...signal };
-  // Go encodes a nil map as null.
-  if (copy.reward_signals === null) copy.reward_signals = {};
-  for (const field of ['timestamp', 'period_start']) {
-    const time = copy[field];
-    const match = typeof time === 'string' && ZONED_TIME.exec(time);
-    if (!match) continue;
-    const [, minute, seconds = ':00', offset] = match;
-    copy[field] = `${minute}${seconds}${offset}`;
-  }
-  return copy;
 }
 
 function countRequests(entry: unknown): number | undefined {

@@ -22,8 +22,25 @@ function explainInvalidTime({ input }: { readonly input?: unknown }): string | u
   if (typeof input !== 'string') return undefined;
   return LOCAL_TIME.test(input)
     ? `has no time zone; add Z for UTC or an offset, as in ${EXAMPLE_TIME}`
-    : `must be a time such as ${EXAMPLE_TIME}, with a T, seconds, and Z or an offset with a colon`;
+    : `must be a time such as ${EXAMPLE_TIME}, with Z or an offset with a colon`;
 }
 
-/** An ISO 8601 date and time with seconds and a zone (`Z` or an offset), at most 40 characters long. */
-export const isoTimestamp = z.iso.datetime({ offset: true, error: explainInvalidTime }).max(40);
+/**
+ * Python's `str(datetime)` has a space instead of the T. Java's `ZonedDateTime` omits zero seconds, and appends the
+ * name of the zone to the offset (RFC 9557).
+ */
+const ZONED_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:[\d.]+)?(Z|[+-]\d\d:\d\d)(?:\[[\w/+:-]+\])?$/;
+
+function normaliseTime(time: string): string {
+  const match = ZONED_TIME.exec(time);
+  if (!match) return time;
+  const [, date, minute, seconds = ':00', offset] = match;
+  return `${date}T${minute}${seconds}${offset}`;
+}
+
+/** A date and time with a zone (`Z` or an offset). The output has RFC 3339's form, and at most 40 characters. */
+export const isoTimestamp = z
+  .string()
+  .overwrite(normaliseTime)
+  .check(z.iso.datetime({ offset: true, error: explainInvalidTime }))
+  .max(40);

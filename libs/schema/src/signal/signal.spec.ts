@@ -38,6 +38,12 @@ describe('parseSignal', () => {
     expect(parseSignal({ ...signal, ...extras, region: 'eu' })).toStrictEqual(signal);
   });
 
+  it("converts the form of Python's str(datetime) to RFC 3339", () => {
+    const signal = { ...valid(), timestamp: '2026-01-31 12:00:01.123456+01:00' };
+    for (const parsed of [parseSignal(signal), FederatedRewardSignal.parse(signal)])
+      expect(parsed.timestamp).toBe('2026-01-31T12:00:01.123456+01:00');
+  });
+
   it('treats a null optional field as absent', () => {
     const { privacy_budget_used: _budget, noise_scale: _scale, ...bare } = valid();
     const entries = { 'm:t': { ...entry, quality_score: null, cost_efficiency: null } };
