@@ -64,6 +64,23 @@ it('recognises rebuilt retries and retains its warnings after a kill', async () 
   );
 });
 
+it('reports an earlier rejection in the status, but not in a successful response', async () => {
+  node = await TestNode.start(environment);
+  const put = (signal: object, prefer: string) =>
+    fetch(`http://127.0.0.1:${node?.port}/v1/signal`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json', prefer },
+      body: JSON.stringify(signal),
+    });
+  expect((await put({}, 'return=minimal')).status).toBe(422);
+  for (const prefer of ['return=minimal', 'return=representation']) {
+    const response = await put(createSignal(0), prefer);
+    expect(response.ok).toBe(true);
+    expect(`${response.headers.get('secagg-warnings')} ${await response.text()}`).not.toContain('signal_rejected');
+  }
+  expect((await node.client.status()).due).toContainEqual(expect.objectContaining({ reason: 'signal_rejected' }));
+});
+
 it('accepts an idempotency key in an embedded node', async () => {
   const embedded = await startRouterNode({ logLevel: 'silent' }, { environment, workerScript: findWorkerScript() });
   try {

@@ -11,7 +11,7 @@ import { type ObservationStore } from '../worker/observations/observation-servic
 import { type ValueLog } from './values';
 import { type SignalSubmission } from '../store/observations/accepted-signals';
 import { toWarning } from '../warnings/reader';
-import { signalRequesterLimit, signalUnused } from '../warnings/signal-conditions';
+import { signalRejected, signalRequesterLimit, signalUnused } from '../warnings/signal-conditions';
 import { type SignalState } from '../worker/signals/describe-signals';
 
 const WRONG_INPUT = 'the fleet has --input requests, so its rounds cannot use a precomputed signal';
@@ -58,7 +58,9 @@ export class SignalService {
     this.node.metrics.signalReceived(outcome === 'retry' ? 'retry' : 'accepted');
     // After a late retry, the store may have nothing to report.
     const state = (await this.refresh()) ?? { requests: 0, counted: 0, withheld: [], warnings: [], notes: [] };
-    return { accepted: outcome === 'retry' ? 0 : outcome, ...renderSignalState(state) };
+    // The sender could mistake the rejection of an earlier signal for a rejection of this one, and send it again.
+    const warnings = state.warnings.filter(({ reason }) => reason !== signalRejected.declaration.reason);
+    return { accepted: outcome === 'retry' ? 0 : outcome, ...renderSignalState({ ...state, warnings }) };
   }
 
   /** Reads the state from the store, and updates the node's warnings. */
