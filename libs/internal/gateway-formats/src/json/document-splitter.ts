@@ -21,6 +21,7 @@ export class DocumentSplitter implements Splitter {
   private elements: Elements | undefined;
   /** Collects the open array if it cannot contain rows. */
   private otherArray: RowScanner | undefined;
+  private isObject: boolean | undefined;
   private isInScope = false;
   private count = 0;
   private bytesSinceRows = 0;
@@ -64,7 +65,7 @@ export class DocumentSplitter implements Splitter {
     }
   }
 
-  end(): void {
+  end(rows: ParsedRow[]): void {
     this.elements?.end();
     if (this.otherArray) this.closeOtherArray(this.otherArray);
     this.guard(() => {
@@ -72,6 +73,9 @@ export class DocumentSplitter implements Splitter {
       if (rest.length > 0) this.parser.write(rest);
       if (!this.parser.isEnded) this.parser.end();
     });
+    if (this.isObject !== false) return;
+    const message = `the body must be one object with the field ${this.path[0]}`;
+    rows.push({ index: 0, problem: new SecaggError('invalid', message, { path: '' }) });
   }
 
   private closeOtherArray(array: RowScanner): void {
@@ -113,6 +117,7 @@ export class DocumentSplitter implements Splitter {
   }
 
   private track(token: TokenType, value: unknown): void {
+    this.isObject ??= token === TokenType.LEFT_BRACE;
     this.trackScope(token, value);
     if (token === TokenType.STRING) this.lastString = value as string;
     else if (token === TokenType.COMMA) this.valuesSinceRow += 1;

@@ -68,6 +68,7 @@ it('finds rows inside a document', async () => {
   const body = '{"list":[{"name":"x","rows":[{"a":1},{"a":2}]},{"rows":[{"a":3}],"rest":[{"a":4}]}],"rows":[5]}';
   expect(await read(body, { path })).toEqual([{ a: 1 }, { a: 2 }, { a: 3 }]);
   expect(await read('{}', { path })).toEqual([]);
+  for (const other of [`[${body}]`, '[]', '5', 'null']) expect(await read(other, { path })).toEqual(['invalid']);
   expect(await read('{"list":[{"rows":[{"a":1},', { path })).toEqual([{ a: 1 }, 'ended: malformed']);
 });
 
