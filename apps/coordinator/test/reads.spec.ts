@@ -1,4 +1,5 @@
 /** Tests that reading a missing resource returns 404 and does not count as an aggregation failure. */
+import { findSchemaProblems } from '@secagg/fixtures/api/schema-problems';
 import { documentedOperations, listOperations } from '@secagg/fixtures/operations';
 import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
@@ -45,6 +46,12 @@ describe('read requests', () => {
   it('serves exactly the operations listed in docs/design/protocol.md', async () => {
     const described = JSON.parse((await get('/openapi.json')).text) as Parameters<typeof listOperations>[0];
     expect(listOperations(described)).toEqual(documentedOperations('Coordinator'));
+  });
+
+  it('gives client generators a type for everything except formats defined elsewhere', async () => {
+    expect(findSchemaProblems(JSON.parse((await get('/openapi.json')).text))).toEqual([
+      'get-openapi 200: has no fields',
+    ]);
   });
 
   it('responds with 404 for unknown resources without counting a failure', async () => {

@@ -1,5 +1,6 @@
 /** Tests the node's HTTP API while the coordinator is unreachable. */
 import { join } from 'node:path';
+import { findSchemaProblems } from '@secagg/fixtures/api/schema-problems';
 import { RouterNodeClient } from '@secagg/client';
 import { freePort } from '@secagg/test-support/ports';
 import { request } from 'undici';
@@ -382,6 +383,18 @@ it('describes every operation with the schemas of its parameters and bodies', as
   expect(paths['/v1/budget/history'].get.parameters[0].schema).toMatchObject({ minimum: 1, maximum: 1000 });
   expect(JSON.stringify(paths['/v1/observations'].post.requestBody)).toContain('latency_s');
   expect(Object.keys(components.schemas['decision-proof'].properties ?? {})).not.toEqual([]);
+});
+
+it('gives client generators a type for everything except formats defined elsewhere', async () => {
+  await start();
+  expect(findSchemaProblems((await call('GET', '/openapi.json')).json)).toEqual([
+    'post-litellm request: has no fields',
+    'post-litellm request[]: has no fields',
+    'post-traces request: has no fields',
+    'post-logs request: has no fields',
+    'post-rank request.messages[]: has no type',
+    'get-openapi 200: has no fields',
+  ]);
 });
 
 it('serves only metrics and probes on the monitor port', async () => {

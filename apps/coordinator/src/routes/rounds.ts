@@ -3,7 +3,7 @@ import {
   type LatestRound,
   latestRoundSchema,
   type PublishedSignal,
-  publishedSignalSchema,
+  describedSignalSchema,
   serveSignal,
 } from '@secagg/coordinator-api';
 import {
@@ -347,7 +347,7 @@ export const roundRoutes = (
         .describe('Combine up to this many recent rounds, which withholds fewer values and costs no privacy budget.'),
     },
     replies: {
-      200: describeReply(json(publishedSignalSchema), 'The signal (GAP-371) and details of how it was computed'),
+      200: describeReply(json(describedSignalSchema), 'The signal (GAP-371) and details of how it was computed'),
       404: 'No signal has been published yet',
     },
     async handle(call) {

@@ -1,16 +1,17 @@
-import { type PublishedSignal, publishedSignalSchema } from '@secagg/client';
-import { serveSignal, signalReceiptSchema } from '@secagg/coordinator-api';
+import { type PublishedSignal } from '@secagg/client';
+import { describedSignalSchema, serveSignal, signalReceiptSchema } from '@secagg/coordinator-api';
 import { defineOperation, integerText, json, jsonReply, noContent, type Operation, describeReply } from '@secagg/http';
 import { roundKey } from '@secagg/protocol';
 import { MAX_LAYOUT_KEYS, SecaggError } from '@secagg/schema';
 import { createRequestSignalSchema, MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
+import { z } from 'zod';
 import { NO_RESULT_ADVICE } from '../rounds/result-schedule';
 import { routerPrivacy } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';
 import { describeIdempotencyKey, parseIdempotencyKey } from './idempotency-key';
 
 const MAX_SIGNAL_BYTES = 32 * 1024 * 1024;
-const signal = json(createRequestSignalSchema(MAX_LAYOUT_KEYS));
+const signal = { ...json(createRequestSignalSchema(MAX_LAYOUT_KEYS)), nullDepth: 3 };
 
 export const signalRoutes = (router: RouterParts): Operation[] => [
   defineOperation({
@@ -23,7 +24,7 @@ export const signalRoutes = (router: RouterParts): Operation[] => [
         .describe('Combine up to this many recent rounds, which withholds fewer values and costs no privacy budget.'),
     },
     replies: {
-      200: describeReply(json(publishedSignalSchema), 'The aggregate'),
+      200: describeReply(json(describedSignalSchema), 'The aggregate'),
       404: 'no usable result has been verified yet',
     },
     async handle({ query: { rounds } }) {
@@ -59,7 +60,10 @@ export const signalRoutes = (router: RouterParts): Operation[] => [
     method: 'put',
     path: '/v1/signal',
     summary: 'Accepts a precomputed local signal instead of observations',
-    headers: describeIdempotencyKey('identifies the signal, so that a rebuilt retry counts once'),
+    headers: {
+      ...describeIdempotencyKey('identifies the signal, so that a rebuilt retry counts once'),
+      Prefer: z.string().optional().describe('send return=representation to receive a receipt'),
+    },
     request: [signal],
     replies: {
       200: describeReply(json(signalReceiptSchema), 'Stored, if the request has `Prefer: return=representation`'),

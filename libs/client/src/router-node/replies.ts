@@ -43,7 +43,7 @@ export const requestRankSchema = routeRequestSchema.extend({
   /** If omitted, the task is detected from the text. */
   task: taskSchema.optional(),
   /** The messages of the chat request, used to detect the task. The node does not store them. */
-  messages: z.array(z.unknown()).optional(),
+  messages: z.array(z.unknown().describe("a message in any provider's format")).optional(),
   /** An alternative to `messages`. */
   prompt: z.string().optional(),
 });

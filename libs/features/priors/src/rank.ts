@@ -17,7 +17,8 @@ export const rankRequestSchema = z.strictObject({
     .array(modelSchema)
     .min(1)
     .max(200)
-    .refine((models) => new Set(models).size === models.length, { error: 'candidates must not contain duplicates' }),
+    .refine((models) => new Set(models).size === models.length, { error: 'candidates must not contain duplicates' })
+    .meta({ uniqueItems: true }),
   /**
    * Weights for the score:
    *

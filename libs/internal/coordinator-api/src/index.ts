@@ -32,6 +32,7 @@ export {
   type WaitingEnrolments,
   waitingEnrolmentsSchema,
 } from './coordinator/replies';
+export { describedSignalSchema } from './described-signal';
 export { type Backoff, backoffDelay, parseRetryAfter, pause, waitAfter } from './http/backoff';
 export { readBody } from './http/response-body';
 export { type FleetDocuments, ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from './http/service-client';

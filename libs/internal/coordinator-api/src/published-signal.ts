@@ -22,7 +22,7 @@ const implausibleGroup = implausibilitySchema.extend({ group, routers: z.array(z
 /** Groups whose sums honest routers could not have produced, each with the check that failed. */
 const implausibleGroupsSchema = z.array(implausibleGroup).min(1).readonly();
 
-const shape = z.object({
+export const robustReportShape = z.object({
   combination: z.enum(['median', 'trimmed-mean']),
   /** Groups included in the result. Empty if everything was withheld. */
   combined_groups: z.array(group).readonly(),
@@ -46,11 +46,11 @@ const shape = z.object({
     .readonly(),
 });
 
-export type PublishedRobustReport = z.infer<typeof shape>;
+export type PublishedRobustReport = z.infer<typeof robustReportShape>;
 
 /** Validates the report without transforming it, which preserves fields added by later releases. */
 const robustReportSchema = z.custom<PublishedRobustReport>(
-  (value) => shape.safeParse(value).success,
+  (value) => robustReportShape.safeParse(value).success,
   'is not a valid robust aggregation report',
 );
 

@@ -35,7 +35,8 @@ const rulesFor = (nameSchema: z.ZodString) =>
             : nameSchema.safeParse(name).error?.issues[0].message;
           if (problem)
             context.addIssue({ code: 'custom', message: `invalid target ${JSON.stringify(name)}: ${problem}` });
-        }),
+        })
+        .meta({ ...nameSchema.meta(), maxLength: nameSchema.maxLength }),
     )
     .refine((table) => Object.entries(table).every(([pattern, name]) => stars(name) === 0 || stars(pattern) > 0), {
       error: "a target may contain '*' only if its pattern does",

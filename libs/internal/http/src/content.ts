@@ -5,7 +5,7 @@ import { type z } from 'zod';
 export const CBOR_TYPE = 'application/cbor';
 export const JSON_TYPE = 'application/json';
 export const JSON_LINES_TYPE = 'application/x-ndjson';
-export const TEXT_TYPE = 'text/plain';
+const TEXT_TYPE = 'text/plain';
 export const EVENTS_TYPE = 'text/event-stream';
 export const PROTOBUF_TYPE = 'application/x-protobuf';
 
@@ -19,6 +19,8 @@ export interface Content {
   /** The message inside a signed envelope. */
   readonly signed?: Described;
   readonly json?: z.ZodType;
+  /** The number of levels of a JSON request in which the handler treats null as absent. Defaults to 2. */
+  readonly nullDepth?: number;
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Generates an OpenAPI 3.1 document from a list of operations and their schemas. */
 import { type ProblemCode, problems, signedMessage } from '@secagg/schema';
 import { z } from 'zod';
-import { type Content, type Described, JSON_TYPE, PROTOBUF_TYPE, describeReply, TEXT_TYPE } from './content';
+import { type Content, type Described, json, protobuf, describeReply } from './content';
+import { allowNulls, type Side, toJsonSchema } from './json-schema';
 import { type Audience, defineOperation, jsonReply, type Operation, type Parameters } from './operation';
 import { PROBLEM_TYPE } from './problem';
 
@@ -35,7 +36,7 @@ export function getOpenApi(title: string, operations: readonly Operation[], audi
     summary: 'Get this OpenAPI document',
     audience,
     mayBeStale: true,
-    replies: { 200: describeReply({ type: JSON_TYPE }, 'OpenAPI 3.1') },
+    replies: { 200: describeReply(json(z.looseObject({}).describe('an OpenAPI document')), 'OpenAPI 3.1') },
     handle: async () => jsonReply((document ??= describe(title, [...operations, operation]))),
   });
   let document: OpenApiDocument | undefined;
@@ -87,7 +88,7 @@ function describeOne(
       default: errorBody
         ? {
             description: "An error, in the format of the request's protocol",
-            content: { ...problem(schemas), [JSON_TYPE]: {}, [PROTOBUF_TYPE]: {} },
+            content: { ...describeContent([json(rpcStatusSchema), protobuf], schemas), ...problem(schemas) },
           }
         : { description: 'A problem (RFC 9457)', content: problem(schemas) },
     },
@@ -106,20 +107,21 @@ const parameters = (schemas: Parameters = {}, where: 'path' | 'query' | 'header'
     };
   });
 
-/** Selects how defaults are described: a field with a default is optional in a request, but present in a response. */
-type Side = 'input' | 'output';
-
 const describeContent = (contents: readonly Content[], schemas: Components, side: Side = 'output'): Json =>
   Object.fromEntries(contents.map((content) => [content.type, mediaType(content, schemas, side)]));
 
-function mediaType({ type, message, signed, json }: Content, schemas: Components, side: Side): Json {
+function mediaType(
+  { type, message, signed, json: schema, nullDepth = 2 }: Content,
+  schemas: Components,
+  side: Side,
+): Json {
   if (message) return { schema: schemas.refTo(message) };
   if (signed) {
     const body = { contentMediaType: 'application/cbor', contentSchema: schemas.refTo(signed) };
     return { schema: { allOf: [schemas.refTo(signedMessage), { properties: { body } }] } };
   }
-  if (json) return { schema: toJsonSchema(json, side) };
-  return type === TEXT_TYPE ? { schema: { type: 'string' } } : {};
+  if (schema) return { schema: allowNulls(toJsonSchema(schema, side), side === 'input' ? nullDepth : 0) };
+  return { schema: type.startsWith('text/') ? { type: 'string' } : { type: 'string', format: 'binary' } };
 }
 
 const problem = (schemas: Components): Json => ({
@@ -136,13 +138,10 @@ class Components {
   }
 }
 
-/** Converts a schema to JSON Schema. By default it describes parsed values, so a numeric parameter is an integer. */
-function toJsonSchema(schema: z.ZodType, side: Side = 'output'): Json {
-  const { $schema: _dialect, ...described } = z.toJSONSchema(schema, { io: side, unrepresentable: 'any' }) as Json;
-  return described;
-}
+/** The body of an OTLP error. */
+const rpcStatusSchema = z.object({ code: z.int(), message: z.string() }).describe('a google.rpc.Status');
 
-/** The body of every error. Additional members, such as `party`, `round` and `path`, depend on the code. */
+/** The body of every other error. Additional members, such as `party`, `round` and `path`, depend on the code. */
 const problemSchema = z.looseObject({
   type: z.string().describe('The error code, prefixed with urn:secagg:problem:'),
   title: z.string(),

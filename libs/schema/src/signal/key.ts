@@ -14,11 +14,12 @@ const FORBIDDEN_CLASS = String.raw`\p{Cc}\p{Cs}\u2028\u2029\u202a-\u202e\u2066-\
 const FORBIDDEN = new RegExp(`[${FORBIDDEN_CLASS}]`, 'u');
 
 /**
- * Expresses the same rule as a portable JSON Schema pattern.
+ * Expresses the same rule as a portable JSON Schema pattern. It omits lone surrogates, because some regular expression
+ * engines cannot name them, and others would also reject every surrogate pair.
  * @param also Additional characters to forbid.
  */
 const patternWithout = (also = ''): string =>
-  `^[^${also}\\u0000-\\u001f\\u007f-\\u009f\\ud800-\\udfff\\u2028\\u2029\\u202a-\\u202e\\u2066-\\u2069]*$`;
+  `^[^${also}\\u0000-\\u001f\\u007f-\\u009f\\u2028\\u2029\\u202a-\\u202e\\u2066-\\u2069]*$`;
 
 /** Matches a model, the last colon and a task in one pass, because an announcement can list 65,536 keys. */
 const KEY = new RegExp(`^[^${FORBIDDEN_CLASS}]+:[^:${FORBIDDEN_CLASS}]+$`, 'u');

@@ -39,7 +39,9 @@ const boundedMap = (maxKeys: number) =>
 
 /** Returns the schema of a map from at most `maxKeys` model–task pairs to their entries. */
 export const createEntryMap = <Entry extends z.ZodType>(maxKeys: number, entry: Entry) =>
-  boundedMap(maxKeys).pipe(z.record(signalKeySchema, entry));
+  boundedMap(maxKeys)
+    .pipe(z.record(signalKeySchema, entry))
+    .describe('The entries by model:task. avg_latency is in seconds, and cost_efficiency is in USD per token.');
 
 /**
  * Returns the schema of a signal with at most `maxKeys` keys. It rejects NaN, infinities and negative zero. It removes

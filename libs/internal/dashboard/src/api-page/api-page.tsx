@@ -186,7 +186,9 @@ function renderFields({ properties = {}, required = [] }: Schema, indent: string
 const MAX_PATTERN_LENGTH = 40;
 
 /** Formats a schema's constraints and description. Returns an empty string if it has neither. */
-function describeSchema(schema: Schema): string {
+function describeSchema(field: Schema): string {
+  // The constraints of a nullable field are in its first alternative.
+  const schema = field.anyOf?.length === 2 && field.anyOf[1].type === 'null' ? { ...field.anyOf[0], ...field } : field;
   const { description, default: byDefault, pattern } = schema;
   const parts = [
     formatRange(schema.minimum, schema.maximum, ''),

@@ -1,0 +1,59 @@
+/**
+ * Describes a published result in full, for the OpenAPI documents. Clients validate with `publishedSignalSchema`, which
+ * does not examine these parts, so that they accept the results of other releases.
+ */
+import { type KeyDetails, type Withheld } from '@secagg/schema';
+import { CONTINUOUS_MEASURES, MEASURES, modelProfileSchema } from '@secagg/schema/internal';
+import { z } from 'zod';
+import { publishedSignalSchema, robustReportShape } from './published-signal';
+
+/** Makes the type check fail if a field is added to `T` but not to its description. */
+type Shape<T> = { [Name in keyof Required<T>]: z.ZodType<T[Name]> };
+
+const mean = z.enum(MEASURES.map((measure) => measure.mean));
+const { latency_p50, latency_p95, latency_intervals, speed_p50, speed_interval } = modelProfileSchema.shape;
+
+/** Unlike the values in a signal, these can be negative or fractional. */
+const statistics = z.object({
+  success_rate: z.number(),
+  avg_latency: z.number(),
+  total_samples: z.number(),
+  quality_score: z.number().optional(),
+  cost_efficiency: z.number().optional(),
+} satisfies Shape<KeyDetails['unclamped']>);
+
+const keyDetails = z.looseObject({
+  standard_errors: statistics.describe("The standard deviation of each value's error due to noise."),
+  unclamped: statistics.describe('The estimates before counts are rounded and means are clamped.'),
+  clamped: z.array(mean).describe('The means that were clamped.'),
+  latency_withheld: z.literal(true).optional().describe('Present if avg_latency is a substitute, not a measurement.'),
+  latency_p50,
+  latency_p95,
+  latency_intervals,
+  latency_limit_s: z.number().optional().describe('avg_latency counts slower requests as this many seconds.'),
+  speed_p50,
+  speed_interval,
+  highest_knots: z
+    .partialRecord(mean, z.number())
+    .optional()
+    .describe('For each mean from a histogram, the value above which it omits rare requests.'),
+} satisfies Shape<KeyDetails>);
+
+const withheld = z.looseObject({
+  key: z.string(),
+  measure: z
+    .enum(CONTINUOUS_MEASURES.map((measure) => measure.mean))
+    .optional()
+    .describe('Absent if the whole model–task pair is withheld.'),
+  reason: z.enum(['no_samples', 'noise', 'few_routers', 'few_groups', 'spoiled_groups', 'implausible']),
+} satisfies Shape<Withheld>);
+
+export const describedSignalSchema = publishedSignalSchema.extend({
+  details: z.record(z.string(), keyDetails).describe('The statistics of each model–task pair in the signal.'),
+  withheld: z.array(withheld),
+  noisy: z
+    .record(z.string(), keyDetails)
+    .optional()
+    .describe('The estimates of the model–task pairs whose values were withheld as mostly noise.'),
+  robust: robustReportShape.optional(),
+});
