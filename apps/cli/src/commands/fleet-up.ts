@@ -13,15 +13,23 @@ import { type Command } from 'commander';
 import { command } from '../command';
 import { listOpenInvitations, locateInvitations } from '../authority/membership/invitations';
 import { coordinatorUrl } from '../authority/directory/fleet-lookup';
-import { CommandError, type CommandOutput, type Output } from '../output';
+import { CommandError, type CommandOutput, type Output, UsageError } from '../output';
 import { runCoordinator } from '../programs';
 import { formatPeriod } from '../authority/policy/signed-terms/describe';
 import { initFleet } from '../authority/init/init-fleet';
 import { addInitOptions, type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
 import { checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
+import {
+  clusterHashOption,
+  disjointPeriodsOption,
+  type NodeDeclarations,
+  rateDecimalsOption,
+  signalMeasuresOption,
+} from '../joining/signal-declarations';
 import { addLocalDefaults, isLocalFleet, planLayout } from '../local-fleet/options';
 import { checkCanStart } from '../local-fleet/preflight';
 import { runLocalFleet } from '../local-fleet/run-fleet';
+import { checkSignalOptions, describeLocalSignals, splitSignalOptions } from '../local-fleet/signal-options';
 import { formatLocalFleet } from '../local-fleet/summary';
 
 const COMMON_OPTIONS = ['local', 'owners', 'nodes', 'tasks', 'dev', 'dir', 'input'];
@@ -40,11 +48,22 @@ export function fleetUpCommand(): Command {
     command('up', 'create a fleet unless the directory has one, and run its coordinator and `fleet maintain`'),
   )
     .option('--local', 'also run the nodes, for a trial; implies --dev, and by default --owners one and six nodes')
-    .action(async (name, options, terminal) => {
+    .option(...signalMeasuresOption)
+    .option(...clusterHashOption)
+    .option(...disjointPeriodsOption)
+    .option(...rateDecimalsOption)
+    .action(async (name, given, terminal) => {
+      const { options, declarations } = splitSignalOptions(given);
       const { dir: directory } = options;
       const output = createEventOutput(terminal, options.json);
+      const isLocal = options.local || isLocalFleet(directory);
+      if (declarations && !isLocal)
+        throw new UsageError(
+          'the --signal options require --local; in production, each member passes them to secagg join',
+        );
+      if (declarations) checkSignalOptions(options, declarations);
       if (options.dryRun) return initFleet(name, options.local ? addLocalDefaults(options) : options, true);
-      if (options.local || isLocalFleet(directory)) return startLocalFleet(name, options, terminal);
+      if (isLocal) return startLocalFleet(name, options, declarations, terminal);
       if (directory.isInitialised()) checkSameOptions(name, options, lastValues, output);
       else {
         const { warnings = [], readers, minimum, disk, recommendation } = await initFleet(name, options, true);
@@ -74,6 +93,7 @@ export function fleetUpCommand(): Command {
     );
     const help = OWN_HELP[option.name()];
     if (help !== undefined) option.description = help;
+    else if (option.name().startsWith('signal-')) option.description = `with --local, ${option.description}`;
     else if (!COMMON_OPTIONS.includes(option.name())) option.hideHelp();
   }
   return up.addHelpText('after', '\nThis command also accepts every other option of `secagg fleet init --help`.');
@@ -82,6 +102,7 @@ export function fleetUpCommand(): Command {
 async function startLocalFleet(
   name: string,
   { local: _local, ...given }: InitOptions,
+  declarations: NodeDeclarations | undefined,
   terminal: CommandOutput,
 ): Promise<void> {
   const { dir: directory, json } = given;
@@ -103,9 +124,10 @@ async function startLocalFleet(
     "use this fleet only for trials: this machine holds every key, and a round can reveal one router's totals",
   );
   output.out(`starting a coordinator and ${layout.nodes.length} nodes`);
-  await runLocalFleet(directory, layout, output, async () =>
-    terminal.out(await formatLocalFleet(directory, layout, { json, isReadable: terminal.isReadable })),
-  );
+  await runLocalFleet(directory, { ...layout, declarations }, output, async () => {
+    for (const line of describeLocalSignals(directory, layout)) output.err(line);
+    terminal.out(await formatLocalFleet(directory, layout, { json, isReadable: terminal.isReadable }));
+  });
   output.out(`fleet ${name} has stopped; repeat the command to resume it`);
 }
 

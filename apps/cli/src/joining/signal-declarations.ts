@@ -6,12 +6,13 @@ import {
   signalDeclarationFields,
   type SignalDeclarations,
   getSignedBounds,
+  type SignedLayout,
 } from '@secagg/schema/internal';
 import { CommandError } from '../output';
 import { count, rejectValue, list, oneOf } from '../parse';
 import { type NodeSettings } from '../node/node-directory';
 
-type NodeDeclarations = SignalDeclarations & {
+export type NodeDeclarations = SignalDeclarations & {
   readonly severalSenders?: boolean | undefined;
   readonly signalMeasures?: readonly string[];
 };
@@ -56,6 +57,25 @@ export const signalMeasuresOption = [
   },
 ] as const;
 
+/** @throws CommandError if the declarations contradict each other, or cannot supply a measure that the layout requires */
+export function checkDeclarations(
+  layout: { readonly input: SignedLayout['input']; readonly measures: readonly string[] } | undefined,
+  { signalMeasures: measures, signalRateDecimals: decimals }: NodeDeclarations,
+): void {
+  if (layout?.input !== 'signals') {
+    if (measures)
+      throw new CommandError("--signal-measures requires a fleet with --input signals; ask the fleet's operator");
+    return;
+  }
+  if (layout.measures.includes('latency') && (decimals !== undefined || measures?.includes('latency') === false))
+    throw new CommandError(
+      'the fleet publishes latency, which needs unrounded signals and a declared bound; change your declarations, ' +
+        "or ask the fleet's operator for --measures success",
+    );
+  if (decimals !== undefined && measures?.length)
+    throw new CommandError('rounded signals supply only success rates; omit --signal-measures');
+}
+
 /**
  * Returns the settings for `--signal-measures`. They record the bounds as numbers, because a later policy must not
  * change what the owner has declared.
@@ -66,21 +86,10 @@ export function declareMeasures(
   options: NodeDeclarations,
   before: NodeSettings = {},
 ): NodeSettings {
-  const { signalMeasures: measures, signalRateDecimals: decimals } = options;
+  const { signalMeasures: measures } = options;
   const layout = policy?.layout;
-  if (layout?.input !== 'signals') {
-    if (measures)
-      throw new CommandError("--signal-measures requires a fleet with --input signals; ask the fleet's operator");
-    return {};
-  }
-  if (layout.measures.includes('latency') && (decimals !== undefined || measures?.includes('latency') === false))
-    throw new CommandError(
-      'the fleet publishes latency, which needs unrounded signals and a declared bound; change your declarations, ' +
-        "or ask the fleet's operator for --measures success",
-    );
-  if (!measures) return {};
-  if (decimals !== undefined && measures.length > 0)
-    throw new CommandError('rounded signals supply only success rates; omit --signal-measures');
+  checkDeclarations(layout, options);
+  if (!layout || !measures) return {};
   const { latency, cost } = getSignedBounds(layout);
   return {
     signalMeasures: measures,

@@ -2,6 +2,7 @@
 import { partyId } from '@secagg/schema';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { type InitOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
+import { type NodeDeclarations } from '../joining/signal-declarations';
 import { NEW_NODE_SETTINGS } from '../node/node-directory';
 import { UsageError } from '../output';
 
@@ -20,6 +21,8 @@ export interface LocalParty {
 export interface LocalLayout {
   readonly coordinator: LocalParty;
   readonly nodes: readonly LocalParty[];
+  /** The `--signal-*` options for every node. A node retains a declaration that a later start omits. */
+  readonly declarations?: NodeDeclarations | undefined;
 }
 
 export const formatLocalUrl = ({ port }: LocalParty): string => `http://127.0.0.1:${port}`;

@@ -17,6 +17,7 @@ import { CommandError, type Output } from '../output';
 import { withCoordinator } from '../services';
 import { formatLocalUrl, LOCAL_NODE_LIMITS, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
+import { hasDeclarations } from './signal-options';
 import { Supervisor } from './supervisor';
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -61,13 +62,13 @@ export async function runLocalFleet(
 
 async function startServices(
   directory: FleetDirectory,
-  { coordinator, nodes }: LocalLayout,
+  { coordinator, nodes, declarations }: LocalLayout,
   supervisor: Supervisor,
 ): Promise<void> {
   const url = formatLocalUrl(coordinator);
   const config = resolvePath(directory.at('parties', 'coordinator', 'coordinator.json'));
   await supervisor.start(coordinator.id, 'coordinator', config);
-  for (const node of nodes) await joinIfNew(directory, url, node);
+  for (const node of nodes) await joinIfNeeded(directory, url, node, declarations);
   // Admit the nodes first, so that they need not poll for their certificates. The next pass repeats any warning.
   await withCoordinator(url, { directory }, (client) =>
     runPass(directory, client, { event: () => undefined, warn: () => undefined }),
@@ -77,13 +78,20 @@ async function startServices(
   );
 }
 
-async function joinIfNew(directory: FleetDirectory, url: string, { id, port }: LocalParty): Promise<void> {
+/** Joins a new node, and repeats `join` for a node whose declarations change. */
+async function joinIfNeeded(
+  directory: FleetDirectory,
+  url: string,
+  { id, port }: LocalParty,
+  declarations: LocalLayout['declarations'],
+): Promise<void> {
   const dir = directory.at('nodes', id);
   // Joining writes the settings last, so an interrupted attempt is repeated.
-  if (readNodeSettings(dir)) return;
+  const settings = readNodeSettings(dir);
+  if (settings && hasDeclarations(settings, declarations)) return;
   const file = locateInvitations(directory, id);
   const token = readInvitationFile(file).get(id);
   if (!token)
     throw new CommandError(`${file} has no invitation for ${id}; run secagg routers invite ${id} --preapprove`);
-  await joinOnce(url, { token }, { dir, port, settings: LOCAL_NODE_LIMITS });
+  await joinOnce(url, { token }, { dir, ...declarations, ...(!settings && { port, settings: LOCAL_NODE_LIMITS }) });
 }

@@ -2,6 +2,7 @@
 import { MAX_POOLED_ROUNDS } from '@secagg/schema/internal';
 import { CommandResult, UsageError } from '../output';
 import { describeInvalidInput } from './invalid-inputs';
+import { describeMissingLatency } from './missing-latency';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable, annotateNoisyValues } from './result-output';
 import { fetchResult, fetchResults, type ResultSource, serveResult } from './verified-results';
@@ -33,7 +34,10 @@ export async function showResult(
   const notes = results.flatMap(({ evidence, invalidInputs }) =>
     invalidInputs.map((input) => `round ${evidence.round}: ${describeInvalidInput(input)}`),
   );
+  const hasTable = !csv && (table || (isReadable && !latest.result.vector));
+  const latencyNotes = describeMissingLatency(results);
   if (csv) for (const note of notes) source.warn(note);
+  if (!hasTable) for (const note of latencyNotes) source.warn(note);
   if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
   const served = serveResult(latest, rounds === undefined ? undefined : results);
   const json = served.pooled ? served : annotateNoisyValues(latest.result);
@@ -42,8 +46,6 @@ export async function showResult(
   );
   return new CommandResult(
     { ...json, ...(invalid.length > 0 && { invalid_inputs: invalid }) },
-    table || (isReadable && !latest.result.vector)
-      ? [formatResultTable(served, latest.layout), ...notes].join('\n')
-      : undefined,
+    hasTable ? [formatResultTable(served, latest.layout), ...notes, ...latencyNotes].join('\n') : undefined,
   );
 }

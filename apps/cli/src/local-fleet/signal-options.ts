@@ -1,0 +1,55 @@
+/** The `--signal-*` options of `fleet up --local`, which it passes to `join` for each of its nodes. */
+import { isDeepStrictEqual } from 'node:util';
+import { DEFAULT_MEASURES } from '@secagg/schema/internal';
+import { type FleetDirectory } from '../authority/directory/fleet-directory';
+import { type InitOptions } from '../authority/init/init-options';
+import {
+  checkDeclarations,
+  describeSignalTerms,
+  type NodeDeclarations,
+  warnAboutSignals,
+} from '../joining/signal-declarations';
+import { type NodeSettings, readNodeSettings } from '../node/node-directory';
+import { UsageError } from '../output';
+import { type LocalLayout } from './options';
+
+/** Separates the nodes' declarations from the options that define the fleet, because a restart may change the former. */
+export function splitSignalOptions({
+  signalMeasures,
+  signalClusterHash,
+  signalPeriodsDisjoint,
+  signalRateDecimals,
+  ...options
+}: InitOptions & NodeDeclarations): { readonly options: InitOptions; readonly declarations?: NodeDeclarations } {
+  const given = Object.entries({ signalMeasures, signalClusterHash, signalPeriodsDisjoint, signalRateDecimals }).filter(
+    ([, value]) => value !== undefined,
+  );
+  return { options, ...(given.length > 0 && { declarations: Object.fromEntries(given) }) };
+}
+
+/** Runs before a new fleet is written, so that the user can correct the command and repeat it. */
+export function checkSignalOptions(options: InitOptions, declarations: NodeDeclarations): void {
+  const exists = options.dir.isInitialised();
+  const layout = exists
+    ? options.dir.policy().clusters[0].layout
+    : { input: options.input ?? 'requests', measures: options.measures ?? DEFAULT_MEASURES };
+  if (layout?.input !== 'signals')
+    throw new UsageError(
+      `the --signal options require --input signals${exists ? '; pass another --dir to start such a trial' : ''}`,
+    );
+  checkDeclarations(layout, declarations);
+}
+
+export const hasDeclarations = (settings: NodeSettings, declarations: NodeDeclarations = {}): boolean =>
+  Object.entries(declarations).every(([name, value]) => isDeepStrictEqual(settings[name], value));
+
+/** States what the nodes declare for their routers' signals, or what happens to a signal without a declaration. */
+export function describeLocalSignals(directory: FleetDirectory, { nodes }: LocalLayout): string[] {
+  const [policy] = directory.policy().clusters;
+  if (policy.layout?.input !== 'signals') return [];
+  const lines = nodes.flatMap(({ id }) => {
+    const settings = readNodeSettings(directory.at('nodes', id)) ?? {};
+    return (settings.signalMeasures && describeSignalTerms(settings)) || warnAboutSignals(policy, settings);
+  });
+  return [...new Set(lines)];
+}
