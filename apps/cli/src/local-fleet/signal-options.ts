@@ -49,7 +49,7 @@ export function describeLocalSignals(directory: FleetDirectory, { nodes }: Local
   if (policy.layout?.input !== 'signals') return [];
   const lines = nodes.flatMap(({ id }) => {
     const settings = readNodeSettings(directory.at('nodes', id)) ?? {};
-    return (settings.signalMeasures && describeSignalTerms(settings)) || warnAboutSignals(policy, settings);
+    return settings.signalMeasures ? (describeSignalTerms(settings) ?? []) : warnAboutSignals(policy, settings);
   });
   return [...new Set(lines)];
 }

@@ -90,6 +90,7 @@ describe('with the packed packages', () => {
   it.each([
     ['README', 'Use the classes'],
     ['original-design', 'Run the usage example'],
+    ['libs/protocol/README', 'Rotate keys and change routers'],
   ])('the classes print the result that %s documents', async (page, heading) => {
     const [code] = readGuideBlocks(page, heading, 'js');
     const output = await runScript(project.directory, '--input-type=module', '-e', code);

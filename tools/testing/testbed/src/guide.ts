@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 /**
- * @param page `README`, or the name of a page of the guide
+ * @param page the path of a README without its extension, or the name of a page of the guide
  * @throws Error if the section has no block in this language
  */
 export function readGuideBlocks(page: string, heading: string, language: string): string[] {
-  const path = page === 'README' ? page : `docs/guide/${page}`;
+  const path = page.endsWith('README') ? page : `docs/guide/${page}`;
   const text = readFileSync(resolve(__dirname, `../../../../${path}.md`), 'utf8');
   const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)\n\`\`\`$`, 'gms'))];
