@@ -1,13 +1,14 @@
 /** The classes with signals that have only the fields of GAP-371. */
 import { parseSignal, SignalAccumulator } from '@secagg/schema';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
+import type * as Protocol from '../src';
 
 const PAIR = 'gpt-4:code';
 const ALL = ['latency', 'quality', 'cost'];
 const VALUES = { success_rate: 0.8, avg_latency: 8, quality_score: 0.7, cost_efficiency: 3e-5, total_samples: 2500 };
 const EXACT = { unit: 'request', unsafeNoNoise: true };
 
-let protocol: typeof import('../src');
+let protocol: typeof Protocol;
 let emitWarning: jest.SpyInstance;
 beforeEach(() => {
   // Each test needs the state of a new process, in which no warning has been emitted.
