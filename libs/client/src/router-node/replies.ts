@@ -41,7 +41,7 @@ export type IngestAnswer = z.infer<typeof ingestAnswerSchema>;
 /** `POST /v1/rank`: a routing request. If it names no task, the node detects the task from the text. */
 export const requestRankSchema = routeRequestSchema.extend({
   /** If omitted, the task is detected from the text. */
-  task: taskSchema.optional(),
+  task: taskSchema.optional().describe('Required unless the request has messages or a prompt.'),
   /** The messages of the chat request, used to detect the task. The node does not store them. */
   messages: z.array(z.unknown().describe("a message in any provider's format")).optional(),
   /** An alternative to `messages`. */

@@ -12,6 +12,16 @@ it('limits the length of a tuple without a boolean schema', () => {
   expect(values.filter((value) => ajv.validate(schema, value))).toEqual([[1, 'a']]);
 });
 
+it('describes a tuple of one type as an array', () => {
+  expect(toJsonSchema(z.tuple([z.number().describe('the value'), z.number().describe('its error')]))).toEqual({
+    type: 'array',
+    items: { type: 'number' },
+    minItems: 2,
+    maxItems: 2,
+    description: 'the value, then its error',
+  });
+});
+
 it('describes an input whose size is checked first', () => {
   const schema = toJsonSchema(z.unknown().pipe(z.record(z.string(), z.int())), 'input');
   expect(schema).toMatchObject({ type: 'object', additionalProperties: { type: 'integer' } });

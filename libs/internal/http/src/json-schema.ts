@@ -1,4 +1,5 @@
 /** Converts the schemas of parameters and bodies to JSON Schema, in forms that client generators support. */
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 
 export type JsonSchema = z.core.JSONSchema.JSONSchema;
@@ -16,14 +17,26 @@ export function toJsonSchema(schema: z.core.$ZodType, side: Side = 'output'): Js
       // A schema that limits a value's size before validating it starts with `unknown`, which describes nothing.
       if (side === 'input' && def.type === 'pipe' && def.in._zod.def.type === 'unknown')
         Object.assign(jsonSchema, toJsonSchema(def.out, side));
-      // `items: false` stops openapi-python-client and Schemathesis, and `maxItems` has the same effect on a tuple.
-      if (jsonSchema.items === false) {
-        jsonSchema.maxItems = jsonSchema.prefixItems?.length;
-        delete jsonSchema.items;
-      }
+      if (jsonSchema.items === false) simplifyTuple(jsonSchema);
     },
   });
   return described;
+}
+
+/**
+ * Rewrites a tuple in place. `items: false` stops openapi-python-client, and Schemathesis cannot read `prefixItems`, so
+ * a tuple of one type becomes an array of a fixed length.
+ */
+function simplifyTuple(tuple: JsonSchema): void {
+  const members = (tuple.prefixItems ?? []) as JsonSchema[];
+  const types = members.map(({ description: _description, ...type }) => type);
+  tuple.maxItems = members.length;
+  delete tuple.items;
+  if (!types.every((type) => isDeepStrictEqual(type, types[0]))) return;
+  tuple.items = types[0];
+  delete tuple.prefixItems;
+  const descriptions = members.flatMap(({ description }) => description ?? []);
+  if (descriptions.length > 0) tuple.description ??= descriptions.join(', then ');
 }
 
 /** Allows null for the optional fields of a request, down to `depth` levels as in `withoutNulls`. */
@@ -32,8 +45,8 @@ export function allowNulls(schema: JsonSchema, depth: number): JsonSchema {
   const { anyOf, items, additionalProperties, properties, required = [] } = schema;
   const result = { ...schema };
   if (anyOf) result.anyOf = anyOf.map((alternative) => allowNulls(alternative, depth));
-  if (isSchema(items)) result.items = allowNulls(items, depth - 1);
-  if (isSchema(additionalProperties)) result.additionalProperties = allowNulls(additionalProperties, depth - 1);
+  if (isObject(items)) result.items = allowNulls(items, depth - 1);
+  if (isObject(additionalProperties)) result.additionalProperties = allowNulls(additionalProperties, depth - 1);
   if (properties)
     result.properties = Object.fromEntries(
       Object.entries(properties).map(([name, property]) => {
@@ -44,11 +57,16 @@ export function allowNulls(schema: JsonSchema, depth: number): JsonSchema {
   return result;
 }
 
-const isSchema = (value: unknown): value is JsonSchema => typeof value === 'object' && !Array.isArray(value);
+const isObject = (value: unknown): value is JsonSchema => typeof value === 'object' && !Array.isArray(value);
 
 function orNull(schema: JsonSchema): JsonSchema {
   const { description, default: byDefault, ...constraints } = schema;
   const alternatives = schema.anyOf ?? [constraints];
   if (alternatives.some(({ type }) => [type].flat().includes('null'))) return schema;
-  return { description, default: byDefault, anyOf: [...alternatives, { type: 'null' }] };
+  // openapi-python-client omits an operation in which a union has an object as its default.
+  return {
+    description,
+    default: isObject(byDefault) ? undefined : byDefault,
+    anyOf: [...alternatives, { type: 'null' }],
+  };
 }

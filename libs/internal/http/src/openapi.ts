@@ -121,7 +121,9 @@ function mediaType(
     return { schema: { allOf: [schemas.refTo(signedMessage), { properties: { body } }] } };
   }
   if (schema) return { schema: allowNulls(toJsonSchema(schema, side), side === 'input' ? nullDepth : 0) };
-  return { schema: type.startsWith('text/') ? { type: 'string' } : { type: 'string', format: 'binary' } };
+  if (type.startsWith('text/')) return { schema: { type: 'string' } };
+  // If a binary request has a schema, openapi-python-client generates code that fails for a JSON array too.
+  return side === 'input' ? {} : { schema: { type: 'string', format: 'binary' } };
 }
 
 const problem = (schemas: Components): Json => ({
