@@ -14,9 +14,11 @@ import {
   type RoundConfig,
   roundConfigMessage,
 } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import {
   auditFiles,
   buildContribution,
+  configHash,
   type LocalFleetOptions,
   type LocalRouter,
   openViews,
@@ -307,6 +309,26 @@ describe('forged evidence', () => {
     expect(frame({ ciphertext, commitments, opening: { piece, seed } })).toThrow('the verifier share is correct');
     expect(frame({ ciphertext, commitments, opening: { piece, seed: random(32) } })).toThrow(
       'does not match its commitment',
+    );
+  });
+
+  it.each<[string, Partial<RoundConfig['layout']>]>([
+    ['histograms', { input: 'requests', fields: buildSignedFields(createSignedLayout()) }],
+    ['only successes', { input: 'requests', fields: buildSignedFields(createSignedLayout({ measures: ['success'] })) }],
+    ['signals', { input: 'signals', fields: buildSignedFields(createSignedLayout({ input: 'signals' })) }],
+    ['a count of latencies', { fields: defaultFields({ latencySamples: true }) }],
+  ])('is invalid if it announces %s without signed pairs', (_name, change) => {
+    const layout = { ...scenario.config.layout, ...change, word_bits: 47 };
+    const config = { ...scenario.config, v: change.input ? (3 as const) : (1 as const), layout };
+    const { id, secretKey } = scenario.fleet.routers[8].identity;
+    const announcement = signDocument(roundConfigMessage, view.fleet, config, secretKey);
+    const body = {
+      ...headerMessage.decode(againstRouter.statements[0].body),
+      config_hash: configHash(announcement.body),
+    };
+    const statements = [signDocument(headerMessage, view.fleet, body, secretKey), announcement];
+    expect(verify({ ...againstRouter, statements }, id)).toThrow(
+      expect.objectContaining({ code: 'invalid', message: expect.stringMatching(/^verified inputs /) }),
     );
   });
 

@@ -5,8 +5,8 @@
  * "The Discrete Gaussian for Differential Privacy", NeurIPS 2020), and the norm of a subgaussian vector is concentrated
  * (Hsu, Kakade and Zhang, "A Tail Inequality for Quadratic Forms of Subgaussian Random Vectors", 2012).
  */
-import { fieldMagnitude, type FieldSpec, type RoundLayout } from '@secagg/schema';
-import { CONTINUOUS_MEASURES } from '@secagg/schema/internal';
+import { fieldListProblem, fieldMagnitude, type FieldSpec, type RoundLayout } from '@secagg/schema';
+import { CONTINUOUS_MEASURES, countsLatencies } from '@secagg/schema/internal';
 import { ceilSqrt } from './ceil-sqrt';
 import { OVERSHOOT } from './circuit';
 import { MODULUS } from './field';
@@ -94,6 +94,12 @@ export function verifiedWordBits(terms: InputTerms): number {
 }
 
 function findOffsetsProblem(terms: InputTerms): string | undefined {
+  // Evidence can contain any announcement, including one with the fields of a signed layout.
+  const { fields } = terms.layout;
+  const fieldsProblem = fieldListProblem(fields.map(({ name }) => name));
+  if (fieldsProblem)
+    return `verified inputs without signed pairs need the fields of an unsigned layout: ${fieldsProblem}`;
+  if (countsLatencies(fields)) return 'verified inputs do not support the field latency_samples';
   const dimension = getDimension(terms);
   if (dimension > MAX_VERIFIED_DIMENSION)
     return (

@@ -52,6 +52,8 @@ export interface ProvenCiphertext {
 export type Forgery = 'invalid-proof' | 'false-share';
 
 const isEqual = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0;
+const areEqual = (a: readonly Uint8Array[], b: readonly Uint8Array[]): boolean =>
+  a.length === b.length && a.every((bytes, i) => isEqual(bytes, b[i]));
 const concatenate = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
 /**
@@ -185,8 +187,8 @@ export class InputProofs {
     const parts = listParts(this.shape).map(([start, end], part) =>
       digestPart(part, ciphertext.subarray(WORD_BYTES * start, WORD_BYTES * end)),
     );
-    const computed = concatenate([...parts, ...this.digestClaimedShares(ciphertext)]);
-    return isEqual(computed, concatenate([...proof.part_digests, ...proof.share_digests]));
+    // Compare each digest separately. A part's digest that moved to the other list would not affect the challenges.
+    return areEqual(parts, proof.part_digests) && areEqual(this.digestClaimedShares(ciphertext), proof.share_digests);
   }
 
   private computeShares(

@@ -187,6 +187,18 @@ describe('a valid proof', () => {
       expect(proofs.verify({ ...context, ...change }, proven)).toBe(false);
   });
 
+  it('fails if a digest moves to the other list', () => {
+    const [first, ...share_digests] = proven.proof.share_digests;
+    const proof = { part_digests: [...proven.proof.part_digests, first], share_digests };
+    expect(proofs.verify(context, { ...proven, proof })).toBe(false);
+  });
+
+  it('fails if bytes move from one digest to the next', () => {
+    const [first, second, ...others] = proven.proof.share_digests;
+    const share_digests = [Uint8Array.of(...first, second[0]), second.subarray(1), ...others];
+    expect(proofs.verify(context, { ...proven, proof: { ...proven.proof, share_digests } })).toBe(false);
+  });
+
   it('fails if the signed share digests differ from the shares', () => {
     const share_digests = [...proven.proof.share_digests].reverse();
     expect(proofs.verify(context, { ...proven, proof: { ...proven.proof, share_digests } })).toBe(false);

@@ -33,7 +33,6 @@ import {
   SecaggError,
 } from '@secagg/schema';
 import {
-  countsLatencies,
   omitLatencyCount,
   type PrivacyUnit,
   describeConflict,
@@ -94,7 +93,6 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
   const requests = layout.max_requests_per_router;
   const scored = terms.maxScored;
   if (routerLimits) {
-    rejectUnless(!countsLatencies(layout.fields), 'verified inputs do not support the field latency_samples');
     const maxRequests = routerLimits.max_requests_per_router;
     rejectUnless(requests <= maxRequests, `expected at most ${maxRequests} requests per router, got ${requests}`);
     const maxScored = Math.min(requests, routerLimits.max_scored_per_router);
@@ -103,7 +101,7 @@ export function checkInputTerms(policy: ClusterPolicy, config: RoundConfig): voi
     rejectUnless(scored === requests, `signed pairs have no limit on scores: expected ${requests}, got ${scored}`);
   }
 
-  // Checks 4 to 6: the proof system supports a vector of this size, and no sum of valid contributions wraps around.
+  // Checks 4 to 6: the proof system supports these fields and this size, and no sum of valid contributions wraps around.
   const problem = findTermsProblem(terms);
   if (problem) return reject(problem);
   const bits = verifiedWordBits(terms);
