@@ -57,3 +57,5 @@ export {
   MAX_CONTRIBUTIONS_BYTES,
 } from './core/verified-inputs/capacity';
 export { listAbsent } from './core/coordinator/past-rounds';
+export { listEligibleRouters } from './core/fleet/fleet-view';
+export { getHighestMinimum } from './core/router/round-bounds';

@@ -93,7 +93,14 @@ export {
   sumPairLimits,
 } from './layout/signed-pairs';
 export { findPresence, isClosed, limitPresence } from './layout/presence';
-export { buildWatchKeys, isWatchKey, parseWatchKeys, type WatchedPair, type WatchList } from './signal/watch-keys';
+export {
+  buildWatchKeys,
+  isWatchKey,
+  MAX_WATCH_KEYS,
+  parseWatchKeys,
+  type WatchedPair,
+  type WatchList,
+} from './signal/watch-keys';
 export {
   addRounds,
   countOpenRounds,

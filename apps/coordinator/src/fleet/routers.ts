@@ -1,5 +1,6 @@
 /** Looks up clusters and their routers in the signed fleet documents: the policy and the roster. */
-import { type FleetView, isClusterMember } from '@secagg/protocol';
+import { type FleetView } from '@secagg/protocol';
+import { listEligibleRouters } from '@secagg/protocol/internal';
 import { type ClusterPolicy, type PartyId, SecaggError } from '@secagg/schema';
 
 /** Returns a cluster's policy, or undefined if the fleet policy does not list the cluster. */
@@ -15,16 +16,12 @@ export function requireCluster(view: Pick<FleetView, 'policy'>, cluster: string)
 }
 
 /** Returns the routers on the roster, excluding those with revoked certificates. */
-export const listRosterRouters = ({ certificates, revoked }: FleetView): PartyId[] =>
-  [...certificates.values()]
-    .filter(({ roles, serial }) => roles.includes('router') && !revoked.has(serial))
-    .map(({ id }) => id);
+export const listRosterRouters = (view: FleetView): PartyId[] => listEligibleRouters(view, { members: [] });
 
 /**
  * Returns the routers that may join a cluster's rounds: its listed members, or the whole roster if it lists none. A
  * cluster that is not in the policy also yields the whole roster, so use `requireCluster` to reject such a cluster.
  */
 export function eligibleRouters(view: FleetView, cluster: string): PartyId[] {
-  const policy = findCluster(view, cluster) ?? { members: [] };
-  return listRosterRouters(view).filter((id) => isClusterMember(policy, id));
+  return listEligibleRouters(view, findCluster(view, cluster) ?? { members: [] });
 }

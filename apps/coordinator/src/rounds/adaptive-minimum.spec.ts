@@ -84,6 +84,13 @@ describe('after a round with ten routers', () => {
     expect([runRound(4), runRound(4), runRound(4)]).toEqual(['aborted', 'published', 'published']);
   });
 
+  it('follows the roster if four are revoked', () => {
+    const { state, getMinimum } = context;
+    const serials = [...state.view.certificates.values()].slice(-4).map(({ serial }) => serial);
+    state.view = { ...state.view, revoked: new Set(serials) };
+    expect(getMinimum()).toBe(4);
+  });
+
   it('retries an abort within a minute, at the observed size', () => {
     expect([context.runRound(7), context.getMinimum()]).toEqual(['aborted', 5]);
     expect(context.getDelayMs()).toBeLessThan(60_000);

@@ -7,6 +7,7 @@
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { getAdaptiveMinimum } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
+import { eligibleRouters } from '../fleet/routers';
 
 /** The time that nodes get to verify an abort, which returns their observations and their budget. */
 const RETRY_DELAY_MS = 15_000;
@@ -18,7 +19,9 @@ const isAdaptive = (plan: ClusterPlan): boolean => plan.adaptiveMinimum === true
 export function withAdaptiveMinimum(state: CoordinatorState, plan: ClusterPlan): ClusterPlan {
   const { aborted, participants = aborted?.contributions } = pastRounds(state, plan.cluster);
   if (!isAdaptive(plan) || participants === undefined) return plan;
-  const minimum = getAdaptiveMinimum(Math.min(participants, plan.maxParticipants));
+  // The roster may have shrunk since that round, and nodes decline a minimum that it cannot reach.
+  const routers = eligibleRouters(state.view, plan.cluster).length;
+  const minimum = getAdaptiveMinimum(Math.min(participants, routers, plan.maxParticipants));
   return minimum > plan.minParticipantsPerGroup ? { ...plan, minParticipantsPerGroup: minimum } : plan;
 }
 

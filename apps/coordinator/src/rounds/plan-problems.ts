@@ -13,7 +13,7 @@ import {
   type FleetView,
   leastColluders,
 } from '@secagg/protocol';
-import { findScheduleProblem } from '@secagg/protocol/internal';
+import { findScheduleProblem, getHighestMinimum } from '@secagg/protocol/internal';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';
@@ -239,6 +239,19 @@ export function assertPlanAllowed(view: FleetView, plan: ClusterPlan): void {
   if (!problem) return;
   const details = { path: problem.field, check: problem.check };
   throw new SecaggError('policy', `the round's plan violates the fleet policy: ${planProblemText(problem)}`, details);
+}
+
+/**
+ * Throws `insufficient_participants` if every node would decline the plan's minimum. This is not a violation of the
+ * policy, so a coordinator with such a plan still starts, and waits for more routers to join.
+ */
+export function assertMinimumAccepted(
+  view: FleetView,
+  { cluster, minParticipantsPerGroup: minimum }: ClusterPlan,
+): void {
+  if (minimum <= getHighestMinimum(view, requireCluster(view, cluster))) return;
+  const { detail } = rosterTooSmall({ needed: minimum, admitted: eligibleRouters(view, cluster).length });
+  throw new SecaggError('insufficient_participants', `${detail}; admit more routers, or lower the minimum`);
 }
 
 /** Throws a ConfigError that lists every field of every plan that violates the fleet policy. */

@@ -16,7 +16,7 @@ import { nextDue, type NextRound, nextRound, type Deferral, type Situation } fro
 import { withRosterLimit } from './participant-limit';
 import { PeriodWaits } from './period-wait';
 import { findNextPeriod, type Marks, requireStart, withPeriodMinimum } from './periods';
-import { assertPlanAllowed } from './plan-problems';
+import { assertMinimumAccepted, assertPlanAllowed } from './plan-problems';
 import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 /** The delay after a failed start (no epoch yet, budget exhausted), because an immediate retry would fail too. */
@@ -194,13 +194,15 @@ export const createAnnouncementStep =
     assertPlanAllowed(state.view, plan);
     const startMs = requireStart(state, plan, marks, now());
     const sized = withAdaptiveMinimum(state, withPeriodMinimum(state.view, withRosterLimit(state.view, plan)));
+    assertMinimumAccepted(state.view, sized);
     const durationMs = getActiveDuration(state.view, plan);
     return announceRound(state, context, { ...withTargetCost(state, sized, now()), startMs, durationMs }, now(), force);
   };
 
 /**
  * Starts a round immediately. Throws `committee_unavailable` if no epoch is active, `round_open` if another round of
- * the cluster is collecting contributions, and `policy` or `budget_exhausted` if the plan is not allowed.
+ * the cluster is collecting contributions, `insufficient_participants` if the cluster has too few routers, and `policy`
+ * or `budget_exhausted` if the plan is not allowed.
  * @param force Whether to start the round even if another is open.
  */
 export async function startRound(

@@ -73,6 +73,7 @@ function setUp(trigger: Trigger, withEpoch = true) {
   const waits = () => [...(next()?.waitsFor ?? [])];
   return {
     fleet,
+    plan,
     journal,
     told,
     next,
@@ -229,4 +230,13 @@ describe('RoundTriggers', () => {
     expect(await check(599_999 + 400_000)).toBe(4);
     expect(told).toEqual(['too_few_routers', undefined, 'too_few_routers']);
   });
+});
+
+it('announces no minimum that the nodes would decline', () => {
+  const { fleet, plan } = setUp({ kind: 'manual' });
+  const { state, context } = fleet.coordinator;
+  const announce = (minParticipantsPerGroup: number) => () =>
+    createAnnouncementStep({ context, now: () => start }, { ...plan, minParticipantsPerGroup })(state);
+  expect(announce(4)).not.toThrow();
+  expect(announce(5)).toThrow('a round needs 5 routers, but the cluster has only 4');
 });

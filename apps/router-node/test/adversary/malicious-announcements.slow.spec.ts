@@ -122,6 +122,20 @@ const announcements: Record<string, Attack> = {
     layers: ['policy.min_participants', 'period.participants', 'limits.honest_quorum'],
     run: lure(() => ({ min_participants_per_group: 2 })),
   },
+  'a minimum above the roster, which shrinks each share of noise': {
+    layers: ['round.minimum'],
+    run: lure(() => {
+      const { min_participants_per_group: planned, privacy: terms, layout } = fair.config;
+      const minimum = 1000;
+      const ratio = (planned - terms.assumed_colluders) / (minimum - terms.assumed_colluders);
+      return {
+        ...privacy({ noise_variance_numerator: Math.ceil(terms.noise_variance_numerator * ratio) }),
+        min_participants_per_group: minimum,
+        max_participants: minimum,
+        layout: { ...layout, max_participants: minimum, word_bits: layout.word_bits + 8 },
+      };
+    }),
+  },
   'a round that assumes no colluders': {
     layers: ['policy.colluders'],
     run: lure(() => privacy({ assumed_colluders: 0 })),

@@ -13,6 +13,8 @@ const JUDGE_SUFFIX = joinKey('', 'secagg.judge');
 
 /** Every added model divides the same comparisons among more pairs. Eight models have 28 pairs. */
 const MAX_WATCHED_MODELS = 8;
+/** The most keys that `buildWatchKeys` returns: one for each pair, and one for the judge. */
+export const MAX_WATCH_KEYS = (MAX_WATCHED_MODELS * (MAX_WATCHED_MODELS - 1)) / 2 + 1;
 
 /** A comparison has the quality 1 if `first` wins, 0 if `second` wins, and 0.5 otherwise. */
 export interface WatchedPair {

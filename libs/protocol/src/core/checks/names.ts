@@ -33,6 +33,8 @@ export const checks = {
   'round.times': "the round's times are in order, close to the participant's clock, and within the epoch",
   'round.since_restored': 'a router restored from a backup skips any round it may already have contributed to',
   'round.once': 'a party takes part in each round number only once, and round numbers only increase',
+  'round.minimum': "the minimum group size is at most the greater of the cluster's routers and the signed minimum",
+  'round.watched_pairs': 'the round has no more watched pairs than a plan can have',
   'policy.protocol': 'the policy allows the protocol version and the suite',
   'policy.delta': 'epsilon is reported at a delta the policy allows',
   'policy.privacy_unit': 'the privacy unit is allowed',

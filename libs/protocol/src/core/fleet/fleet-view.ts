@@ -204,6 +204,14 @@ export function isClusterMember({ members }: Pick<ClusterPolicy, 'members'>, rou
   return members.length === 0 || members[findPosition(members, router)] === router;
 }
 
+/** Returns the routers on the roster that are members of the cluster, excluding those with revoked certificates. */
+export const listEligibleRouters = (view: FleetView, policy: Pick<ClusterPolicy, 'members'>): PartyId[] =>
+  [...view.certificates.values()]
+    .filter(
+      ({ id, roles, serial }) => roles.includes('router') && !view.revoked.has(serial) && isClusterMember(policy, id),
+    )
+    .map(({ id }) => id);
+
 /** Throws `policy` if the router is not a member of the cluster. */
 export function checkClusterMember(policy: ClusterPolicy, router: PartyId): void {
   if (!isClusterMember(policy, router))

@@ -4,7 +4,7 @@
  */
 import { type ClusterPolicy, type RoundConfig } from '@secagg/schema';
 import { findConflict, getModes } from '@secagg/schema/internal';
-import { type FleetView } from '../fleet/fleet-view';
+import { type FleetView, listEligibleRouters } from '../fleet/fleet-view';
 import { checkModes } from './modes';
 import { createPolicyCheck } from './privacy';
 
@@ -15,14 +15,9 @@ export const getPeriodQuorum = (routers: number): number => Math.ceil((3 * route
 export const countRouters = (view: FleetView, policy: ClusterPolicy): number => listRouters(view, policy).length;
 
 export function listRouters(view: FleetView, policy: ClusterPolicy): string[] {
-  const members = new Set(policy.members);
   // If several clusters admit every router, the roster does not show which routers belong to this one.
-  const hasAllRouters = members.size === 0 && view.policy.clusters.length === 1;
-  const routers = [...view.certificates.values()].filter(
-    ({ id, roles, serial }) =>
-      roles.includes('router') && !view.revoked.has(serial) && (hasAllRouters || members.has(id)),
-  );
-  return routers.map(({ id }) => id);
+  const isUnknown = policy.members.length === 0 && view.policy.clusters.length > 1;
+  return isUnknown ? [] : listEligibleRouters(view, policy);
 }
 
 /** Returns the lowest minimum of participants that a round with a period may announce. */

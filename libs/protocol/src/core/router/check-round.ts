@@ -46,6 +46,7 @@ import { type Participation, type RouterContext, type RouterEvent, type RouterSt
 import { getCoordinator, isToRouter } from '../round/statements';
 import { type Step } from '../role';
 import { checkMark, findMark } from './mark';
+import { checkRoundBounds } from './round-bounds';
 import { answeredRound } from './settle';
 
 /**
@@ -78,6 +79,7 @@ export function checkRound(state: RouterState, context: RouterContext, open: Ope
   const { id } = context.identity;
   under('header.certificate', () => certificateOf(state.view, id, 'router', round_time_ms));
   under('header.cluster', () => checkClusterMember(round.policy, id));
+  checkRoundBounds(round);
   const { limits } = context;
   const { unit } = round.config.privacy;
   const problem = `round ${config.round}: expected privacy unit ${limits.privacyUnit}, got ${unit}`;

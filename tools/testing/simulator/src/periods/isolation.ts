@@ -22,7 +22,8 @@ import { tampering } from './tampering';
 const VICTIM = ROUTERS[5];
 const OTHERS = ROUTERS.slice(0, 5);
 const SETTLE_MS = 10_000;
-const UNREACHABLE_MINIMUM = { minParticipantsPerGroup: 7, maxParticipants: 7 };
+/** Makes a round abort if the victim's contribution is missing. */
+const EVERY_ROUTER = { minParticipantsPerGroup: ROUTERS.length };
 
 interface Attacker {
   readonly fleet: PeriodFleet;
@@ -66,7 +67,8 @@ const timingAttacks: Record<string, Attack> = {
   async 'an abort that only the victim sees'({ fleet, lose, announce }) {
     await fleet.report();
     const reveal = lose({ messages: ['GET rounds', 'GET latest', 'GET decision'], from: OTHERS });
-    await announce(UNREACHABLE_MINIMUM);
+    const deliver = lose({ messages: ['POST contributions'], from: [VICTIM] });
+    await announce(EVERY_ROUTER).finally(deliver);
     return announce().finally(reveal);
   },
 };
@@ -75,7 +77,7 @@ const timingAttacks: Record<string, Attack> = {
 const layoutAttacks: Record<string, Attack> = {
   async 'a false catalogue'({ fleet, announce }) {
     await fleet.kill([VICTIM]);
-    await announce({ keys: ['none:none'], ...UNREACHABLE_MINIMUM });
+    await announce({ keys: ['none:none'], ...EVERY_ROUTER });
     await fleet.start([VICTIM]);
     // The first batch fills the quota of unlisted rows.
     await fleet.report(ROUTERS, 'other');

@@ -11,6 +11,7 @@ import {
 } from '@secagg/schema';
 import { GENERAL_TASK } from '@secagg/schema/internal';
 import { buildContribution, type PublishedResult } from '@secagg/protocol';
+import { listEligibleRouters } from '@secagg/protocol/internal';
 import { sealingSuite } from '@secagg/crypto';
 import { computePairSignal } from '@secagg/fixtures/recommended';
 import { hasMissedPeriod, isDatedBefore, type Period } from './periods';
@@ -41,17 +42,17 @@ const MAX_DRAIN_ROUNDS = 8;
 /** Makes missed slots rare on a busy machine. The round still closes as soon as it is full. */
 export const SLOW_ROUND: RoundOverrides = { send_delay_ms: 4000, duration_ms: 15_000 };
 
-/**
- * Returns overrides that make a round with a period abort. The coordinator announces it only if enough routers poll, so
- * the saboteur polls and then sends nothing.
- */
-async function requireSaboteur({ fleet, saboteurClient }: Fixture): Promise<RoundOverrides> {
+/** Returns overrides that make a round abort, because they require the saboteur, which sends nothing. */
+function requireEveryRouter({ fleet }: Fixture, durationMs: number): RoundOverrides {
+  const routers = listEligibleRouters(fleet.view, { members: [] }).length;
+  return { min_participants_per_group: routers, max_participants: routers, duration_ms: durationMs };
+}
+
+/** The coordinator announces a round with a period only if enough routers poll, so the saboteur polls first. */
+async function requireSaboteur(fixture: Fixture): Promise<RoundOverrides> {
+  const { fleet, saboteurClient } = fixture;
   await saboteurClient.openRound(fleet.cluster, { after: 0, router: fleet.saboteur.id, waitMs: 0 });
-  const { certificates, revoked } = fleet.view;
-  const routers = [...certificates.values()].filter(
-    ({ roles, serial }) => roles.includes('router') && !revoked.has(serial),
-  );
-  return { min_participants_per_group: routers.length, max_participants: routers.length, duration_ms: DURATION_MS };
+  return requireEveryRouter(fixture, DURATION_MS);
 }
 
 const getOverrides = (fixture: Fixture, kind: RoundKind): Parameters<typeof startRound>[1] => {
@@ -61,7 +62,7 @@ const getOverrides = (fixture: Fixture, kind: RoundKind): Parameters<typeof star
   switch (kind) {
     case 'abort':
       if (isRecommended(fleet.kind)) return () => requireSaboteur(fixture);
-      return { min_participants_per_group: all + 2, max_participants: all + 2, duration_ms: 900 };
+      return requireEveryRouter(fixture, 900);
     case 'transfer':
     case 'attack':
       return { max_participants: all + 1 };
