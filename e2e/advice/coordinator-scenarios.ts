@@ -225,4 +225,21 @@ export const COORDINATOR_SCENARIOS: readonly Scenario[] = [
     },
     cases: [...JOINING, ...ROUNDS, ...UPKEEP],
   },
+  {
+    name: 'the coordinator of ten routers',
+    createFleet: () => new Fleet(Array.from({ length: 10 }, (_, i) => `router-${i}`)),
+    start: async (fleet) => {
+      await fleet.initialise({ options: '--models m' });
+      await fleet.startCoordinator();
+      await fleet.enrol();
+    },
+    cases: [
+      {
+        reason: 'small_committee',
+        commands: ['fleet policy', 'fleet publish'],
+        fillIn: ({ ids }) => ({ NAMES: ids.slice(0, 7).join() }),
+        isFix: true,
+      },
+    ],
+  },
 ];

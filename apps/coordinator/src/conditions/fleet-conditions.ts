@@ -170,6 +170,34 @@ export const seatEmpty = defineCondition({
   ],
 });
 
+interface OutgrownCommittee {
+  readonly routers: number;
+  readonly threshold: number;
+  readonly larger: { readonly size: number; readonly threshold: number };
+  /** The most that the noise of a round grows with the larger committee. */
+  readonly noisePercent: number;
+}
+
+export const smallCommittee = defineCondition({
+  reason: 'small_committee',
+  summary: 'Ten or more routers of several owners have [a small committee](fleet.md#defaults-for-named-nodes).',
+  severity: 'note',
+  detail: ({ routers, threshold }: OutgrownCommittee) =>
+    `${threshold === 1 ? 'one committee member' : `${threshold} colluding committee members`} can decrypt the totals of ` +
+    `each of the ${routers} routers`,
+  remedies: ({ larger: { size, threshold }, noisePercent }) => [
+    {
+      actor: 'authority',
+      text:
+        `to require ${threshold} members, name ${size} candidates of different owners; all but one of them must keep ` +
+        `running, results have up to ${noisePercent}% more noise, and a minimum per pair should rise to ` +
+        `${threshold + 1} routers`,
+      command: ['fleet', 'policy', '--committee', `${size}`, '--threshold', `${threshold}`, '--candidates', 'NAMES'],
+    },
+    { actor: 'authority', text: 'then publish the policy', command: ['fleet', 'publish'] },
+  ],
+});
+
 const START_MAINTAINER: Remedy = {
   actor: 'authority',
   text:

@@ -14,6 +14,7 @@ import { withPeriodMinimum } from '../rounds/periods';
 import { isTooSmallForRouting } from '../rounds/sampling';
 import { type RouteParts } from '../routes/route';
 import { checkPeriods, type ClusterFacts, listClusterFindings } from './cluster-findings';
+import { checkCommitteeSize } from './committee-size';
 import { listNodes } from './contacts';
 import { checkFirstSteps } from './first-steps';
 import { assessHealth, type ClusterHealth } from './health';
@@ -46,6 +47,7 @@ export async function buildOverview(
   const routers = listRosterRouters(view).length;
   const needed = Math.max(1, ...health.clusters.map((cluster) => cluster.needed));
   const conditions = [...health.conditions, ...clusters.flatMap((cluster) => cluster.conditions)];
+  if (!sources.config.localFleet) conditions.push(...checkCommitteeSize(view));
   const contacts = listNodes(view).map((party) => {
     const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
     return { party, last_seen: formatTime(lastMs), in_contact: isConnected ?? null };

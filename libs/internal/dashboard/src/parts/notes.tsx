@@ -12,6 +12,7 @@ const PRIVACY_LINES: Readonly<Partial<Record<string, string>>> = {
   no_noise: 'a round had no noise',
   no_periods: 'a round can expose one router',
   signal_routing_not_covered: 'routed requests are not covered',
+  small_committee: 'few routers can decrypt totals',
   speed_added: 'the fleet now collects speed',
 };
 
