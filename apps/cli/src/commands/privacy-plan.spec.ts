@@ -236,3 +236,20 @@ describe('privacy plan', () => {
     expect(dear.warnings).toEqual([expect.stringContaining('every round is rejected')]);
   });
 });
+
+describe('with five requests per requester', () => {
+  const roundRho = epsilonToRho(0.5, 1e-6);
+
+  it.each([
+    ['the default schedule', '', 124, 124 * roundRho],
+    ['one round a day for a week', '--rounds-per-day 1 --budget-days 7 --budget-epsilon 8', 8, 8 * roundRho],
+    ['more rounds than the budget covers', '--rounds-per-day 24 --budget-epsilon 8', 744, epsilonToRho(8, 1e-6)],
+    ['a budget for single requests', '--rounds 500 --budget-epsilon 8 --budget-protects event', 500, 500 * roundRho],
+  ])("states a person's epsilon in the window of %s", async (_name, options, rounds, rho) => {
+    expect(await plan(...`--epsilon 0.5 --requests-per-requester 5 ${options}`.trim().split(' '))).toMatchObject({
+      epsilon_per_requester: expect.closeTo(2.8, 1),
+      epsilon_per_requester_in_window: expect.closeTo(rhoToEpsilon(25 * rho, 1e-6), 2),
+      rounds_in_window: rounds,
+    });
+  });
+});

@@ -190,6 +190,7 @@ export function planPrivacy(given: PlanOptions) {
     rho_with_all_participants: spent,
     /** The cost for all of one requester's requests at one router, if the maximum number is included. */
     epsilon_per_requester: epsilon(requestsPerRequester ** 2 * charged),
+    ...summariseRequesterWindow(options, rounds, charged),
     ...summariseBudget(options, rounds, { chargeUnits: worstCase.units, costUnits: actual.units }),
     noise_per_router: Math.sqrt(variance),
     sensitivity,
@@ -241,6 +242,9 @@ const requireBudgetEpsilon = ({ budgetEpsilon }: PlanOptions): number => {
   return budgetEpsilon;
 };
 
+/** A window of D days covers today and the previous D days. */
+const countWindowRounds = (perDay: number, days: number): number => Math.ceil(perDay * (days + 1));
+
 /** Returns the rounds that the budget must cover, or undefined if no budget was given. */
 function countRounds(options: PlanOptions): PlannedCount | undefined {
   const { budgetEpsilon, roundsPerDay, rounds, budgetDays, epsilon, budgetProtects } = options;
@@ -249,10 +253,22 @@ function countRounds(options: PlanOptions): PlannedCount | undefined {
     throw new UsageError('--budget-protects event requires --epsilon, because the budget is not divided among rounds');
   if ((roundsPerDay === undefined) === (rounds === undefined))
     throw new UsageError('--budget-epsilon requires exactly one of --rounds-per-day and --rounds');
-  // A window of D days covers today and the previous D days.
   if (rounds !== undefined) return { count: rounds };
   const perDay = roundsPerDay as number;
-  return { count: Math.ceil(perDay * (budgetDays + 1)), everyMs: DAY_MS / perDay };
+  return { count: countWindowRounds(perDay, budgetDays), everyMs: DAY_MS / perDay };
+}
+
+/** Returns the cost for a requester who has the maximum number of requests in every round of the budget's window. */
+function summariseRequesterWindow(options: PlanOptions, rounds: PlannedCount | undefined, roundRho: number) {
+  const { requestsPerRequester, budgetEpsilon, budgetDays, budgetProtects, delta: atDelta } = options;
+  const count = rounds?.count ?? countWindowRounds(DAY_MS / DEFAULT_ROUND_PLAN.intervalMs, budgetDays);
+  // With `event`, the budget does not limit the total of different requests.
+  const isLimited = budgetEpsilon !== undefined && budgetProtects === 'window';
+  const rho = Math.min(count * roundRho, isLimited ? epsilonToRho(budgetEpsilon, atDelta) : Infinity);
+  return {
+    epsilon_per_requester_in_window: rhoToEpsilon(requestsPerRequester ** 2 * rho, atDelta),
+    rounds_in_window: count,
+  };
 }
 
 interface RoundUnits {
