@@ -9,7 +9,6 @@
  * 4. The cap of a minimum per pair, which depends on the noise that the other terms imply (owners/pair-minimum.ts).
  */
 import { randomBytes } from 'node:crypto';
-import { tolerance } from '@secagg/crypto';
 import { lookAlike } from '@secagg/host';
 import { type Authority, type PolicyTerms, signPolicy } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, createClusterHash, type Signed } from '@secagg/schema';
@@ -18,6 +17,7 @@ import { type FleetDirectory, type FleetRecord } from '../directory/fleet-direct
 import { refreshStatement, type SavedStatement } from '../signing/documents';
 import { applyMinimums, type ChosenMinimums } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
+import { describeCommittee } from './committee';
 import { describePairs } from './owners/describe';
 import { derivePairMinimum, type ExpectedRounds, explainClosedPairs, reviewPairMinimum } from './owners/pair-minimum';
 import { type PolicyOptions } from './policy-options';
@@ -218,7 +218,7 @@ export function describePolicy({ terms, cluster: identity, expected }: NextPolic
   return {
     version: terms.version,
     cluster: identity?.hash,
-    committee: tolerance(committee.size, committee.threshold).statement,
+    committee: describeCommittee(committee),
     colluders: cluster && describeColluders(committee, cluster),
     routers: cluster && describeMinParticipants(cluster.min_participants_per_group),
     measures: cluster && describeLayout(cluster),
