@@ -37,11 +37,12 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   const [, round, budget] = /epsilon (\S+) per round and a budget of epsilon (\S+),/.exec(whole)!;
   expect(out.replace(/\s+/g, ' ')).toContain(`at most ${round} per round and ${budget} in any 30 days`);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/one or two routers.*guarantees nothing/);
+  for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/which models .* --min-participants all/);
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));
   expect(result).not.toHaveProperty('privacySummary');
   for (const clause of [result.periods, result.readers, result.signals].flat()) expect(whole).toContain(clause);
-  expect(out.split('\n').length).toBeLessThanOrEqual(20);
+  expect(out.split('\n').length).toBeLessThanOrEqual(21);
 });
 
 it("includes the node's own limit in the guarantee", () =>

@@ -137,6 +137,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
       : "With no minimum of routers per pair, sums reveal your router's averages if it alone uses a model or is isolated.",
     'Members can read your averages if one or two routers supply a measure, as is usual if few members report ' +
       'scores. A missing note in your status guarantees nothing.',
+    'One missed round reveals which models you use, unless the fleet has --min-participants all.',
     ...(policy.periods ? [] : ["The fleet has no periods, so an extra round can publish your router's own totals."]),
     'Precomputed signals are covered only if they omit the requests that your router routes by its own results.',
   ];

@@ -15,13 +15,17 @@ const MEASURE_EXPOSURE =
   'one, and by each other if there are two. This is usual for quality if few members report scores. A node usually ' +
   'shows the note dominates_measure afterwards, but a missing note guarantees nothing.';
 
+const ABSENCE_EXPOSURE =
+  'If your node misses one round, readers can learn which models it uses, even in encrypted pairs, unless the fleet ' +
+  'has --min-participants all.';
+
 const MINIMUM_EXPOSURE =
   'A pair below the minimum remains encrypted, but every member learns a noisy, capped count of its requests. ' +
   'An open pair can still reveal a router that sends most of its requests, alone omits quality or cost, or ' +
   'alone occupies a range of latency, price or speed. Watched pairs have no minimum, and a later policy can remove it.';
 
 export const describeExposure = ({ layout }: ClusterPolicy): string =>
-  `${layout?.pairs?.minimum ? MINIMUM_EXPOSURE : LONE_EXPOSURE} ${MEASURE_EXPOSURE} ` +
+  `${layout?.pairs?.minimum ? MINIMUM_EXPOSURE : LONE_EXPOSURE} ${MEASURE_EXPOSURE} ${ABSENCE_EXPOSURE} ` +
   "A coordinator that keeps excluding a router can learn that router's long-run averages. " +
   "Even with periods, it can isolate a router's shared comparisons, or its totals if the other routers send only one " +
   'signal per period or have full stores.';

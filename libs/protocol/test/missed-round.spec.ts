@@ -1,0 +1,74 @@
+/**
+ * Demonstrates a known limit (docs/design/privacy-analysis.md, "A missed round"). A reader subtracts the counts of
+ * presence in two transcripts, and learns which models the router that missed the second round uses.
+ */
+import { epsilonToRho } from '@secagg/dp-noise';
+import { accumulate } from '@secagg/schema';
+import { createSignedLayout, findPresence, HOUR_MS } from '@secagg/schema/internal';
+import { LocalFleet, type LocalRouter, publishedResult } from '../src';
+import { recommendTerms } from '../src/internal';
+import { now, random, Scenario } from './support/scenario';
+
+const ROUTERS = 6;
+const PERIOD_MS = 6 * HOUR_MS;
+const CAP = 400;
+/** The routers that use each model. The last router is the victim. */
+const USERS = { a: [5], b: [0], c: [0, 5], d: [1, 2], e: [0, 1, 2, 3, 4], f: [0, 1, 2, 3, 4, 5], g: [] as number[] };
+const VICTIM = ROUTERS - 1;
+
+class SteadyRound extends Scenario {
+  override createVector(router: LocalRouter): Float64Array {
+    const index = this.fleet.routers.indexOf(router);
+    const models = Object.entries(USERS).flatMap(([model, users]) => (users.includes(index) ? model : []));
+    const rows = models.flatMap((model) =>
+      Array.from({ length: 2 * CAP }, () => ({ model, task: 'general', success: true, latency_s: 1 })),
+    );
+    return accumulate(this.config.layout, rows).vector;
+  }
+
+  /** Reads each model's presence from the published transcript, in requests. */
+  readPresence(): number[] {
+    const { keys, fields } = this.config.layout;
+    const offset = findPresence(fields);
+    const [{ values }] = this.audit().sums;
+    return keys.map((_, key) => values[key * fields.length + offset] / fields[offset].scale);
+  }
+}
+
+/** Runs two rounds with the terms of `--owners several`. The victim misses the second. */
+function runRounds(minParticipants?: 'all'): SteadyRound[] {
+  const terms = recommendTerms({ owners: 'several', nodes: ROUTERS, minParticipants });
+  const pairs = { models: Object.keys(USERS), ...terms.pairs, minimum: { routers: 3, requests: CAP } };
+  const fleet = new LocalFleet({
+    routers: ROUTERS,
+    committee: terms.committee,
+    random,
+    nowMs: now,
+    policy: { protocol_versions: terms.policy.protocol_versions },
+    cluster: {
+      privacy_units: ['request'],
+      layout: createSignedLayout({ measures: terms.measures, pairs }),
+      periods: { min_ms: PERIOD_MS },
+      min_participants_per_group: terms.minParticipants,
+      min_assumed_colluders: terms.colluders,
+    },
+  });
+  const privacy = { unit: 'request', rho: epsilonToRho(terms.epsilon, 1e-6), deltaInverse: 1_000_000 } as const;
+  return [fleet.routers, fleet.routers.slice(0, VICTIM)].map((routers, i) => {
+    const startMs = now + i * PERIOD_MS;
+    const plan = { keys: [], privacy, startMs, minParticipantsPerGroup: terms.minParticipants };
+    return new SteadyRound(fleet, plan, startMs + PERIOD_MS).contribute(routers).finish();
+  });
+}
+
+it('reveals the models of the absent router, including closed pairs', () => {
+  const rounds = runRounds();
+  for (const round of rounds)
+    expect(Object.keys(publishedResult(round.audit()).signal.reward_signals)).toEqual(['e:general', 'f:general']);
+  const [before, after] = rounds.map((round) => round.readPresence());
+  expect(Object.keys(USERS).filter((_, i) => before[i] - after[i] > CAP / 2)).toEqual(['a', 'c', 'f']);
+});
+
+it('publishes nothing to subtract if the policy requires all routers', () => {
+  expect(runRounds('all').map(({ round }) => round.phase)).toEqual(['published', 'aborted']);
+});
