@@ -22,7 +22,7 @@ import { tampering } from './tampering';
 const VICTIM = ROUTERS[5];
 const OTHERS = ROUTERS.slice(0, 5);
 const SETTLE_MS = 10_000;
-/** Makes a round abort if the victim's contribution is missing. */
+/** Makes a round abort if one contribution is missing. */
 const EVERY_ROUTER = { minParticipantsPerGroup: ROUTERS.length };
 
 interface Attacker {
@@ -67,7 +67,7 @@ const timingAttacks: Record<string, Attack> = {
   async 'an abort that only the victim sees'({ fleet, lose, announce }) {
     await fleet.report();
     const reveal = lose({ messages: ['GET rounds', 'GET latest', 'GET decision'], from: OTHERS });
-    const deliver = lose({ messages: ['POST contributions'], from: [VICTIM] });
+    const deliver = lose({ messages: ['POST contributions'], from: OTHERS.slice(-1) });
     await announce(EVERY_ROUTER).finally(deliver);
     return announce().finally(reveal);
   },
