@@ -9,5 +9,7 @@ it.each([
   [3, 8, 8, 'No candidate'],
 ])('states who may stay down with %i of %i and %i candidates', (threshold, size, count, allowed) => {
   const candidates = Array.from({ length: count }, (_, i) => `router-${i}` as PartyId);
-  expect(describeCommittee({ size, threshold, candidates })).toContain(`${allowed} may stay down`);
+  expect(describeCommittee({ size, threshold, candidates, max_epoch_ms: 86_400_000 })).toContain(
+    `${allowed} may stay down`,
+  );
 });
