@@ -6,6 +6,7 @@ export {
   type PrivacyCost,
   type PrivacyLimit,
 } from './budget/privacy-budget';
+export type { NoisyValue, ValueBounds } from './budget/bounded-values';
 export { DpNoiseError, type DpNoiseErrorCode } from './errors';
 export { addNoise, type NoisePlan, type NoiseRequest, planNoise } from './mechanism/plan-noise';
 export { clipToL2Ball } from './mechanism/clip';

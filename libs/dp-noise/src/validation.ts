@@ -19,7 +19,19 @@ export function assertNumber(name: string, value: unknown): void {
 }
 
 /** Returns the name of a value's built-in type, such as `Uint8Array`, even for a value from another realm. */
-const getTypeName = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
+export const getTypeName = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
+
+/** @throws DpNoiseError `invalid` unless the value is an object. The error never includes the value. */
+export function assertObject(name: string, value: unknown): void {
+  if (typeof value === 'object' && value !== null) return;
+  throw new DpNoiseError('invalid', `invalid ${name}: expected an object, got ${getTypeName(value)}`, { path: name });
+}
+
+/** @throws DpNoiseError `invalid` unless the value is a function */
+export function assertFunction(name: string, value: unknown): void {
+  if (typeof value === 'function') return;
+  throw new DpNoiseError('invalid', `invalid ${name}: expected a function, got ${getTypeName(value)}`, { path: name });
+}
 
 /**
  * Checks the type of an array. The error never includes the value, which may be a secret.

@@ -6,8 +6,10 @@ import { readCount, readList, readObject } from '../ledger/from-json';
 import { assumeSpent, DAY_MS, emptyLedger } from '../ledger/state';
 import { availableAt, type Budget, ledgerBalance } from '../ledger/window';
 import { addNoise, planNoise } from '../mechanism/plan-noise';
+import { checkOptions, type OptionList } from '../options';
 import { type RandomBytes } from '../samplers/discrete-gaussian';
-import { invalid, isCount } from '../validation';
+import { assertFunction, assertObject, invalid, isCount } from '../validation';
+import { encodeMean, encodeSum, type NoisyValue, type ValueBounds } from './bounded-values';
 
 /** The limit that a {@link PrivacyBudget} enforces. */
 export interface PrivacyLimit {
@@ -31,6 +33,8 @@ export interface PrivacyBudgetOptions {
   /** Defaults to `crypto.getRandomValues`. */
   readonly random?: RandomBytes;
 }
+
+const BUDGET_OPTIONS: OptionList<PrivacyBudgetOptions> = { clock: 'sensitive', random: 'sensitive' };
 
 /**
  * The cost of one release, as the `rho` of zero-concentrated differential privacy (zCDP), or as the `epsilon` of a
@@ -81,11 +85,18 @@ export class PrivacyBudget {
   private readonly random: RandomBytes;
   private ledger = emptyLedger();
 
-  /** @throws DpNoiseError `invalid` if the limit is out of range or has an unknown field */
-  constructor(limit: PrivacyLimit, { clock = systemClock, random = systemRandom }: PrivacyBudgetOptions = {}) {
+  /** @throws DpNoiseError `invalid` if the limit is out of range or has an unknown field, or an option is misspelt */
+  constructor(limit: PrivacyLimit, options: PrivacyBudgetOptions = {}) {
+    assertObject('limit', limit);
     const { epsilon, delta = 1e-6, windowDays, ...unknown } = limit;
     const [unknownField] = Object.keys(unknown);
     if (unknownField !== undefined) throw invalid('field', 'epsilon, delta or windowDays', unknownField);
+    const given = { epsilon, delta: limit.delta, windowDays } satisfies Record<keyof PrivacyLimit, unknown>;
+    // `texts.map(PrivacyBudget.fromJSON)` passes an index as the options.
+    if (typeof options !== 'number') checkOptions('PrivacyBudget', options, BUDGET_OPTIONS, given);
+    const { clock = systemClock, random = systemRandom } = options;
+    assertFunction('clock', clock);
+    assertFunction('random', random);
     if (!isPositive(epsilon)) throw invalid('epsilon', 'a positive number', epsilon);
     if (!isPositive(delta) || delta >= 1) throw invalid('delta', 'a number between 0 and 1', delta);
     if (windowDays !== undefined && !isCount(windowDays)) throw invalid('windowDays', 'a positive integer', windowDays);
@@ -146,10 +157,7 @@ export class PrivacyBudget {
    * @throws DpNoiseError as {@link PrivacyBudget.spend} does, or `variance_out_of_range` if the noise would have a
    * standard deviation above 2^25
    */
-  count(
-    trueCount: number,
-    cost: PrivacyCost & { readonly sensitivity?: number },
-  ): { readonly value: number; readonly standardError: number } {
+  count(trueCount: number, cost: PrivacyCost & { readonly sensitivity?: number }): NoisyValue {
     checkCount(trueCount, 'count');
     const { values, standardError } = this.histogram([trueCount], cost);
     return { value: values[0], standardError };
@@ -174,16 +182,65 @@ export class PrivacyBudget {
     const { sensitivity = 1 } = cost;
     if (!isCount(sensitivity)) throw invalid('sensitivity', 'a positive integer', sensitivity);
     // The sum of a person's changes bounds their L2 norm.
-    const { shareVariance } = planNoise({ units, sensitivity, honestQuorum: 1, dimension: trueCounts.length });
-    this.charge(units);
-    const noisy = Float64Array.from(trueCounts);
-    addNoise(noisy, shareVariance, this.random);
-    return { values: [...noisy], standardError: Math.sqrt(shareVariance.numerator / shareVariance.denominator) };
+    return this.release(trueCounts, sensitivity, units);
+  }
+
+  /**
+   * Charges the cost, clamps each value to the bounds, and returns their sum with exact discrete Gaussian noise. The
+   * noise hides whether any one value is present, so each person must supply at most one. The list may be empty.
+   * @throws DpNoiseError as {@link PrivacyBudget.spend} does, or `invalid` if a value is NaN or is not a number. That
+   * error depends on the data, so do not publish it.
+   * @example
+   * ```ts
+   * import { type NoisyValue, PrivacyBudget, type ValueBounds } from '@secagg/dp-noise';
+   *
+   * const budget = new PrivacyBudget({ epsilon: 1 });
+   * const bounds: ValueBounds = { lower: 0, upper: 10 };
+   * const total: NoisyValue = budget.sum([1.5, 0.25, 12], { ...bounds, epsilon: 0.5 }); // 11.75 plus noise
+   * ```
+   */
+  sum(values: Iterable<number>, options: PrivacyCost & ValueBounds): NoisyValue {
+    return this.releaseStatistic(encodeSum, values, options);
+  }
+
+  /**
+   * Like {@link PrivacyBudget.sum}, but returns the mean, which always lies within the bounds. The number of values is
+   * private, so the one cost covers a noisy sum and a noisy count, and the standard error is estimated from those two.
+   *
+   * If there are too few values for an estimate, `value` is the middle of the range and `standardError` is half its width.
+   * @throws DpNoiseError as {@link PrivacyBudget.sum} does
+   */
+  mean(values: Iterable<number>, options: PrivacyCost & ValueBounds): NoisyValue {
+    return this.releaseStatistic(encodeMean, values, options);
   }
 
   /** Returns the limit and the spending, for `JSON.stringify`. */
   toJSON(): PrivacyBudgetJSON {
     return { version: 1, ...this.limit, spent: [...this.ledger.settled].map(([day, { units }]) => ({ day, units })) };
+  }
+
+  private releaseStatistic(
+    encode: typeof encodeSum,
+    values: Iterable<number>,
+    options: PrivacyCost & ValueBounds,
+  ): NoisyValue {
+    const units = this.parseCost(options, ['lower', 'upper']);
+    const statistic = encode(values, options, units);
+    const noisy = this.release(statistic.totals, statistic.sensitivity, units);
+    return statistic.decode(noisy.values, noisy.standardError);
+  }
+
+  /** Charges the cost, and adds noise to integers whose L2 sensitivity is `sensitivity`. */
+  private release(
+    totals: readonly number[],
+    sensitivity: number,
+    units: number,
+  ): { readonly values: number[]; readonly standardError: number } {
+    const { shareVariance } = planNoise({ units, sensitivity, honestQuorum: 1, dimension: totals.length });
+    this.charge(units);
+    const noisy = Float64Array.from(totals);
+    addNoise(noisy, shareVariance, this.random);
+    return { values: [...noisy], standardError: Math.sqrt(shareVariance.numerator / shareVariance.denominator) };
   }
 
   private now(): number {

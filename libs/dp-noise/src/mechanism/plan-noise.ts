@@ -1,7 +1,9 @@
 /** Plans the noise that each router adds, and adds it (docs/design/privacy-analysis.md). */
 import { type Cost, costOfSum, type Release } from '../accountant/round-cost';
 import { DpNoiseError } from '../errors';
+import { checkOptions, type OptionList } from '../options';
 import {
+  assertSupportedVariance,
   MAX_VARIANCE,
   MAX_VARIANCE_DENOMINATOR,
   MAX_VARIANCE_NUMERATOR,
@@ -10,7 +12,7 @@ import {
   type Variance,
 } from '../samplers/discrete-gaussian';
 import { MAX_CLIP_MAGNITUDE } from './clip';
-import { assertArray, isCount, VECTOR_ARRAYS } from '../validation';
+import { assertArray, getTypeName, isCount, VECTOR_ARRAYS } from '../validation';
 
 export interface NoiseRequest {
   /** The maximum cost of the round in units of 2^-40 rho. A positive integer. */
@@ -22,6 +24,13 @@ export interface NoiseRequest {
   /** The length of the vector. */
   readonly dimension: number;
 }
+
+const REQUEST_OPTIONS: OptionList<NoiseRequest> = {
+  units: 'sensitive',
+  sensitivity: 'sensitive',
+  honestQuorum: 'sensitive',
+  dimension: 'sensitive',
+};
 
 export interface NoisePlan {
   /** The variance sigma^2/h that each router adds to every coordinate. */
@@ -89,6 +98,7 @@ function assertRequest({ units, sensitivity, honestQuorum: h, dimension }: Noise
  * ```
  */
 export function planNoise(request: NoiseRequest): NoisePlan {
+  checkOptions('planNoise', request, REQUEST_OPTIONS);
   assertRequest(request);
   const { sensitivity, dimension, honestQuorum: h } = request;
   const needed = (BigInt(sensitivity) ** 2n) << 39n;
@@ -107,21 +117,32 @@ export function planNoise(request: NoiseRequest): NoisePlan {
   );
 }
 
+/** Returns the largest magnitude to which the array can add noise without rounding or wrapping around. */
+function getMaxMagnitude(vector: Float64Array, { numerator, denominator }: Variance): number {
+  if (getTypeName(vector) !== 'Int32Array') return 2 ** 52;
+  // A sample exceeds 16 standard deviations with a probability below 2^-180.
+  return 2 ** 31 - 1 - Math.ceil(16 * Math.sqrt(numerator / denominator));
+}
+
 /**
  * Adds independent discrete Gaussian noise to every coordinate, in place, and then wipes the samples.
  *
  * If each share has the variance sigma^2/h and at least h contributions are honest, the sum has a variance of at least
  * sigma^2 (docs/design/privacy-analysis.md).
  * @param vector integers of magnitude at most 2^52, so that every sum remains exact
- * @throws DpNoiseError `variance_out_of_range`, or `noise_out_of_range` (with a probability below 2^-2900 per sample).
- * The vector is then unchanged.
+ * @throws DpNoiseError `invalid` for a fraction or a larger integer, `variance_out_of_range`, or `noise_out_of_range`
+ * (with a probability below 2^-2900 per sample). The vector is then unchanged.
  */
 export function addNoise(vector: Float64Array, variance: Variance, random: RandomBytes): void {
   assertArray('vector', vector, VECTOR_ARRAYS);
-  // Adding to a string would append the noise, and leave the true value readable.
-  for (let i = 0; i < vector.length; i++)
-    if (!Number.isFinite(vector[i]))
-      throw new DpNoiseError('invalid', `invalid vector: expected a finite number at index ${i}`, { coordinate: i });
+  assertSupportedVariance(variance);
+  const limit = getMaxMagnitude(vector, variance);
+  for (let i = 0; i < vector.length; i++) {
+    // The noise is an integer, so it would leave a fractional part readable.
+    if (Number.isInteger(vector[i]) && Math.abs(vector[i]) <= limit) continue;
+    const problem = `invalid vector: expected an integer of magnitude at most ${limit} at index ${i}`;
+    throw new DpNoiseError('invalid', `${problem}; scale and round the values first`, { coordinate: i });
+  }
   const noise = new Int32Array(vector.length);
   try {
     sampleDiscreteGaussian(variance, noise, random);

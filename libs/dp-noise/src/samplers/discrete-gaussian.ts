@@ -13,7 +13,7 @@
  * The running time depends on the sample, so callers must finish sampling before a fixed send time.
  */
 import { DpNoiseError } from '../errors';
-import { assertArray, BYTE_ARRAYS, VECTOR_ARRAYS } from '../validation';
+import { assertArray, assertFunction, assertObject, BYTE_ARRAYS, VECTOR_ARRAYS } from '../validation';
 
 // Look up Math.imul once. Test runners intercept globals, which makes the lookup cost more than the product.
 const { imul } = Math;
@@ -185,6 +185,7 @@ function multiplyShift(square: number, factor: number): number {
  */
 export function sampleDiscreteGaussian(variance: Variance, out: Int32Array, random: RandomBytes): Int32Array {
   assertArray('out', out, VECTOR_ARRAYS);
+  assertFunction('random', random);
   // For most vectors, one buffer of this size covers all samples.
   const bytes = (imul(out.length, 5) + 0x100) & ~1;
   const words = new RandomWords(random, out.length < 0x600 ? bytes : 0x2000);
@@ -231,6 +232,7 @@ export function isSupportedVariance(variance: Variance): boolean {
 
 /** @throws DpNoiseError `variance_out_of_range` unless the sampler supports the variance. */
 export function assertSupportedVariance(variance: Variance): void {
+  assertObject('variance', variance);
   if (isSupportedVariance(variance)) return;
   const { numerator, denominator } = variance;
   const problem = 'the noise variance must be a fraction of integers with 2^-4 <= sigma^2 <= 2^50';

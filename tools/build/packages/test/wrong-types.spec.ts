@@ -185,6 +185,8 @@ describe('a number in @secagg/dp-noise', () => {
     'PrivacyBudget.constructor': [{ epsilon: 1, delta: 1e-6, windowDays: 7 }],
     'PrivacyBudget.count': [5, { epsilon: 0.1, sensitivity: 2 }],
     'PrivacyBudget.histogram': [[5, 6], { rho: 0.01 }],
+    'PrivacyBudget.mean': [[0.5, 6], { lower: 0, upper: 9, epsilon: 0.1 }],
+    'PrivacyBudget.sum': [[0.5, 6], { lower: 0, upper: 9, epsilon: 0.1 }],
     'PrivacyBudget.spend': [{ epsilon: 0.1 }],
     'RequesterLimit.constructor': [{ requestsPerRequester: 1, maxRequests: 2 }, bytes()],
   };

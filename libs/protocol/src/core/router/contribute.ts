@@ -3,7 +3,7 @@
  * (docs/design/protocol.md, "Contribution").
  */
 import { boxPlaintext, commitmentList, drawSeeds, type Forgery, sealingSuite, type Seeds, wipe } from '@secagg/crypto';
-import { addNoise, clipToL2Ball } from '@secagg/dp-noise';
+import { addNoise, clipToL2Ball, DpNoiseError } from '@secagg/dp-noise';
 import {
   type Bytes,
   type Contribution,
@@ -146,7 +146,11 @@ export function buildContribution(
 
 function addShareOfNoise(config: RoundConfig, vector: Float64Array, random: RandomBytes): void {
   const { noise_variance_numerator: numerator, noise_variance_denominator: denominator } = config.privacy;
-  if (withNoise(config)) addNoise(vector, { numerator, denominator }, random);
+  try {
+    if (withNoise(config)) addNoise(vector, { numerator, denominator }, random);
+  } catch (error) {
+    throw error instanceof DpNoiseError && error.code === 'invalid' ? new SecaggError('invalid', error.message) : error;
+  }
 }
 
 /** Seals one box per member, containing the seeds of the pieces that the member holds. */
