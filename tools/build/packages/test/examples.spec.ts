@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { readGuideBlocks, readGuideCommands } from '@secagg/testbed/guide';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { build } from 'esbuild';
-import { workspace } from './examples';
+import { locateLibrary, publishedLibraries, workspace } from './examples';
 import { runScript, usePackedProject } from './packed-project';
 import { describeOwnersRounds, runOwnersFleet } from './run-owners-fleet';
 import { useStandaloneNode } from './standalone-node';
@@ -46,6 +46,21 @@ describe('with the packed packages', () => {
       await build({ stdin, banner, bundle: true, platform: 'node', format: 'esm', outfile, logLevel: 'silent' });
       expect(Number(await runScript(project.directory, outfile))).toBeGreaterThan(0);
     });
+  });
+
+  /** Returns a library and every library that its packed manifest needs, directly or indirectly. */
+  function listNeeded(library: string): string[] {
+    const file = join(project.directory, 'node_modules/@secagg', library, 'package.json');
+    const { dependencies, peerDependencies } = JSON.parse(readFileSync(file, 'utf8'));
+    const names = Object.keys({ ...dependencies, ...peerDependencies }).filter((name) => name.startsWith('@secagg/'));
+    return [library, ...names.flatMap((name) => listNeeded(name.slice('@secagg/'.length)))];
+  }
+
+  it.each(publishedLibraries)('the README of %s installs exactly the tarballs that it needs', (library) => {
+    const readme = readFileSync(join(workspace, locateLibrary(library), 'README.md'), 'utf8');
+    const files = /^npm install (.*)$/m.exec(readme)?.[1].split(' ');
+    const needed = listNeeded(library).map((name) => `/PATH/TO/dist/tarballs/secagg-${name}-*.tgz`);
+    expect(new Set(files)).toEqual(new Set(needed));
   });
 
   it('@secagg/crypto and @secagg/metrics work without loading zod', async () => {
