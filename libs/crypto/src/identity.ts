@@ -1,6 +1,6 @@
 import { createPublicKey, hash, sign, verify } from 'node:crypto';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkBytes, drawBytes } from '@secagg/schema/internal';
+import { checkBytes, checkObject, drawBytes } from '@secagg/schema/internal';
 import { domainMessage } from './transcript/hashing';
 import { boundedCache } from './bounded-cache';
 import { preferLibsodium, type Libsodium } from './libsodium';
@@ -88,8 +88,9 @@ export function verifyMessage(
 const scratch = new Uint8Array(4096);
 
 /** The result is valid only until the next call. */
-function signedBytes({ type, fleet }: MessageDomain, bytes: Uint8Array): Uint8Array {
-  const prefix = domainMessage(type, fleet);
+function signedBytes(domain: MessageDomain, bytes: Uint8Array): Uint8Array {
+  checkObject('domain', domain);
+  const prefix = domainMessage(domain.type, domain.fleet);
   const length = prefix.length + bytes.length;
   const message = length <= scratch.length ? scratch.subarray(0, length) : new Uint8Array(length);
   message.set(prefix);

@@ -195,6 +195,19 @@ describe('failures', () => {
     expect(after.length).toBe(before.length);
   });
 
+  it.each(['unauthorized', 'insufficient_participants', 'validation_error'] as const)(
+    'accepts the reason %s of GAP-372',
+    async (reason) => {
+      const metrics = coordinator();
+      metrics.messageRefused(reason);
+      expect(sample(await metrics.exposition(), `secure_agg_failures_total{reason="${reason}"}`)).toBe(1);
+    },
+  );
+
+  it.each(['timeout', 'constructor', undefined])('rejects the code %p', (code) => {
+    expect(() => coordinator().messageRefused(code as never)).toThrow('invalid code: expected');
+  });
+
   it('also counts failed authentications and malformed messages', async () => {
     const metrics = router();
     for (const code of ['bad_signature', 'expired', 'revoked', 'unknown_party'] as const) metrics.messageRefused(code);
@@ -313,3 +326,10 @@ it.each([coordinator(), createMetrics({ app: 'coordinator' }), router()])(
     expect(metrics.describe().map(({ name, help }) => [name, help])).toEqual(shown);
   },
 );
+
+it('warns that an unknown app gets the metrics of a node', () => {
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation();
+  expect(createMetrics({ app: 'node' as 'router-node', processMetrics: false })).toHaveProperty('contributionSent');
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("{ app: 'router-node' }"), expect.anything());
+  warn.mockRestore();
+});

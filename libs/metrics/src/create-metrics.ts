@@ -5,8 +5,9 @@ import {
   type ProblemCode,
   problems,
   routerNodeReasons,
+  SecaggError,
 } from '@secagg/schema';
-import { EVIDENCE_KINDS } from '@secagg/schema/internal';
+import { checkOptions, EVIDENCE_KINDS, type OptionList } from '@secagg/schema/internal';
 import { fleetMetrics } from './fleet';
 import { Instruments } from './instruments';
 import { addProcessMetrics } from './process-metrics';
@@ -41,9 +42,12 @@ export interface MetricsOptions<App extends 'coordinator' | 'router-node'> {
   readonly processMetrics?: boolean;
 }
 
+const OPTIONS: OptionList<MetricsOptions<'coordinator'>> = { app: 'plain', registry: 'plain', processMetrics: 'plain' };
+
 /**
  * Creates the Prometheus metrics of a coordinator or a node, with one function for each event.
- * @throws SecaggError `invalid` if `registry` already contains the metrics of another service
+ * @throws SecaggError `invalid` if `registry` already contains the metrics of another service. The event functions
+ * throw the same error for an argument that they cannot record.
  * @example
  * ```ts
  * import { createMetrics } from '@secagg/metrics';
@@ -56,14 +60,39 @@ export interface MetricsOptions<App extends 'coordinator' | 'router-node'> {
  */
 export function createMetrics(options: MetricsOptions<'coordinator'>): CoordinatorMetrics;
 export function createMetrics(options: MetricsOptions<'router-node'>): RouterNodeMetrics;
-export function createMetrics({
-  app,
-  registry,
-  processMetrics = registry === undefined,
-}: MetricsOptions<'coordinator' | 'router-node'>) {
+export function createMetrics(options: MetricsOptions<'coordinator' | 'router-node'>) {
+  checkOptions('createMetrics', options, OPTIONS);
+  const { app, registry, processMetrics = registry === undefined } = options;
+  // Earlier releases accepted any name, so a program that passes `node` must keep working.
+  if (app !== 'coordinator' && app !== 'router-node')
+    process.emitWarning("createMetrics assumes a node; pass { app: 'coordinator' } or { app: 'router-node' }", {
+      code: 'secagg_unknown_option',
+    });
   const metrics = app === 'coordinator' ? coordinatorMetrics(processMetrics) : routerNodeMetrics(processMetrics);
   if (registry) metrics.addTo(registry);
-  return metrics;
+  return withCodedErrors(metrics);
+}
+
+type EventFunction = (...args: unknown[]) => unknown;
+
+/** Converts the `TypeError` that a missing or mistyped argument causes, mostly in prom-client, to a coded error. */
+function withCodedErrors<Metrics extends object>(metrics: Metrics): Metrics {
+  const wrap =
+    (name: string, record: EventFunction) =>
+    (...args: unknown[]): unknown => {
+      try {
+        return record(...args);
+      } catch (error) {
+        if (!(error instanceof TypeError)) throw error;
+        throw new SecaggError('invalid', `invalid arguments of ${name}: ${error.message}`);
+      }
+    };
+  return Object.fromEntries(
+    Object.entries(metrics).map(([name, value]) => [
+      name,
+      typeof value === 'function' ? wrap(name, value as EventFunction) : value,
+    ]),
+  ) as Metrics;
 }
 
 export type CoordinatorMetrics = ReturnType<typeof coordinatorMetrics>;
@@ -237,6 +266,7 @@ function serviceMetrics(
     addTo: (registry: ApplicationRegistry, refresh?: () => unknown) => instruments.share(registry, refresh),
     /** Lists the metrics, for the documentation. */
     describe: () => instruments.describe(),
+    /** Counts a failure by its problem code, or by one of the three reasons of GAP-372. */
     messageRefused: failureCounters(instruments),
     /**
      * Initialises the durations of successful responses to zero. Call it once, before the first request. The other
@@ -257,7 +287,19 @@ function serviceMetrics(
   };
 }
 
-const AUTHENTICATION: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+/** GAP-372's third reason, `insufficient_participants`, is also a problem code. */
+type FailureCode = ProblemCode | 'unauthorized' | 'validation_error';
+
+function getReason(code: FailureCode): string {
+  if (code === 'unauthorized' || code === 'validation_error') return code;
+  if (Object.hasOwn(problems, code)) return problems[code].metric;
+  const expected = 'the code of a SecaggError, unauthorized, insufficient_participants or validation_error';
+  const actual = typeof code === 'string' ? JSON.stringify(code.slice(0, 80)) : typeof code;
+  throw new SecaggError('invalid', `invalid code: expected ${expected}, got ${actual}`, { path: 'code' });
+}
+
+const AUTHENTICATION: ReadonlySet<FailureCode> = new Set<FailureCode>([
+  'unauthorized',
   'bad_token',
   'unknown_party',
   'bad_certificate',
@@ -266,7 +308,7 @@ const AUTHENTICATION: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
   'expired',
   'revoked',
 ]);
-const MALFORMED: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
+const MALFORMED: ReadonlySet<FailureCode> = new Set<FailureCode>([
   'malformed',
   'not_canonical',
   'too_large',
@@ -278,7 +320,7 @@ const MALFORMED: ReadonlySet<ProblemCode> = new Set<ProblemCode>([
  * messages derive from the same code, so the three counters always agree. Every reason starts at zero, because a rate
  * would miss the first failure of a series that did not exist before.
  */
-function failureCounters(instruments: Instruments): (code: ProblemCode) => void {
+function failureCounters(instruments: Instruments): (code: ProblemCode | 'unauthorized' | 'validation_error') => void {
   const failures = instruments.counter('secure_agg_failures_total', 'Rejected messages and failed rounds, by reason', [
     'reason',
   ]);
@@ -294,7 +336,7 @@ function failureCounters(instruments: Instruments): (code: ProblemCode) => void 
   instruments.keepOldName('federation_malformed_messages', malformed);
   for (const { metric: reason } of Object.values(problems)) failures.inc({ reason }, 0);
   return (code) => {
-    failures.inc({ reason: problems[code].metric });
+    failures.inc({ reason: getReason(code) });
     if (AUTHENTICATION.has(code)) authentication.inc();
     if (MALFORMED.has(code)) malformed.inc();
   };

@@ -1,5 +1,6 @@
 /** Exposes a service's metrics in a registry that belongs to the application. */
 import { SecaggError } from '@secagg/schema';
+import { createTypeError } from '@secagg/schema/internal';
 import { type Metric, type MetricObjectWithValues, type MetricValueWithName } from 'prom-client';
 
 /** The methods of a prom-client `Registry` that are needed to add metrics to it. */
@@ -23,6 +24,8 @@ export function shareMetrics(
   registry: ApplicationRegistry,
   refresh: () => unknown = () => undefined,
 ): () => void {
+  if (typeof registry?.registerMetric !== 'function')
+    throw createTypeError('registry', 'a prom-client Registry', registry);
   // OpenMetrics names a counter's family without `_total`, which would duplicate the family of its deprecated alias.
   const isDuplicate = (name: string) => registry.contentType.includes('openmetrics') && metrics.has(`${name}_total`);
   const shared = [...metrics].filter(([name]) => !isDuplicate(name));

@@ -8,12 +8,7 @@ export {
   parseRouterKeys,
   type RouterKeys,
 } from './local/party-keys';
-export {
-  type AggregatorNodeOptions,
-  type LocalSignal,
-  type RoundSource,
-  SecureRewardAggregatorNode,
-} from './local/aggregator-node';
+export { type LocalSignal, type RoundSource, SecureRewardAggregatorNode } from './local/aggregator-node';
 export type { SignalDeclarations, SignalReport, SignalWarning, WithheldField } from '@secagg/schema/internal';
 export {
   type AggregationOutcome,
@@ -22,6 +17,7 @@ export {
   SecureRewardAggregatorCoordinator,
 } from './local/aggregator-coordinator';
 export { type EncryptedRewardContribution } from './local/contribution-json';
+export { type AggregatorNodeOptions } from './local/node-options';
 export { type CoordinatorConnection } from './local/coordinator-link';
 export { type AggregationMetrics, type BudgetGauges, type FailureMetrics, type NodeMetrics } from './local/metrics';
 export { type SaveKeys } from './local/json';

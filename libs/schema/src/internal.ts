@@ -1,5 +1,17 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
-export { checkByteList, checkBytes, createTypeError, drawBytes, isBytes } from './bytes';
+export {
+  checkAbortSignal,
+  checkArray,
+  checkByteList,
+  checkBytes,
+  checkFunction,
+  checkIterable,
+  checkObject,
+  createTypeError,
+  drawBytes,
+  isBytes,
+} from './bytes';
+export { checkOptions, type OptionList } from './options';
 export { EVIDENCE_KINDS } from './evidence-kinds';
 export {
   checkCluster,

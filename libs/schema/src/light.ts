@@ -4,6 +4,7 @@
  */
 export * from './bytes';
 export * from './evidence-kinds';
+export * from './options';
 export * from './problems';
 export * from './readiness';
 export * from './time-units';

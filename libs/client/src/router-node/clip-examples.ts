@@ -1,6 +1,6 @@
 /** Per-example clipping for the privacy unit `example` (Abadi et al. 2016, algorithm 1). */
 import { measureVector, SecaggError, type VectorShape, type VectorValues } from '@secagg/schema';
-import { parseGradient } from '@secagg/schema/internal';
+import { checkIterable, checkOptions, parseGradient } from '@secagg/schema/internal';
 
 /**
  * Scales each example's gradient down to the L2 bound and returns their sum. Submit the sum with the same bound as
@@ -21,8 +21,15 @@ import { parseGradient } from '@secagg/schema/internal';
  */
 export function sumClippedExamples(
   gradients: Iterable<VectorValues>,
-  { length, l2Bound }: Pick<VectorShape, 'length' | 'l2Bound'>,
+  shape: Pick<VectorShape, 'length' | 'l2Bound'>,
 ): Float64Array {
+  checkIterable('gradients', gradients);
+  checkOptions<VectorShape>('sumClippedExamples', shape, {
+    length: 'sensitive',
+    l2Bound: 'sensitive',
+    maxExamples: 'plain',
+  });
+  const { length, l2Bound } = shape;
   if (!(Number.isFinite(l2Bound) && l2Bound > 0))
     throw new SecaggError('invalid', `invalid l2Bound: expected a positive number, got ${typeof l2Bound} ${l2Bound}`);
   if (!(Number.isSafeInteger(length) && length > 0))

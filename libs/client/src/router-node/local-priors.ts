@@ -5,6 +5,7 @@ import { indexPriors, type PriorIndex, type PriorsPack, type RankAnswer } from '
 import { type RouteRequest, routeRequestSchema, scoreCandidates } from '@secagg/routing';
 import { matchCandidateNames } from '@secagg/routing/internal';
 import { joinKey } from '@secagg/schema';
+import { checkAbortSignal, checkObject, createTypeError } from '@secagg/schema/internal';
 import { type RouterNodeClient } from './router-node-client';
 
 /** Long-poll duration. Many proxies time out requests after 30 seconds. */
@@ -29,7 +30,10 @@ const uniform = (): number => randomBytes(6).readUIntBE(0, 6) / 2 ** 48;
 export class LocalPriors {
   private cached: { readonly pack: PriorsPack; readonly index: PriorIndex; readonly etag: string } | undefined;
 
-  constructor(private readonly client: Pick<RouterNodeClient, 'priors'>) {}
+  /** @throws SecaggError `invalid` if the client is missing */
+  constructor(private readonly client: Pick<RouterNodeClient, 'priors'>) {
+    if (typeof client?.priors !== 'function') throw createTypeError('client', 'a RouterNodeClient', client);
+  }
 
   /** The cached priors pack, or undefined before the first fetch. */
   get pack(): PriorsPack | undefined {
@@ -55,6 +59,8 @@ export class LocalPriors {
    * unreachable.
    */
   async follow(signal: AbortSignal): Promise<void> {
+    checkObject('signal', signal);
+    checkAbortSignal('signal', signal);
     while (!signal.aborted) {
       try {
         await this.refresh(WAIT_MS, signal);

@@ -1,6 +1,8 @@
 /** Typed client for the HTTP API of a node, which a gateway calls on its own machine. */
 import {
+  CALL_OPTIONS,
   type CallOptions,
+  checkCall,
   type FleetRegressions,
   fleetRegressionsSchema,
   ifFound,
@@ -29,7 +31,7 @@ import {
   vectorToBytes,
   type VectorValues,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, type OptionList } from '@secagg/schema/internal';
 import {
   type AcceptedDecision,
   acceptedDecisionSchema,
@@ -66,6 +68,18 @@ import {
 /** Many proxies time out a request after 30 seconds. */
 const VECTOR_POLL_MS = 25_000;
 const VECTOR_RETRY_MS = 1000;
+
+const VECTOR_OPTIONS: OptionList<VectorOptions> = { after: 'sensitive', exampleBound: 'sensitive', signal: 'plain' };
+
+/** @throws SecaggError `invalid` for a value that JSON cannot represent */
+function encodeJson(value: unknown): string {
+  try {
+    return JSON.stringify(value);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw new SecaggError('invalid', 'invalid request: JSON cannot represent a BigInt or a circular reference');
+  }
+}
 
 const createHeaders = (idempotencyKey: string | undefined): Record<string, string> =>
   idempotencyKey === undefined ? json : { ...json, 'idempotency-key': idempotencyKey };
@@ -108,6 +122,7 @@ export class RouterNodeClient extends PartyClient {
     observations: readonly RewardObservation[],
     options: CallOptions & { idempotencyKey?: string; atomic?: boolean } = {},
   ): Promise<IngestAnswer> {
+    checkCall(options, { ...CALL_OPTIONS, idempotencyKey: 'sensitive', atomic: 'sensitive' });
     const { idempotencyKey, atomic = false, ...call } = options;
     const body = await this.sendJson('/v1/observations', observations, call, {
       query: atomic ? { atomic: 'true' } : {},
@@ -158,6 +173,7 @@ export class RouterNodeClient extends PartyClient {
     signal: RequestSignal,
     options: CallOptions & { idempotencyKey?: string } = {},
   ): Promise<SignalReceipt> {
+    checkCall(options, { ...CALL_OPTIONS, idempotencyKey: 'sensitive' });
     // A generated key would make the signal count twice if the caller repeated this call.
     const { idempotencyKey, ...call } = options;
     const headers = { ...createHeaders(idempotencyKey), prefer: 'return=representation' };
@@ -183,8 +199,8 @@ export class RouterNodeClient extends PartyClient {
    * ```
    */
   async aggregateVector(values: VectorValues, options: VectorOptions = {}): Promise<VectorAggregate> {
-    const { signal } = options;
     const submission = await this.submitVector(values, options);
+    const { signal } = options;
     for (;;) {
       try {
         const result = await this.vectorResult({ after: submission.after, waitMs: VECTOR_POLL_MS, signal });
@@ -202,10 +218,9 @@ export class RouterNodeClient extends PartyClient {
    * @throws SecaggError `invalid` for a wrong length, NaN or an infinity, `policy` if the node or its cluster does
    * not accept vectors, or `budget_exhausted` if no round can use the vector for at least an hour.
    */
-  async submitVector(
-    values: VectorValues,
-    { after, exampleBound, signal }: VectorOptions = {},
-  ): Promise<VectorSubmission> {
+  async submitVector(values: VectorValues, options: VectorOptions = {}): Promise<VectorSubmission> {
+    checkCall(options, VECTOR_OPTIONS);
+    const { after, exampleBound, signal } = options;
     const { body } = await this.transport.send(
       {
         method: 'PUT',
@@ -228,6 +243,7 @@ export class RouterNodeClient extends PartyClient {
    * @throws SecaggError `policy` if honest nodes could not have produced the sum. `details.round` names the round.
    */
   async vectorResult(options: VectorOptions & { waitMs?: number } = {}): Promise<VectorResult | undefined> {
+    checkCall(options, { ...VECTOR_OPTIONS, waitMs: 'plain' });
     const { after, waitMs = 0, signal } = options;
     const query = { after, values: 'none', wait_ms: waitMs };
     const { status, body } = await this.transport.send(
@@ -249,7 +265,9 @@ export class RouterNodeClient extends PartyClient {
    * Fetches the latest aggregate that the node has verified, or undefined if there is none yet. Set `rounds` to combine
    * up to 100 recent rounds, which withholds fewer values and costs no privacy budget.
    */
-  signal({ rounds, ...call }: CallOptions & { readonly rounds?: number } = {}): Promise<PublishedSignal | undefined> {
+  async signal(options: CallOptions & { readonly rounds?: number } = {}): Promise<PublishedSignal | undefined> {
+    checkCall(options, { ...CALL_OPTIONS, rounds: 'plain' });
+    const { rounds, ...call } = options;
     return ifFound(this.getJson(publishedSignalSchema, '/v1/signal', call, { rounds }));
   }
 
@@ -261,6 +279,7 @@ export class RouterNodeClient extends PartyClient {
     of: { kind?: PriorsPack['kind']; model?: string; task?: string; etag?: string; waitMs?: number } = {},
     call?: CallOptions,
   ): Promise<{ readonly pack: PriorsPack; readonly etag: string } | undefined> {
+    checkCall(of, { kind: 'sensitive', model: 'plain', task: 'plain', etag: 'plain', waitMs: 'plain' });
     const { etag: known, waitMs, ...query } = of;
     const { status, body, etag } = await this.transport.send(
       {
@@ -284,12 +303,14 @@ export class RouterNodeClient extends PartyClient {
   }
 
   /** Returns the latest routing decisions, newest first. `limit` is 1 to 200, and 50 by default. */
-  rankDecisions(page: { limit?: number } = {}, call?: CallOptions): Promise<RoutingDecisions> {
+  async rankDecisions(page: { limit?: number } = {}, call?: CallOptions): Promise<RoutingDecisions> {
+    checkCall(page ?? {}, { limit: 'plain' });
     return this.getJson(routingDecisionsSchema, '/v1/rank/decisions', call, page);
   }
 
   /** Fetches where requests were routed, and their estimated cost and quality compared with the default model. */
-  rankUsage(query: { period?: UsagePeriod } = {}, call?: CallOptions): Promise<UsageReport> {
+  async rankUsage(query: { period?: UsagePeriod } = {}, call?: CallOptions): Promise<UsageReport> {
+    checkCall(query ?? {}, { period: 'plain' });
     return this.getJson(usageReportSchema, '/v1/rank/usage', call, query);
   }
 
@@ -301,7 +322,8 @@ export class RouterNodeClient extends PartyClient {
   }
 
   /** Fetches the results for one model–task pair from each verified round, newest first. */
-  history(of: { model: string; task: string; limit?: number }, call?: CallOptions): Promise<RoundHistoryPage> {
+  async history(of: { model: string; task: string; limit?: number }, call?: CallOptions): Promise<RoundHistoryPage> {
+    checkCall(of, { model: 'plain', task: 'plain', limit: 'plain' });
     return this.getJson(roundHistorySchema, '/v1/history', call, of);
   }
 
@@ -313,7 +335,8 @@ export class RouterNodeClient extends PartyClient {
    * Fetches entries from the node's privacy ledger, newest first.
    * @param page `limit` is 1 to 1,000, and 100 by default. Set `before` to the previous page's `next_before`.
    */
-  budgetHistory(page: { limit?: number; before?: number } = {}, call?: CallOptions): Promise<BudgetHistoryPage> {
+  async budgetHistory(page: { limit?: number; before?: number } = {}, call?: CallOptions): Promise<BudgetHistoryPage> {
+    checkCall(page ?? {}, { limit: 'plain', before: 'plain' });
     return this.getJson(budgetHistorySchema, '/v1/budget/history', call, page);
   }
 
@@ -360,7 +383,7 @@ export class RouterNodeClient extends PartyClient {
     call?: CallOptions,
     other: Partial<Request> = {},
   ): Promise<Uint8Array> {
-    const request = { method: 'POST', path, body: JSON.stringify(value), headers: json } as const;
+    const request = { method: 'POST', path, body: encodeJson(value), headers: json } as const;
     const { body } = await this.transport.send(
       { ...request, maxBytes: MAX_JSON_BYTES, idempotent: true, ...other },
       call,

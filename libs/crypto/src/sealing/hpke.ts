@@ -1,6 +1,6 @@
 import { type CipherGCMTypes, createCipheriv, createDecipheriv } from 'node:crypto';
 import { type RandomBytes, SecaggError } from '@secagg/schema';
-import { checkBytes, drawBytes } from '@secagg/schema/internal';
+import { checkArray, checkBytes, checkObject, createTypeError, drawBytes } from '@secagg/schema/internal';
 import { boundedCache } from '../bounded-cache';
 import { copySecret, wipe } from '../wipe';
 import { type Encapsulated, type Kem, type KemOpener, type KemRecipient } from './kem';
@@ -133,7 +133,7 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
       checkBytes('info', info);
       checkBytes('associatedData', associatedData);
       checkBytes('plaintext', plaintext);
-      requireSameKem(kem, recipient.kemId);
+      requireSameKem(kem, 'recipient', recipient);
       return withSeed(
         random,
         (seed) => sealAll([{ associatedData, plaintext }], info, [recipient.encapsulate(seed)])[0],
@@ -142,13 +142,15 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
 
     sealEach(info, messages, random) {
       checkBytes('info', info);
-      for (const { associatedData, plaintext } of messages) {
-        checkBytes('associatedData', associatedData);
-        checkBytes('plaintext', plaintext);
+      checkArray('messages', messages);
+      for (const message of messages) {
+        checkObject('message', message);
+        checkBytes('associatedData', message.associatedData);
+        checkBytes('plaintext', message.plaintext);
       }
       if (new Set(messages.map(({ recipient }) => recipient)).size !== messages.length)
         throw new SecaggError('invalid', 'two messages have the same recipient');
-      for (const { recipient } of messages) requireSameKem(kem, recipient.kemId);
+      for (const { recipient } of messages) requireSameKem(kem, 'recipient', recipient);
       const recipients = messages.map(({ recipient }) => recipient);
       const { encapsulateEach } = kem;
       const encapsulated = encapsulateEach
@@ -164,7 +166,7 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
       checkBytes('info', info);
       checkBytes('associatedData', associatedData);
       checkBytes('ciphertext', ciphertext);
-      requireSameKem(kem, opener.kemId);
+      requireSameKem(kem, 'opener', opener);
       const sharedSecret = opener.decapsulate(encapsulation);
       const [{ key, nonce }] = deriveMessageKeys([sharedSecret], info);
       const plaintext = aead.open(key, nonce, associatedData, ciphertext);
@@ -177,8 +179,9 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
   };
 }
 
-function requireSameKem(kem: Kem, prepared: number): void {
-  if (prepared !== kem.id)
+function requireSameKem(kem: Kem, name: 'recipient' | 'opener', prepared: KemRecipient | KemOpener): void {
+  if (prepared?.kemId === undefined) throw createTypeError(name, `the result of the suite's ${name}(key)`, prepared);
+  if (prepared.kemId !== kem.id)
     throw new SecaggError('unsupported_suite', 'the key was prepared for a different sealing suite');
 }
 

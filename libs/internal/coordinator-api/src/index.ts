@@ -34,6 +34,7 @@ export {
 } from './coordinator/replies';
 export { describedSignalSchema } from './described-signal';
 export { type Backoff, backoffDelay, parseRetryAfter, pause, waitAfter } from './http/backoff';
+export { CALL_OPTIONS, checkCall } from './http/options';
 export { readBody } from './http/response-body';
 export { type FleetDocuments, ifFound, json, MAX_JSON_BYTES, parseJson, PartyClient } from './http/service-client';
 export { parseServiceUrl, type ServiceUrl, serviceUrl } from './http/service-url';

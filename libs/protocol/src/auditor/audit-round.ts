@@ -4,7 +4,7 @@
  */
 import { holds, WordSum } from '@secagg/crypto';
 import { type Answer, answerMessage, type Bytes, SecaggError, type Signed, type Transcript } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, createTypeError } from '@secagg/schema/internal';
 import { ensure } from '../core/checks/check';
 import { hex, sameBytes } from '../core/wire/documents';
 import { verifyEpoch } from '../core/epoch/verified-epoch';
@@ -59,6 +59,9 @@ type OpenedSum = OpenedRound['sums'][number];
  * ```
  */
 export function auditTranscript(authorityKey: Bytes, transcript: Transcript): AuditedRound {
+  checkBytes('authorityKey', authorityKey);
+  if (!transcript?.announcement)
+    throw createTypeError('transcript', 'the result of transcriptMessage.decode from @secagg/schema', transcript);
   return runSteps(auditInSteps(authorityKey, transcript));
 }
 

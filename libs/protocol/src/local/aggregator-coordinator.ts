@@ -8,7 +8,7 @@ import {
   SecaggError,
   transcriptMessage,
 } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { checkOptions, DAY_MS } from '@secagg/schema/internal';
 import { type ImplausibleGroup } from '../accountability/robust/plausibility';
 import { auditTranscript } from '../auditor/audit-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
@@ -139,6 +139,10 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     } else {
       this.keys = keys;
     }
+    checkOptions<NonNullable<typeof options>>('SecureRewardAggregatorCoordinator', options ?? {}, {
+      save: 'sensitive',
+      metrics: 'plain',
+    });
     this.metrics = options?.metrics;
     checkMetrics(this.metrics, 'coordinator');
     this.endpoint = new CoordinatorEndpoint(this.keys, this.metrics);
@@ -162,6 +166,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * in this process, `policy` if the keys have expired, or `budget_exhausted`.
    */
   async runRound(options: RunRoundOptions = {}): Promise<AggregationOutcome> {
+    checkOptions<RunRoundOptions>('runRound', options, {
+      minParticipants: 'sensitive',
+      collectMs: 'plain',
+      committeeMs: 'plain',
+    });
     const { minParticipants = 1, collectMs = 30_000, committeeMs = 30_000 } = options;
     for (const [name, value] of Object.entries({ minParticipants, collectMs, committeeMs })) {
       if (Number.isInteger(value) && value >= 1 && value <= MAX_TIMER_MS) continue;
@@ -229,12 +238,17 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
    * Closes the open round and has the committee open its sum. If there are too few contributions, the round is aborted
    * instead: nothing is decrypted, and routers can use `published` to get their charge refunded. In both cases the next
    * contribution starts a new round.
-   * @param minParticipants The number of contributions required. It can raise the announced minimum but never lower it.
+   * @param options `minParticipants` is the number of contributions required. It can raise the announced minimum but never lower it.
    * @throws SecaggError `invalid` if `minParticipants` is missing or is not a number. The round then stays open.
    */
-  performSecureAggregation({ minParticipants }: { readonly minParticipants: number }): AggregationOutcome {
+  performSecureAggregation(options: { readonly minParticipants: number }): AggregationOutcome {
+    checkOptions<typeof options>('performSecureAggregation', options ?? {}, { minParticipants: 'sensitive' });
+    const minParticipants = options?.minParticipants;
     if (Number.isNaN(Number(minParticipants)))
-      throw new SecaggError('invalid', `minParticipants must be a number, got ${minParticipants}`);
+      throw new SecaggError(
+        'invalid',
+        `minParticipants must be a number, got ${minParticipants}; pass, for example, { minParticipants: 3 }`,
+      );
     const { coordinator, members } = this.requireFleet();
     const key = this.current;
     if (key === undefined) {

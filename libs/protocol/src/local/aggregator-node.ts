@@ -15,11 +15,12 @@ import {
   voteBodyMessage,
 } from '@secagg/schema';
 import {
+  checkAbortSignal,
   checkCluster,
+  checkOptions,
   checkPeriod,
   type ParsedSignal,
   parseLocalSignal,
-  type SignalDeclarations,
   type SignalReport,
   type WithheldField,
 } from '@secagg/schema/internal';
@@ -30,6 +31,7 @@ import { sameBytes } from '../core/wire/documents';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
+import { type AggregatorNodeOptions, checkNodeOptions } from './node-options';
 import { checkExpiry, type RouterKeys } from './party-keys';
 import { inheritFromKeys } from './previous-keys';
 import { type Declarations, encodeLocalSignal, resolveDeclarations } from './signal-encoding';
@@ -45,27 +47,6 @@ export interface RoundSource {
 
 /** A router's own signal. Only `reward_signals` is required. */
 export type LocalSignal = Pick<RequestSignal, 'reward_signals'> & Partial<RequestSignal>;
-
-/** Options for {@link SecureRewardAggregatorNode}. The `signal` options declare what a router's signals cannot show. */
-export interface AggregatorNodeOptions extends SignalDeclarations {
-  /**
-   * Declares that every request in the router's signals has these measures, that no request exceeds the bounds, and that
-   * each mean is unweighted. If that is false, epsilon does not hold. The bounds are those that the keys sign with
-   * `owners`, and otherwise 60 seconds and USD 0.0001 per token.
-   *
-   * With the privacy unit `request`, the node sends a latency, quality or cost only if this option or the signal itself
-   * declares it.
-   */
-  readonly signalMeasures?: readonly ('latency' | 'quality' | 'cost')[] | undefined;
-  /**
-   * This router's keys from before a rotation, in their latest saved version. The new keys inherit their privacy costs and
-   * the end of their last signal, so a rotation does not refill the budget. Stop the old node first, because any later
-   * cost is not inherited. Passing the same keys again, as after a restart, has no further effect.
-   */
-  readonly previousKeys?: RouterKeys | undefined;
-  /** The result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`. It records failures and the budget. */
-  readonly metrics?: NodeMetrics;
-}
 
 /** The time from learning of a round to sending. It hides how long the data and the noise took to prepare. */
 const SEND_DELAY_MS = 250;
@@ -115,6 +96,7 @@ export class SecureRewardAggregatorNode {
       throw new SecaggError('invalid', 'invalid keys: expected one of keys.routers or the result of parseRouterKeys');
     if (typeof coordinator !== 'object' || coordinator === null)
       throw new SecaggError('invalid', 'invalid connection: expected a coordinator or `{ send, save }`');
+    checkNodeOptions(options, 'openRound' in coordinator ? undefined : coordinator);
     this.declared = resolveDeclarations(declarations, keys.party.state.view.policy.clusters[0]);
     this.routerId = keys.id;
     this.coordinator = 'openRound' in coordinator ? coordinator : new CoordinatorLink(keys, coordinator, metrics);
@@ -170,8 +152,11 @@ export class SecureRewardAggregatorNode {
    */
   async participate(
     signal: LocalSignal,
-    { abortSignal }: { readonly abortSignal?: AbortSignal } = {},
+    options: { readonly abortSignal?: AbortSignal } = {},
   ): Promise<ScreenedResult<PublishedResult> | undefined> {
+    checkOptions<typeof options>('participate', options, { abortSignal: 'plain' });
+    const { abortSignal } = options;
+    checkAbortSignal('abortSignal', abortSignal);
     const link = this.requireLink();
     const valid = this.countErrors(() => this.parse(signal));
     if (this.isParticipating) throw new SecaggError('round_open', 'another call to participate is in progress');
@@ -194,13 +179,16 @@ export class SecureRewardAggregatorNode {
    * member that does not call `participate` in every round.
    * @throws SecaggError `unavailable` if the coordinator is unreachable.
    */
-  async serveCommittee({ abortSignal }: { readonly abortSignal: AbortSignal }): Promise<void> {
+  async serveCommittee(options: { readonly abortSignal: AbortSignal }): Promise<void> {
+    checkOptions<typeof options>('serveCommittee', options, { abortSignal: 'plain' });
+    const { abortSignal } = options;
+    checkAbortSignal('abortSignal', abortSignal);
     try {
       const link = this.requireLink();
       if (this.isUnsaved) await this.saveInherited(link);
       await link.pollUntil(() => undefined, undefined, abortSignal);
     } catch (error) {
-      if (error === abortSignal.reason) return;
+      if (error === abortSignal?.reason) return;
       this.metrics?.messageRefused(getErrorCode(error));
       throw error;
     }

@@ -10,7 +10,7 @@ import {
   voteMessage,
   workMessage,
 } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { checkFunction, DAY_MS } from '@secagg/schema/internal';
 import { epochsToErase, ownEpoch } from '../core/member/epochs';
 import { createSaver, parseJson, readBytes, type SaveKeys, toBase64 } from './json';
 import { type CommitteeDesk, type LocalMember } from './local-member';
@@ -56,6 +56,7 @@ export class CoordinatorLink {
   ) {
     if (typeof connection.save !== 'function')
       throw new SecaggError('invalid', 'a connection needs a `save` function, or a restart would reset the budget');
+    checkFunction('send', connection.send);
     this.save = createSaver(keys, connection.save);
   }
 

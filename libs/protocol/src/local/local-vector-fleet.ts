@@ -12,6 +12,7 @@ import {
   type VectorShape,
   type VectorValues,
 } from '@secagg/schema';
+import { checkArray, checkOptions, type OptionList } from '@secagg/schema/internal';
 import { auditTranscript } from '../auditor/audit-round';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { type OpenedRound } from '../core/result/audited-round';
@@ -47,6 +48,16 @@ export interface LocalVectorResult {
   readonly epsilon: number;
 }
 
+/** The fleet always has the privacy unit `router`, so it reports `maxExamples` as unknown. */
+const OPTIONS: OptionList<Omit<LocalVectorFleetOptions, 'maxExamples'>> = {
+  routers: 'sensitive',
+  length: 'sensitive',
+  l2Bound: 'sensitive',
+  epsilon: 'sensitive',
+  rounds: 'sensitive',
+  minParticipants: 'sensitive',
+};
+
 const DELTA_INVERSE = 1_000_000;
 const THRESHOLD = 2;
 /** The simulated clock stands still, so rounds take no time and the epoch never expires. */
@@ -70,8 +81,10 @@ export class LocalVectorFleet {
   private readonly fleet: LocalFleet;
   private readonly plan: Omit<RoundPlan, 'round' | 'cluster'> & { readonly vector: VectorShape };
 
-  /** @throws SecaggError `invalid` if an option is out of range. */
+  /** @throws SecaggError `invalid` if an option is out of range or misspelt. */
   constructor(options: LocalVectorFleetOptions) {
+    checkDelta(options);
+    checkOptions('LocalVectorFleet', options, OPTIONS);
     const { routers, length, l2Bound, epsilon, rounds = 100, minParticipants = routers } = options;
     checkOption('routers', routers, 3, 10_000);
     checkOption('length', length, 1, MAX_VECTOR_LENGTH);
@@ -117,6 +130,7 @@ export class LocalVectorFleet {
   aggregate(vectors: readonly (VectorValues | undefined)[]): LocalVectorResult {
     const { fleet, plan } = this;
     const { coordinator } = fleet;
+    checkArray('vectors', vectors);
     if (vectors.length !== fleet.routers.length)
       throw new SecaggError('invalid', `expected ${fleet.routers.length} vectors, got ${vectors.length}`);
     const senders = vectors.flatMap((values, index) =>
@@ -156,6 +170,15 @@ export class LocalVectorFleet {
       fleet.forget(key);
     }
   }
+}
+
+/** Delta is not an option, and ignoring a request for a smaller one would weaken privacy. */
+function checkDelta(options: object | undefined): void {
+  const { delta = 1, deltaInverse = 1 } = (options ?? {}) as { delta?: number; deltaInverse?: number };
+  if (delta < 1 / DELTA_INVERSE || deltaInverse > DELTA_INVERSE)
+    throw new SecaggError('invalid', 'LocalVectorFleet supports only a delta of 1e-6; remove the option', {
+      path: 'delta',
+    });
 }
 
 function checkOption(name: string, value: number, min: number, max: number, kind = 'an integer'): void {

@@ -9,6 +9,7 @@ import {
   type RandomBytes,
   SecaggError,
 } from '@secagg/schema';
+import { checkFunction, checkOptions } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { coordinatorRole } from '../core/coordinator/role';
@@ -197,7 +198,10 @@ export function createRouterKeys(party: LocalRouter, member: LocalMember | undef
  * ```
  */
 export function parseRouterKeys(json: unknown, options: ParseKeysOptions = {}): RouterKeys {
+  checkOptions<ParseKeysOptions>('parseRouterKeys', options, { clock: 'plain', random: 'plain' });
   const { clock = systemClock, random = systemRandom } = options;
+  checkFunction('clock', clock);
+  checkFunction('random', random);
   const { view, identity, settings, state } = decodeParty<StoredRouter>('secagg-router-keys', json);
   const router = new LocalRouter(view, identity, JSON.parse(settings) as RouterLimits, random);
   Object.assign(router.state, routerRole(view.authorityKey).restore(state.router));
@@ -256,6 +260,8 @@ export function createCoordinatorKeys(keys: CoordinatorKeys): CoordinatorKeys {
  * ```
  */
 export function parseCoordinatorKeys(json: unknown, options: Pick<ParseKeysOptions, 'clock'> = {}): CoordinatorKeys {
+  checkOptions<typeof options>('parseCoordinatorKeys', options, { clock: 'plain' });
+  checkFunction('clock', options.clock ?? systemClock);
   const { view, identity, settings, state } = decodeParty<StoredCoordinator>('secagg-coordinator-keys', json);
   const { clusterHash, plan, decay, timings } = JSON.parse(settings) as CoordinatorSettings;
   const party = new LocalCoordinator(view, identity, timings);

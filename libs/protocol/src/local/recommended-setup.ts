@@ -21,10 +21,10 @@ import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from '.
 const invalid = (path: string, problem: string): SecaggError => new SecaggError('invalid', problem, { path });
 
 const other = z.unknown().optional();
-/** Rejects misspelt and misplaced options, which would otherwise leave a privacy setting at its default. */
-const optionsSchema = z.strictObject({
+/** Checks the types of the values. `checkKeyOptions` has already rejected unknown keys. */
+const optionsSchema = z.object({
   privacy: z
-    .strictObject({
+    .object({
       epsilon: z.number().positive(),
       deltaInverse: z.int().min(2),
       rounds: z.int().min(1),
@@ -33,7 +33,7 @@ const optionsSchema = z.strictObject({
     .partial()
     .optional(),
   committee: z
-    .strictObject({ size: z.int().min(1), threshold: z.int().min(1) })
+    .object({ size: z.int().min(1), threshold: z.int().min(1) })
     .partial()
     .optional(),
   unsafeNoNoise: z.boolean().optional(),

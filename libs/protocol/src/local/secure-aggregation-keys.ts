@@ -1,6 +1,6 @@
 /** Sets up the keys of a whole fleet and the parameters of its rounds. */
 import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema';
-import { DAY_MS } from '@secagg/schema/internal';
+import { checkFunction, DAY_MS } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { checkDecay } from './decay';
 import { createDefaultSetup } from './default-setup';
@@ -8,7 +8,7 @@ import { LocalFleet } from './local-fleet';
 import { checkMinimumOption } from './minimum-setup';
 import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
 import { createRecommendedSetup } from './recommended-setup';
-import { type SecureAggregationOptions } from './secure-aggregation-options';
+import { checkKeyOptions, type SecureAggregationOptions } from './secure-aggregation-options';
 import { systemClock, systemRandom } from './system';
 
 /** The keys of every party in a fleet. */
@@ -33,7 +33,7 @@ const invalid = (path: string, problem: string): SecaggError => new SecaggError(
  * Committee members then generate their decryption keys in their own processes. The keys are valid for 365 days.
  *
  * @param n The number of routers, at least 1.
- * @throws SecaggError `policy` or `invalid` if the options are inconsistent.
+ * @throws SecaggError `policy` or `invalid` if the options are inconsistent, or if a privacy option is misspelt.
  * @example
  * ```ts
  * import { createSecureAggregationKeys } from '@secagg/protocol';
@@ -45,7 +45,10 @@ const invalid = (path: string, problem: string): SecaggError => new SecaggError(
 export function createSecureAggregationKeys(n: number, options: SecureAggregationOptions): SecureAggregationKeys {
   if (!Array.isArray(options?.catalogue))
     throw invalid('catalogue', "the option catalogue is missing; pass, for example, { catalogue: ['gpt-4:code'] }");
+  checkKeyOptions(options);
   const { owners, minParticipants = 1, clock = systemClock, random = systemRandom } = options;
+  checkFunction('clock', clock);
+  checkFunction('random', random);
   if (!Number.isInteger(n) || n < 1) throw invalid('n', `the number of routers must be a positive integer, got ${n}`);
   if (!Number.isInteger(minParticipants) || minParticipants < 1 || minParticipants > n)
     throw invalid('minParticipants', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`);

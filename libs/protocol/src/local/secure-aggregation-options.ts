@@ -1,5 +1,6 @@
 /** The options of `createSecureAggregationKeys`, and the terms of the fleet that follow from them. */
-import { type ClusterHash, type FieldOptions, type RandomBytes } from '@secagg/schema';
+import { type ClusterHash, type FieldName, type FieldOptions, type RandomBytes } from '@secagg/schema';
+import { checkOptions, LAYOUT_FIELD_NAMES, type OptionList } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { type LocalFleetOptions } from './local-fleet';
 
@@ -90,6 +91,49 @@ export interface SecureAggregationOptions {
   readonly unsafeNoNoise?: boolean;
   /** The source of randomness. Defaults to the operating system's CSPRNG. */
   readonly random?: RandomBytes;
+}
+
+const FIELD_OPTIONS: OptionList<FieldOptions> = {
+  unitsPerRequest: 'plain',
+  latencyBoundSeconds: 'sensitive',
+  costBoundUsdPerToken: 'sensitive',
+  weights: Object.fromEntries(LAYOUT_FIELD_NAMES.map((name) => [name, 'plain'])) as Record<FieldName, 'plain'>,
+  quality: 'sensitive',
+  cost: 'sensitive',
+  latencySamples: 'plain',
+};
+
+const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
+  catalogue: 'sensitive',
+  owners: 'sensitive',
+  unit: 'sensitive',
+  minParticipants: 'sensitive',
+  minRoutersPerPair: 'sensitive',
+  latencyBoundSeconds: 'sensitive',
+  costBoundUsdPerToken: 'sensitive',
+  committee: { size: 'sensitive', threshold: 'sensitive' },
+  fields: FIELD_OPTIONS,
+  maxRequestsPerRouter: 'sensitive',
+  privacy: { epsilon: 'sensitive', deltaInverse: 'sensitive', rounds: 'sensitive', decay: 'sensitive' },
+  unsafeNoNoise: 'sensitive',
+  clusterHash: 'plain',
+  clock: 'plain',
+  random: 'plain',
+};
+
+/** @throws SecaggError `invalid` for a misspelt option. With `owners`, every unknown key is rejected. */
+export function checkKeyOptions(options: SecureAggregationOptions): void {
+  const hasOwners = options.owners !== undefined;
+  const bounds = hasOwners ? '' : 'fields.';
+  checkOptions('createSecureAggregationKeys', options, KEY_OPTIONS, {
+    isStrict: hasOwners,
+    aliases: {
+      delta: 'privacy.deltaInverse',
+      privacyUnit: 'unit',
+      latencyBound: `${bounds}latencyBoundSeconds`,
+      costBound: `${bounds}costBoundUsdPerToken`,
+    },
+  });
 }
 
 export const BOUND_OPTIONS = ['latencyBoundSeconds', 'costBoundUsdPerToken'] as const;

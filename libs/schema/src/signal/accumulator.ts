@@ -1,4 +1,6 @@
 /** Builds signals whose declarations are true by construction. */
+import { checkFunction } from '../bytes';
+import { checkOptions, type OptionList } from '../options';
 import { SecaggError } from '../problems';
 import { MAX_SIGNAL_SKEW_MS } from './declarations';
 import { signalKey } from './key';
@@ -16,6 +18,13 @@ export interface SignalAccumulatorOptions {
   /** Returns the current time in Unix milliseconds. Defaults to `Date.now`. */
   readonly clock?: () => number;
 }
+
+const OPTIONS: OptionList<SignalAccumulatorOptions> = {
+  latencyBoundSeconds: 'sensitive',
+  costBoundUsdPerToken: 'sensitive',
+  clock: 'plain',
+};
+const ALIASES = { latencyBound: 'latencyBoundSeconds', costBound: 'costBoundUsdPerToken' };
 
 // eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
 const systemClock = (): number => Date.now();
@@ -40,9 +49,11 @@ export class SignalAccumulator {
   private startMs: number;
   private routed = 0;
 
-  /** @throws SecaggError `invalid` if a bound is not a positive number */
+  /** @throws SecaggError `invalid` if a bound is misspelt or is not a positive number */
   constructor(options: SignalAccumulatorOptions = {}) {
+    checkOptions('SignalAccumulator', options, OPTIONS, { aliases: ALIASES });
     const { clock = systemClock } = options;
+    checkFunction('clock', clock);
     this.bounds = toRecord(BOUNDED_MEASURES, ({ bound: { option: path, declared, default: fallback } }) => {
       const bound = options[path] === undefined ? fallback : options[path];
       if (Number.isFinite(bound) && bound > 0) return [declared, bound];

@@ -1,3 +1,4 @@
+import { checkArray, checkIterable, checkObject } from '../bytes';
 import { SecaggError } from '../problems';
 import { signalKey } from './key';
 import { StatisticsByKey } from './key-statistics';
@@ -34,8 +35,11 @@ export function signalFromObservations(
   observations: Iterable<RewardObservation>,
   header: SignalHeader,
 ): FederatedRewardSignal {
+  checkIterable('observations', observations);
+  checkObject('header', header);
   const statistics = new StatisticsByKey();
   for (const observation of observations) {
+    checkObject('observation', observation);
     statistics.of(signalKey(observation.model, observation.task)).add(({ name }) => readMeasure(name, observation), 1);
   }
   return {
@@ -59,6 +63,11 @@ export function signalFromObservations(
  * @throws `invalid` if the list is empty, the signals are from different clusters, or a count exceeds 2^53 - 1.
  */
 export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]): FederatedRewardSignal {
+  checkArray('signals', signals);
+  for (const [index, signal] of signals.entries()) {
+    checkObject(`signals[${index}]`, signal);
+    checkObject(`signals[${index}].reward_signals`, signal.reward_signals);
+  }
   const [first] = signals;
   if (first === undefined) throw new SecaggError('invalid', 'at least one signal is required', { path: 'signals' });
   const statistics = new StatisticsByKey();
@@ -74,6 +83,7 @@ export function aggregateRewardSignals(signals: readonly FederatedRewardSignal[]
     round = Math.max(round, signal.aggregation_round);
     if (Date.parse(signal.timestamp) > Date.parse(timestamp)) timestamp = signal.timestamp;
     for (const [key, entry] of Object.entries(signal.reward_signals)) {
+      checkObject(`entry of signals[${index}].reward_signals`, entry);
       statistics.of(key).add(({ mean }) => entry[mean], entry.total_samples);
     }
   });

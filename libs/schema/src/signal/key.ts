@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { createTypeError } from '../bytes';
 import { SecaggError } from '../problems';
 
 /** The maximum length of a key in a signal or catalogue, in UTF-16 code units. */
@@ -71,6 +72,8 @@ export const taskSchema = z
  * ```
  */
 export function signalKey(model: string, task: string): string {
+  if (typeof task !== 'string') throw createTypeError('task', 'a string', task);
+  if (model === undefined || model === null) throw createTypeError('model', 'a string', model);
   const key = joinKey(model, task);
   if (task.includes(':') || !isKey(key))
     throw new SecaggError('invalid', 'the model and task do not form a valid key', { path: 'task' });
@@ -85,6 +88,7 @@ export const joinKey = (model: string, task: string): string => `${model}:${task
  * @throws `invalid` if the key is not valid.
  */
 export function splitSignalKey(key: string): { model: string; task: string } {
+  if (typeof key !== 'string') throw createTypeError('key', 'a string', key);
   if (!isKey(key)) throw new SecaggError('invalid', 'expected a key of the form model:task', { path: 'key' });
   const colon = key.lastIndexOf(':');
   return { model: key.slice(0, colon), task: key.slice(colon + 1) };

@@ -1,6 +1,7 @@
 /** Validates a signal for a service that stores or forwards it. */
 import { z } from 'zod';
 import { withoutNulls } from '../input';
+import { checkOptions } from '../options';
 import { BOUNDED_MEASURES, OPTIONAL_MEASURES, toRecord } from './measures';
 import { isoTimestamp, quantity, wholeNumber } from './numbers';
 import { parseOrRefuse } from './parse';
@@ -48,6 +49,7 @@ const defaultSchema = createSchema(MAX_SIGNAL_KEYS);
  * ```
  */
 export function parseSignal(value: unknown, options: { maxKeys?: number } = {}): RequestSignal {
+  checkOptions<typeof options>('parseSignal', options, { maxKeys: 'plain' });
   const { maxKeys } = options;
   const schema = maxKeys === undefined ? defaultSchema : createSchema(maxKeys);
   // Strip nulls from three levels: the signal, its map and the map's entries.

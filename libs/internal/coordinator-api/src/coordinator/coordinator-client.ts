@@ -48,6 +48,7 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { checkBytes } from '@secagg/schema/internal';
+import { CALL_OPTIONS, checkCall } from '../http/options';
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
@@ -140,8 +141,9 @@ export class CoordinatorClient extends PartyClient {
    * Fetches the policy and the roster without verifying them. If `known` matches the coordinator's documents, returns
    * `known` without downloading them again.
    */
-  async fleet(call?: CallOptions & { readonly known?: FleetDocuments }): Promise<FleetDocuments> {
-    const known = call?.known;
+  async fleet(options: CallOptions & { readonly known?: FleetDocuments } = {}): Promise<FleetDocuments> {
+    checkCall(options, { ...CALL_OPTIONS, known: 'plain' });
+    const { known, ...call } = options;
     const headers = known && { 'if-none-match': computeFleetEtag(known) };
     const { status, body } = await this.transport.send(
       { method: 'GET', path: '/v1/fleet', headers, maxBytes: fleetDocumentsMessage.maxBytes, idempotent: true },
@@ -199,6 +201,7 @@ export class CoordinatorClient extends PartyClient {
     query: { after: number; router: string; waitMs: number; declines?: string; mark_ms?: number },
     call?: CallOptions,
   ): Promise<OpenRound | undefined> {
+    checkCall(query, { after: 'plain', router: 'plain', waitMs: 'plain', declines: 'plain', mark_ms: 'plain' });
     return (await this.poll(openRoundMessage, `${clusterPath(cluster)}/rounds/open`, query, call))?.value;
   }
 
@@ -253,9 +256,11 @@ export class CoordinatorClient extends PartyClient {
   async roundStatus(
     cluster: string,
     round: number,
-    { waitMs = 0, phase }: { waitMs?: number; phase?: RoundPhase } = {},
+    query: { waitMs?: number; phase?: RoundPhase } = {},
     call?: CallOptions,
   ): Promise<RoundStatus | undefined> {
+    checkCall(query, { waitMs: 'plain', phase: 'plain' });
+    const { waitMs = 0, phase } = query;
     return (await this.poll(roundStatusMessage, roundPath(cluster, round), { waitMs, phase }, call))?.value;
   }
 
@@ -297,9 +302,11 @@ export class CoordinatorClient extends PartyClient {
   async outcome(
     cluster: string,
     round: number,
-    { waitMs = 0, terms = false }: { waitMs?: number; terms?: boolean } = {},
+    query: { waitMs?: number; terms?: boolean } = {},
     call?: CallOptions,
   ): Promise<AttestedOutcome | undefined> {
+    checkCall(query, { waitMs: 'plain', terms: 'plain' });
+    const { waitMs = 0, terms = false } = query;
     const path = `${roundPath(cluster, round)}/outcome`;
     const reply = await ifFound(this.poll(attestedOutcomeMessage, path, { terms: String(terms), waitMs }, call));
     return reply?.value;
@@ -308,10 +315,13 @@ export class CoordinatorClient extends PartyClient {
   /**
    * Fetches the cluster's latest aggregated signal without verifying it. Returns undefined if none has been published.
    */
-  signal(cluster: string, call?: CallOptions & { readonly rounds?: number }): Promise<PublishedSignal | undefined> {
-    return ifFound(
-      this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call, { rounds: call?.rounds }),
-    );
+  async signal(
+    cluster: string,
+    options: CallOptions & { readonly rounds?: number } = {},
+  ): Promise<PublishedSignal | undefined> {
+    checkCall(options, { ...CALL_OPTIONS, rounds: 'plain' });
+    const { rounds, ...call } = options;
+    return ifFound(this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call, { rounds }));
   }
 
   /**
@@ -338,6 +348,7 @@ export class CoordinatorClient extends PartyClient {
     query: { waitMs: number; seen?: string },
     call?: CallOptions,
   ): Promise<WorkReply | undefined> {
+    checkCall(query, { waitMs: 'plain', seen: 'plain' });
     const capabilities = { abort_requests: 'true', outcomes: 'true', arrivals: 'true' };
     const reply = await this.poll(workMessage, '/v1/committee/work', { member, ...query, ...capabilities }, call);
     return reply && { work: reply.value, hash: createHash('sha256').update(reply.bytes).digest('hex') };

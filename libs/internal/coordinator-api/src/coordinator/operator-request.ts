@@ -1,5 +1,6 @@
 import { SecaggError, type Signed, signedMessage } from '@secagg/schema';
 import { backoffDelay, defaultBackoff, pause, waitAfter } from '../http/backoff';
+import { CALL_OPTIONS, checkCall } from '../http/options';
 import { cbor } from '../http/service-client';
 import { type CallOptions, type Transport } from '../http/transport';
 
@@ -16,6 +17,7 @@ export async function sendOperatorRequest(
   maxBytes: number,
   call: CallOptions = {},
 ): Promise<Uint8Array | undefined> {
+  checkCall(call, CALL_OPTIONS);
   const { attempts = OPERATOR_ATTEMPTS } = call;
   const send = () =>
     transport.send(

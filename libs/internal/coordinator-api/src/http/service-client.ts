@@ -6,7 +6,9 @@ import {
   SecaggError,
   type Signed,
 } from '@secagg/schema';
+import { checkObject } from '@secagg/schema/internal';
 import { type z } from 'zod';
+import { CALL_OPTIONS, checkCall } from './options';
 import { type CallOptions, type Reply, type Request, Transport, type TransportOptions } from './transport';
 
 export const MAX_JSON_BYTES = 64 * 1024 * 1024;
@@ -67,6 +69,7 @@ export abstract class ServiceClient {
     { waitMs, ...query }: Request['query'] & { readonly waitMs: number },
     call: CallOptions = {},
   ): Promise<{ value: T; bytes: Uint8Array } | undefined> {
+    checkCall(call, CALL_OPTIONS);
     const timeoutMs = call.timeoutMs === undefined ? undefined : waitMs + call.timeoutMs;
     const { status, body } = await this.transport.send(
       {
@@ -103,8 +106,10 @@ export abstract class PartyClient extends ServiceClient {
    * @throws SecaggError `policy` if they are not newer than the service's copies, or `bad_signature` if the authority
    * did not sign them.
    */
-  putFleet({ policy, roster }: FleetDocuments, call?: CallOptions): Promise<void> {
-    return this.put('/v1/fleet', fleetDocumentsMessage, { policy, roster }, call);
+  async putFleet(documents: FleetDocuments, call?: CallOptions): Promise<void> {
+    checkObject('documents', documents);
+    const { policy, roster } = documents;
+    await this.put('/v1/fleet', fleetDocumentsMessage, { policy, roster }, call);
   }
 
   /**

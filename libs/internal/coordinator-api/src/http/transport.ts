@@ -1,82 +1,21 @@
 /**
- * Options for the HTTP transport, which pools connections to one service, limits response sizes, applies a timeout to
+ * The HTTP transport, which pools connections to one service, limits response sizes, applies a timeout to
  * every request and converts error responses to coded errors.
  */
 import { SecaggError } from '@secagg/schema';
 import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 import { type Dispatcher, Pool, ProxyAgent } from 'undici';
 import { version } from '../../package.json';
-import { type Backoff, backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
+import { backoffDelay, defaultBackoff, MAX_TIMER_MS, pause, parseRetryAfter, waitAfter } from './backoff';
 import { problemToError, PROXY_CREDENTIALS_ADVICE } from './error-response';
 import { planTimeouts, sendHedged, type Timeouts } from './hedging';
+import { CALL_OPTIONS, type CallOptions, checkCall, checkTransportOptions, type TransportOptions } from './options';
 import { type Environment, findProxy } from './proxy';
 import { ReadSigner } from './read-signer';
 import { readBody } from './response-body';
 import { parseServiceUrl, type ServiceUrl } from './service-url';
 
-export interface TransportOptions {
-  /**
-   * `http(s)://[user:password@]host[:port][/prefix]` or `unix:/path/to/socket`. Credentials are sent using Basic
-   * authentication.
-   */
-  readonly url: string;
-  /** Name of the service in error messages. */
-  readonly name: string;
-  /** Maximum number of open connections. Each pending long poll occupies one. Defaults to 8. */
-  readonly connections?: number;
-  /**
-   * Timeout in milliseconds for requests that do not set their own. The default is 10,000, and restarts while a response
-   * makes progress.
-   */
-  readonly timeoutMs?: number;
-  /** Maximum attempts for an idempotent request, including the first. Defaults to 4. */
-  readonly attempts?: number;
-  readonly backoff?: Backoff;
-  /** Bearer token, if the service requires one. */
-  readonly token?: string;
-  /**
-   * Returns the `Secagg-Signature` header of a GET request for a path and query, with which a fleet's own parties
-   * identify themselves to the coordinator. Other readers use `token`.
-   */
-  readonly signRead?: (target: string, atMs: number) => string;
-  /**
-   * PEM-encoded CA certificates to use instead of the system's. A function is called before every request, and a
-   * changed value applies to new connections.
-   */
-  readonly ca?: string | (() => string);
-  /** Supplies HTTPS_PROXY, HTTP_PROXY and NO_PROXY. Defaults to `process.env`. */
-  readonly environment?: Readonly<Record<string, string | undefined>>;
-  /**
-   * Called with the `Date` header of each response, which has a resolution of one second. The header may have been set
-   * by a proxy in front of the service.
-   */
-  readonly onDate?: (serviceMs: number) => void;
-}
-
-/** Per-call options to cancel a request or override the client's limits. */
-export interface CallOptions {
-  readonly signal?: AbortSignal;
-  /** Limits a whole attempt. Unlike the default timeouts, it does not restart with every 16 KiB of the response. */
-  readonly timeoutMs?: number;
-  /**
-   * Idle timeout before and during the response. For large responses, set it below `timeoutMs`, which covers the whole
-   * request, to retry a stalled transfer sooner. Defaults to `timeoutMs`.
-   */
-  readonly silenceMs?: number;
-  /**
-   * Time in milliseconds until the response is needed. If no response has begun after a fraction of this time, the
-   * client sends a copy on a new connection and uses the first response. A large upload may exceed `timeoutMs` until
-   * this time. Ignored for requests that are not idempotent. Do not set it for long polls.
-   */
-  readonly dueInMs?: number;
-  /**
-   * Maximum attempts, including the first. Pass 1 if you have your own retry loop. Ignored for requests that are not
-   * idempotent.
-   */
-  readonly attempts?: number;
-  /** Maximum response size in bytes, if it should be lower than the limit for the message type. */
-  readonly maxBytes?: number;
-}
+export type { CallOptions, TransportOptions };
 
 export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT';
@@ -128,6 +67,7 @@ export class Transport {
 
   /** @throws SecaggError `invalid` if the URL is invalid, or if it contains credentials and a token is also given. */
   constructor(private readonly options: TransportOptions) {
+    checkTransportOptions(options);
     const { url, token } = options;
     this.service = parseServiceUrl(url);
     const { authorization } = this.service;
@@ -147,6 +87,7 @@ export class Transport {
    * @throws SecaggError `too_large` if the response exceeds `maxBytes`.
    */
   async send(request: Request, call: CallOptions = {}): Promise<Reply> {
+    checkCall(call, CALL_OPTIONS);
     const attempts = request.idempotent ? (call.attempts ?? this.options.attempts ?? 4) : 1;
     for (let attempt = 1; ; attempt++) {
       try {

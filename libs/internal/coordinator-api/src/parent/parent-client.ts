@@ -1,6 +1,8 @@
 /** Typed client for the API of a parent, the service that adds up the sums of cohorts. It does not verify responses. */
 import { type CohortRound, cohortRoundMessage, type Signed, signedMessage, totalMessage } from '@secagg/schema';
+import { checkObject } from '@secagg/schema/internal';
 import { z } from 'zod';
+import { checkCall } from '../http/options';
 import { ServiceClient } from '../http/service-client';
 import { type CallOptions, type TransportOptions } from '../http/transport';
 
@@ -39,10 +41,9 @@ export class ParentClient extends ServiceClient {
    * Fetches the first total that closed after `after`, or undefined if there is none yet. Pass the `closed_ms` of the
    * last known total as `after`. Set `without` to a fleet's name to exclude that fleet's own rounds.
    */
-  async total(
-    { after = 0, without }: { after?: number; without?: string } = {},
-    call?: CallOptions,
-  ): Promise<Signed | undefined> {
+  async total(query: { after?: number; without?: string } = {}, call?: CallOptions): Promise<Signed | undefined> {
+    checkCall(query, { after: 'plain', without: 'plain' });
+    const { after = 0, without } = query;
     // Allow 128 extra bytes for the signature envelope.
     const body = await this.getBytes('/v1/totals', totalMessage.maxBytes + 128, call, { after, without });
     return body.length === 0 ? undefined : signedMessage.decode(body);
@@ -54,10 +55,12 @@ export class ParentClient extends ServiceClient {
   }
 
   /** Fetches the proof for the sums of a round that is included in a total. */
-  cohortRound(
-    { fleet, cluster, round }: { fleet: string; cluster: string; round: number },
+  async cohortRound(
+    entry: { fleet: string; cluster: string; round: number },
     call?: CallOptions,
   ): Promise<CohortRound> {
+    checkObject('entry', entry);
+    const { fleet, cluster, round } = entry;
     const path = `/v1/fleets/${encodeURIComponent(fleet)}/clusters/${encodeURIComponent(cluster)}/rounds/${round}`;
     return this.getMessage(cohortRoundMessage, path, call);
   }

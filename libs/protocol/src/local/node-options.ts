@@ -1,0 +1,51 @@
+/** The options of `SecureRewardAggregatorNode`, and the check for unknown keys. */
+import { checkOptions, type OptionList, type SignalDeclarations } from '@secagg/schema/internal';
+import { type CoordinatorConnection } from './coordinator-link';
+import { type NodeMetrics } from './metrics';
+import { type RouterKeys } from './party-keys';
+
+/** Options for {@link SecureRewardAggregatorNode}. The `signal` options declare what a router's signals cannot show. */
+export interface AggregatorNodeOptions extends SignalDeclarations {
+  /**
+   * Declares that every request in the router's signals has these measures, that no request exceeds the bounds, and that
+   * each mean is unweighted. If that is false, epsilon does not hold. The bounds are those that the keys sign with
+   * `owners`, and otherwise 60 seconds and USD 0.0001 per token.
+   *
+   * With the privacy unit `request`, the node sends a latency, quality or cost only if this option or the signal itself
+   * declares it.
+   */
+  readonly signalMeasures?: readonly ('latency' | 'quality' | 'cost')[] | undefined;
+  /**
+   * This router's keys from before a rotation, in their latest saved version. The new keys inherit their privacy costs and
+   * the end of their last signal, so a rotation does not refill the budget. Stop the old node first, because any later
+   * cost is not inherited. Passing the same keys again, as after a restart, has no further effect.
+   */
+  readonly previousKeys?: RouterKeys | undefined;
+  /** The result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`. It records failures and the budget. */
+  readonly metrics?: NodeMetrics;
+}
+
+const NODE_OPTIONS: OptionList<AggregatorNodeOptions> = {
+  signalClusterHash: 'sensitive',
+  signalPeriodsDisjoint: 'sensitive',
+  signalRateDecimals: 'sensitive',
+  signalMeasures: 'sensitive',
+  previousKeys: 'sensitive',
+  metrics: 'plain',
+};
+
+const CONNECTION_OPTIONS: OptionList<CoordinatorConnection> = {
+  send: 'plain',
+  save: 'sensitive',
+  retryMs: 'plain',
+  onCommitteeError: 'plain',
+};
+
+/** @throws SecaggError `invalid` for any unknown key in `options`, or for a misspelt or misplaced one in `connection`. */
+export function checkNodeOptions(options: AggregatorNodeOptions, connection: CoordinatorConnection | undefined): void {
+  const caller = 'SecureRewardAggregatorNode';
+  checkOptions(caller, options, NODE_OPTIONS, { isStrict: true });
+  // Checking both arguments together finds an option that is in the wrong one.
+  const both = { connection, options };
+  checkOptions<typeof both>(caller, both, { connection: CONNECTION_OPTIONS, options: NODE_OPTIONS });
+}
