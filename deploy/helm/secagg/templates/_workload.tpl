@@ -43,22 +43,26 @@ terminationGracePeriodSeconds: {{ . }}
 {{- end }}
 {{- end }}
 
-{{/* A container's variables: the map `defaults`, followed by the map `env`, which overrides it. */}}
+{{/*
+A container's variables: the map `defaults`, followed by the map `env`, which overrides it. The entries with `valueFrom`
+come first, because Kubernetes expands $(NAME) only if NAME is defined earlier in the list.
+*/}}
 {{- define "secagg.env" -}}
 {{- $env := .env | default dict }}
 {{- $defaults := .defaults | default dict }}
 {{- range $name, $_ := $env }}{{ $defaults = omit $defaults $name }}{{ end }}
+{{- $references := list }}
 {{- $variables := list }}
 {{- range list $defaults $env }}
 {{- range $name, $value := . }}
 {{- if kindIs "map" $value }}
-{{- $variables = append $variables (dict "name" $name "valueFrom" $value.valueFrom) }}
+{{- $references = append $references (dict "name" $name "valueFrom" $value.valueFrom) }}
 {{- else }}
 {{- $variables = append $variables (dict "name" $name "value" (include "secagg.string" $value)) }}
 {{- end }}
 {{- end }}
 {{- end }}
-{{- toYaml $variables }}
+{{- toYaml (concat $references $variables) }}
 {{- end }}
 
 {{/*

@@ -56,6 +56,13 @@ const renderPod = (name: string, ...args: string[]) =>
     ]);
   });
 
+  it.each(WORKLOADS)('defines a reference in %s.env before the values that use it', (path, name, args) => {
+    const env = { ATTRIBUTES: 'pod=$(POD)', POD: { valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } } };
+    const { spec } = renderPod(name, ...args, ...setValues(path, { env }));
+    const [container] = spec.initContainers ?? spec.containers;
+    expect(container.env?.map((variable) => variable.name).filter((key) => key in env)).toEqual(['POD', 'ATTRIBUTES']);
+  });
+
   it('overrides the common settings for only one node', () => {
     const own = { nodeSelector: { zone: 'a' }, tolerations: [], terminationGracePeriodSeconds: 0 };
     const args = [...values, ...setValues('node', POD_SPEC), ...setValues('nodes[1]', own)];
