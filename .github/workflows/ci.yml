@@ -14,6 +14,10 @@ on:
         description: Omit the weekly tier, even if the calling workflow was started manually.
         type: boolean
         default: false
+      skip-untested-systems:
+        description: Omit macOS and Windows, which must not block a release while the README calls them untested.
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -96,6 +100,7 @@ jobs:
   # Runs the README's commands as a new user would, without installing anything first.
   laptop:
     name: README on ${{ matrix.os }}
+    if: ${{ !inputs.skip-untested-systems }}
     strategy:
       fail-fast: false
       matrix:

@@ -27,6 +27,7 @@ jobs:
     uses: ./.github/workflows/ci.yml
     with:
       skip-scheduled: true
+      skip-untested-systems: true
 
   # This job runs the code of our dependencies, so it has no permission to publish.
   build:
@@ -100,6 +101,35 @@ jobs:
         with:
           name: release
           path: dist/release
+
+  # `publish` repeats this check with its own permissions, which also let it see draft releases.
+  check-unpublished:
+    if: github.event_name == 'workflow_dispatch'
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      packages: read
+    env:
+      VERSION: ${{ needs.build.outputs.version }}
+      REGISTRY_ACCESS: pull
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - name: Check that the version is unpublished
+        env:
+          GH_TOKEN: ${{ github.token }}
+          REGISTRY_URL: https://${{ needs.build.outputs.registry }}
+        run: |
+          names=(charts/secagg)
+          for name in $IMAGES; do names+=("secagg/$name"); done
+          node tools/build/check-unpublished.mjs "$VERSION" "$REGISTRY_URL" "${names[@]}"
 
   publish:
     if: github.event_name == 'push'

@@ -3,10 +3,12 @@
  *
  *   node tools/build/check-unpublished.mjs VERSION REGISTRY_URL NAME...
  *
+ * With a read-only token, set REGISTRY_ACCESS to `pull`.
+ *
  * This script uses HTTP directly, because `docker` and `gh` exit with the same status for a missing version and for an
  * outage. It imports no package, because it runs with the release workflow's permission to publish.
  */
-const { GH_TOKEN, GITHUB_ACTOR, GITHUB_API_URL, GITHUB_REPOSITORY } = process.env;
+const { GH_TOKEN, GITHUB_ACTOR, GITHUB_API_URL, GITHUB_REPOSITORY, REGISTRY_ACCESS = 'pull,push' } = process.env;
 const [version, registryUrl, ...names] = process.argv.slice(2);
 
 /** A registry can respond with 404 if the request does not accept the type of an existing manifest. */
@@ -36,7 +38,7 @@ async function hasRelease() {
 
 async function hasManifest(name) {
   const { origin, host, pathname } = new URL(`${registryUrl}/${name}`);
-  const query = `service=${host}&scope=repository:${pathname.slice(1)}:pull,push`;
+  const query = `service=${host}&scope=repository:${pathname.slice(1)}:${REGISTRY_ACCESS}`;
   const credentials = Buffer.from(`${GITHUB_ACTOR}:${GH_TOKEN}`).toString('base64');
   const login = await request(`${origin}/token?${query}`, { headers: { authorization: `Basic ${credentials}` } });
   const { token } = await login.json();

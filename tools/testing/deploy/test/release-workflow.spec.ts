@@ -33,8 +33,25 @@ describe('the release workflow', () => {
   it('can write only after a pushed tag has passed CI', () => {
     expect(workflow.permissions).toEqual({ contents: 'read' });
     expect(workflow.jobs.ci).toMatchObject({ uses: './.github/workflows/ci.yml' });
-    expect(Object.values(workflow.jobs).filter((job) => job.permissions)).toMatchObject([
-      { if: "github.event_name == 'push'", needs: ['ci', 'build'] },
+    const writers = Object.values(workflow.jobs).filter((job) =>
+      Object.values(job.permissions ?? {}).includes('write'),
+    );
+    expect(writers).toMatchObject([{ if: "github.event_name == 'push'", needs: ['ci', 'build'] }]);
+  });
+
+  it('checks for an existing version in a dry run too', () => {
+    const findCheck = (job: string) => workflow.jobs[job].steps?.find(({ name }) => name?.endsWith('is unpublished'));
+    expect(findCheck('publish')).toBeDefined();
+    expect(findCheck('check-unpublished')).toEqual(findCheck('publish'));
+    expect(workflow.jobs['check-unpublished']).toMatchObject({ if: "github.event_name == 'workflow_dispatch'" });
+  });
+
+  it('skips macOS and Windows while the README calls them untested', () => {
+    const isUntested = /macOS and \S*Windows\S* are untested/.test(readText(workspace, 'README.md'));
+    const { jobs } = parse(readText(workspace, '.github/workflows/ci.yml')) as Workflow;
+    expect(workflow.jobs.ci).toMatchObject({ with: { 'skip-untested-systems': isUntested } });
+    expect(Object.values(jobs).filter((job) => /(macos|windows)-latest/.test(JSON.stringify(job)))).toMatchObject([
+      { if: '${{ !inputs.skip-untested-systems }}' },
     ]);
   });
 
