@@ -10,6 +10,7 @@ import {
   admit,
   deployCoordinator,
   fetchPublished,
+  findInvitationFile,
   initFleet,
   joinFleet,
   locateSharedInvitations,
@@ -121,13 +122,14 @@ describe('the shared invitation file', () => {
     }
   });
 
-  it('names the encoding of a UTF-16 file', async () => {
+  it('accepts a UTF-16 file', () => {
+    const expected = readInvitationFile(locateSharedInvitations(fleet));
     writeFileSync(
       locateSharedInvitations(fleet),
       `\ufeff${readFileSync(locateSharedInvitations(fleet), 'utf8')}`,
       'utf16le',
     );
-    expect(await joinFleet(fleet, 'a')).toMatchObject(failure('UTF-8'));
+    expect(readInvitationFile(locateSharedInvitations(fleet))).toEqual(expected);
   });
 });
 
@@ -138,6 +140,24 @@ it('proposes candidates if the routers have their own names', async () => {
     /no round can run.*fleet policy --candidates a,b,c,d /,
   );
   expect(await readWarnings('fleet policy --candidates a,b,c,d')).toBeUndefined();
+});
+
+it('names the directory of an earlier fleet as the cause of a failed join', async () => {
+  const recreated = new Fleet();
+  try {
+    for (const created of [fleet, recreated]) {
+      await initFleet(created, '--owners several --nodes a,b,c,d');
+      await deployCoordinator(created);
+    }
+    await admit(fleet, 'a');
+    const joinAgain = () =>
+      secagg('join', recreated.url, `@${findInvitationFile(recreated, 'a')}`, '--dir', fleet.at('a'));
+    expect(await joinAgain()).toMatchObject(failure(`${fleet.at('a')} belongs to another fleet`));
+    rmSync(fleet.at('a'), { recursive: true });
+    expect(await joinAgain()).toMatchObject({ status: 0 });
+  } finally {
+    await recreated.close();
+  }
 });
 
 describe('with a coordinator', () => {

@@ -5,11 +5,15 @@ import { join } from 'node:path';
 import { claimUnreachableUrl } from '@secagg/test-support/ports';
 import { json, secagg } from '../test/support/secagg';
 import { FleetDirectory } from './authority/directory/fleet-directory';
-import { publicKey, time, parseText } from './parse';
+import { list, publicKey, time, parseText } from './parse';
 
 it.each(['"eu"', '\u201ceu\u201d', 'eu ', '\u00a0eu', 'eu\u200b'])(
   'rejects surrounding quotes or white space in %j',
   (text) => expect(() => parseText(text)).toThrow(/quotes|white space/),
+);
+
+it.each(['a;b', 'a,b; c', 'a\uFF0Cb', 'a\uFF1Bb', 'a\u3001b'])('rejects the separator in the list %j', (text) =>
+  expect(() => list(text)).toThrow('separated by ordinary commas'),
 );
 
 it('expands a leading ~/ to the home directory', () => {

@@ -69,6 +69,8 @@ export const delta = (text: string): number => {
 };
 
 export const list = (text: string): string[] => {
+  // Spreadsheets and other locales suggest these separators, which would silently become part of one name.
+  if (/[;\uFF0C\uFF1B\u3001]/.test(text)) rejectValue('a list, separated by ordinary commas, such as a,b');
   const entries = text
     .split(',')
     .map((entry) => parseText(entry.trim()))

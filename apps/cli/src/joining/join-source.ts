@@ -2,12 +2,17 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { text as readAll } from 'node:stream/consumers';
+import { buffer as readAll } from 'node:stream/consumers';
 import { expandHome } from '@secagg/host';
 import { sameDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
 import { CommandError, UsageError } from '../output';
-import { getInvitedId, INVITATION_FILE, readInvitationFile } from '../invitation-format/invitation-file';
+import {
+  getInvitedId,
+  INVITATION_FILE,
+  parseInvitations,
+  readInvitationFile,
+} from '../invitation-format/invitation-file';
 import { isStandalone, NEW_NODE_SETTINGS, readNodeSettings, STANDALONE_DIRECTORY } from '../node/node-directory';
 import { parseAnyInvitation } from '../invitation-format/short-invitation';
 
@@ -33,9 +38,17 @@ export async function findJoinSource(
   if (argument === '@') throw new UsageError('@ must be followed by the path of an invitation file');
   if (argument.startsWith('@'))
     return { ...findInFile(expandHome(argument.slice(1)), location, warn), isFromFile: true };
-  const token = parseAnyInvitation(argument === '-' ? await readAll(process.stdin) : argument);
+  const token = argument === '-' ? await readStandardInput() : parseAnyInvitation(argument);
   const directory = chooseDirectory(getInvitedId(token), location);
   return { token, ...(readMemberId(directory) && hasUsed(directory, token) && { joined: directory }) };
+}
+
+async function readStandardInput(): Promise<InvitationToken> {
+  const tokens = [...parseInvitations(await readAll(process.stdin), 'standard input').values()];
+  if (tokens.length === 1) return tokens[0];
+  throw new CommandError(
+    `expected one invitation on standard input, got ${tokens.length}; pass a shared file as @FILE`,
+  );
 }
 
 function findInFile(file: string, location: NodeLocation, warn: (text: string) => void): JoinSource {

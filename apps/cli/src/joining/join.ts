@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join as pathOf } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient, parseServiceUrl, pause } from '@secagg/client';
-import { askToEnrol, type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
+import { askToEnrol, authorityKeysOf, type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
 import {
   type ClusterPolicy,
   enrolmentMessage,
@@ -143,12 +143,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     const at = (name: string) => pathOf(directory, name);
     const present = await fetchVerifiedFleet(client, url, token.authority);
     const hasAuthorityKey = existsSync(at('authority.pub'));
-    // A node that was set up under a former authority key follows the hand-overs from that key.
-    const { authorityKey: known } = hasAuthorityKey
-      ? await fetchVerifiedFleet(client, url, readAuthorityKey(at('authority.pub')))
-      : present;
-    if (!sameBytes(known, present.authorityKey))
-      throw new CommandError(`${directory} belongs to another fleet; choose a different directory with --dir`);
+    if (hasAuthorityKey) checkSameFleet(directory, present);
     const policy = present.policy.clusters.find((entry) => entry.cluster === cluster);
     const before = readNodeSettings(directory);
     const wasStandalone = isStandalone(before);
@@ -270,6 +265,16 @@ function listRequiredConsent(policy: ClusterPolicy, settings: NodeSettings): str
       'the policy allows rounds that rely on the noise of a single router; the node declines them unless you set SECAGG_MIN_HONEST_PER_GROUP=1',
     );
   return warnings;
+}
+
+/** Accepts a directory that was set up under the fleet's current authority key, or under a former one. */
+function checkSameFleet(directory: string, view: FleetView): void {
+  const known = readAuthorityKey(pathOf(directory, 'authority.pub'));
+  if (authorityKeysOf(view).some((key) => sameBytes(key, known))) return;
+  throw new CommandError(
+    `${directory} belongs to another fleet, or to an earlier one with the same name; choose a different directory ` +
+      'with --dir, or stop that node and move its directory away',
+  );
 }
 
 /** Fetches the coordinator's fleet documents and verifies them against a known authority key. */
