@@ -23,4 +23,6 @@ export const auditCommand = () =>
     .option('--round <n>', 'round to audit, with a coordinator URL (default: the latest)', positiveCount)
     .option('--regressions', "verify all retained rounds, and recompute the coordinator's regressions from them")
     .addOption(tokenFile())
-    .action((where, options) => runVerification(['verified', 'NOT VERIFIED'], () => audit(where, options)));
+    .action((where, options, output) =>
+      runVerification(['verified', 'NOT VERIFIED'], () => audit(where, options, (text) => output.err(text))),
+    );

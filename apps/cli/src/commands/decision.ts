@@ -22,4 +22,6 @@ export const decisionCommand = () =>
     .option('--out <file>', 'save the verified proof to this file', parseOutputFile)
     .option('--send <url>', 'send the verified proof to this router-node', serviceUrl)
     .addOption(tokenFile())
-    .action((where, options) => runVerification(['verified', 'NOT VERIFIED'], () => verifyDecision(where, options)));
+    .action((where, options, output) =>
+      runVerification(['verified', 'NOT VERIFIED'], () => verifyDecision(where, options, (text) => output.err(text))),
+    );

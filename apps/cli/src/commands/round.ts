@@ -1,11 +1,9 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { command, group } from '../command';
-import { readAuthorityKey } from '../authority/directory/fleet-directory';
 import {
-  authorityFile,
-  findSigningAuthority,
   clusterOption,
+  createKeyFinder,
   onlyCluster,
   findOperatorDirectory,
   operatorOption,
@@ -40,10 +38,10 @@ export const roundCommand = () =>
       .option('--force', 'start even if another round in the cluster is still accepting contributions')
       .option('--wait', 'wait for the round to finish, and print its verified result as `round result` does')
       .action(async (url, { cluster = onlyCluster(), operator, force, epsilon, wait, ...options }, output) => {
-        // Read the key first, so that no budget is spent on a result that the command cannot verify.
-        const key = wait && readAuthorityKey(authorityFile(undefined));
-        const { isReadable } = output;
         const warn = (text: string): void => output.err(text);
+        // Read the key first, so that no budget is spent on a result that the command cannot verify.
+        const findKey = wait && createKeyFinder(undefined, warn);
+        const { isReadable } = output;
         const report = isReadable ? warn : () => undefined;
         const overrides = {
           duration_ms: options.durationMs,
@@ -60,10 +58,9 @@ export const roundCommand = () =>
           );
         const opened = await (wait ? startWhenReady(announce, report) : announce());
         const { round, deadline_ms, epoch, layout } = roundConfigMessage.decode(opened.announcement.body);
-        if (key)
+        if (findKey)
           return withCoordinator(url, { operator }, async (client) => {
             await followRound(client, cluster, round, report);
-            const findKey: ResultSource['findKey'] = (transcript) => findSigningAuthority(transcript, key);
             return showResult({ client, cluster, findKey, warn }, round, { isReadable });
           });
         return {
@@ -109,13 +106,7 @@ export const roundCommand = () =>
       .action((url, { cluster = onlyCluster(), authority, round, waitS, tokenFile: file, ...format }, output) => {
         checkResultFormat(format);
         return withCoordinator(url, { tokenFile: file }, async (client) => {
-          const present = readAuthorityKey(authorityFile(authority));
-          const findKey: ResultSource['findKey'] = (transcript, number) => {
-            const key = authority === undefined ? findSigningAuthority(transcript, present) : present;
-            if (key !== present)
-              output.err(`round ${number}: verified with a former authority key, from before a hand-over`);
-            return key;
-          };
+          const findKey = createKeyFinder(authority, (text) => output.err(text));
           const awaited = waitS === undefined ? undefined : await waitForRound(client, cluster, round, waitS);
           const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
           return showResult(source, await resolveRound(client, cluster, round ?? awaited?.round), {

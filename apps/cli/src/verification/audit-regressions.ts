@@ -11,16 +11,16 @@ import {
 } from '@secagg/regressions';
 import { SecaggError } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
-import { clusterName } from '../authority/directory/fleet-lookup';
+import { clusterName, type KeyFinder } from '../authority/directory/fleet-lookup';
 import { type Verdict } from './verdict';
 
 type Client = Pick<CoordinatorClient, 'regressions' | 'transcript'>;
 
 /** @throws SecaggError if a transcript is invalid, or if the regressions differ */
-export async function auditRegressions(client: Client, authorityKey: Uint8Array, cluster: string): Promise<Verdict> {
+export async function auditRegressions(client: Client, findKey: KeyFinder, cluster: string): Promise<Verdict> {
   const served = await client.regressions(cluster);
   if (served.rounds.length === 0) throw new SecaggError('no_round', 'no round has published model–task pairs');
-  const { summaries, expiredRound } = await auditRounds(client, authorityKey, cluster, served.rounds);
+  const { summaries, expiredRound } = await auditRounds(client, findKey, cluster, served.rounds);
   const expiry = expiredRound === undefined ? '' : `; the transcripts up to round ${expiredRound} have expired`;
   const report = verifyReport(summaries, served, expiry);
   const lines = [
@@ -62,7 +62,7 @@ const listFindings = ({ regressions, baseline, latest }: RegressionReport): stri
 /** Audits every retained transcript up to the latest listed round, including those that the coordinator did not list. */
 async function auditRounds(
   client: Client,
-  authorityKey: Uint8Array,
+  findKey: KeyFinder,
   cluster: string,
   listed: readonly number[],
 ): Promise<{ summaries: RoundSummary[]; expiredRound?: number }> {
@@ -77,7 +77,7 @@ async function auditRounds(
     // A restored coordinator skips many numbers, so continue with the next listed round.
     if (transcript === 'no_round') round = 1 + Math.max(0, ...listed.filter((other) => other < round));
     if (typeof transcript === 'string') continue;
-    const audited = auditTranscript(authorityKey, transcript);
+    const audited = auditTranscript(findKey(transcript, round), transcript);
     const { config } = audited.round;
     if (config.cluster !== cluster || config.round !== round)
       throw new SecaggError('wrong_config', `the coordinator returned another transcript for round ${round}`);

@@ -13,7 +13,13 @@ import {
 import { type AttestedOutcome, type ClusterHash, SecaggError, type Transcript } from '@secagg/schema';
 import { readTree } from '../files';
 import { readAuthorityKey } from '../authority/directory/fleet-directory';
-import { clusterName, coordinatorUrl, onlyCluster, readTrustedKey } from '../authority/directory/fleet-lookup';
+import {
+  clusterName,
+  coordinatorUrl,
+  createKeyFinder,
+  type KeyFinder,
+  onlyCluster,
+} from '../authority/directory/fleet-lookup';
 import { UsageError, pluralise } from '../output';
 import { isUrl, parseRoundUrl } from './proof-source';
 import { type Credentials, withCoordinator } from '../services';
@@ -44,7 +50,7 @@ interface Verified {
 }
 
 const auditServed = (
-  key: Uint8Array,
+  findKey: KeyFinder,
   url: string,
   credentials: Credentials,
   cluster: ClusterHash,
@@ -56,7 +62,7 @@ const auditServed = (
     // also served to the auditor.
     const attested = await client.outcome(cluster, number);
     const transcript = await client.transcript(cluster, number);
-    const audited = auditTranscript(key, transcript);
+    const audited = auditTranscript(findKey(transcript, number), transcript);
     const { config } = audited.round;
     if (config.cluster !== cluster || config.round !== number)
       throw new SecaggError('wrong_config', 'the coordinator returned the transcript of a different round');
@@ -118,6 +124,7 @@ function buildVerdict({ audited, result }: Verified, isKeyFromDirectory: boolean
 export async function audit(
   where: string | undefined,
   { authority, regressions, ...options }: AuditOptions,
+  warn: (text: string) => void,
 ): Promise<Verdict> {
   if (where !== undefined && !isUrl(where)) {
     if (regressions) throw new UsageError('--regressions needs a coordinator URL, but got a directory');
@@ -127,10 +134,10 @@ export async function audit(
   const { url, cluster = onlyCluster(), round } = parseRoundUrl(coordinatorUrl(where), options);
   if (regressions && round !== undefined)
     throw new UsageError('--regressions verifies all retained rounds, so omit the round');
-  const key = readTrustedKey(authority);
+  const findKey = createKeyFinder(authority, warn);
   try {
-    if (regressions) return await withCoordinator(url, options, (client) => auditRegressions(client, key, cluster));
-    return buildVerdict(await auditServed(key, url, options, cluster, round), false);
+    if (regressions) return await withCoordinator(url, options, (client) => auditRegressions(client, findKey, cluster));
+    return buildVerdict(await auditServed(findKey, url, options, cluster, round), false);
   } catch (error) {
     // No round has finished yet. Use a separate exit code, so that a scheduled audit can distinguish this from an
     // invalid transcript.

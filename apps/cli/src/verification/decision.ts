@@ -1,9 +1,9 @@
 /** Verifies a round's decision proof, and optionally saves it or delivers it to a node. */
 import { parseServiceUrl } from '@secagg/client';
 import { type DecidedRound, verifyDecisionProof } from '@secagg/protocol';
-import { SecaggError, type ClusterHash } from '@secagg/schema';
+import { type ClusterHash, decisionProofMessage, SecaggError } from '@secagg/schema';
 import { replaceFile } from '../files';
-import { clusterName, onlyCluster, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { clusterName, createKeyFinder, onlyCluster } from '../authority/directory/fleet-lookup';
 import { UsageError, pluralise } from '../output';
 import { serviceUrl } from '../parse';
 import { isUrl, readProof, parseRoundUrl } from './proof-source';
@@ -74,12 +74,13 @@ function buildVerdict(
 export async function verifyDecision(
   where: string | undefined,
   { authority, out, send, tokenFile: token, ...options }: DecisionOptions,
+  warn: (text: string) => void,
 ): Promise<Verdict> {
-  const key = readTrustedKey(authority);
+  const findKey = createKeyFinder(authority, warn);
   const served = where !== undefined && isUrl(where) ? locateProof(where, options) : undefined;
   const wanted = served ?? options;
   const bytes = served ? await fetchProof(served, token) : readProof(where);
-  const decided = verifyDecisionProof(key, bytes);
+  const decided = verifyDecisionProof(findKey(decisionProofMessage.decode(bytes)), bytes);
   const { cluster, round } = decided;
   if ((wanted.cluster ?? cluster) !== cluster || (wanted.round ?? round) !== round)
     throw new SecaggError('wrong_config', 'the decision is for a different round', { round });

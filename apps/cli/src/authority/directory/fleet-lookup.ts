@@ -107,11 +107,29 @@ export function readTrustedKey(given: string | undefined): Uint8Array {
   return readAuthorityKey(file);
 }
 
+/** Returns the trusted authority key for the documents of a round's transcript or decision. */
+export type KeyFinder = (documents: Pick<FleetDocuments, 'policy'>, round?: number) => Uint8Array;
+
+/**
+ * Trusts only the key in `--authority`, or else the current and former keys of the fleet directory.
+ * @param warn reports each use of a former key, because the authority may have replaced that key after a theft
+ */
+export function createKeyFinder(given: string | undefined, warn: (text: string) => void): KeyFinder {
+  const present = readTrustedKey(given);
+  return (documents, round) => {
+    const key = given === undefined ? findSigningAuthority(documents, present) : present;
+    const prefix = round === undefined ? '' : `round ${round}: `;
+    if (key !== present) warn(`${prefix}verified with a former authority key, from before a hand-over`);
+    return key;
+  };
+}
+
 /** Returns the current or former authority key that signed a transcript's policy. */
-export function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>, present: Uint8Array): Uint8Array {
+function findSigningAuthority({ policy }: Pick<FleetDocuments, 'policy'>, present: Uint8Array): Uint8Array {
   const directory = getDefaultFleet();
   const handOvers = directory.findRecord() ? directory.handOvers() : [];
   const former = handOvers.map(({ body }) => handOverMessage.decode(body).previous);
+  if (former.length === 0) return present;
   const { fleet } = policyMessage.decode(policy.body);
   return [present, ...former].find((key) => isSignedBy(policyMessage, fleet, policy, key)) ?? present;
 }

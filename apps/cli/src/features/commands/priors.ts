@@ -15,9 +15,9 @@ export const priorsCommand = () =>
     'priors',
     "export and verify a router-node's estimates of model performance",
     exportCommand(),
-    verifyOptions().action((file, options) =>
+    verifyOptions().action((file, options, output) =>
       runVerification([options.roundsOnly ? 'rounds_verified' : 'verified', 'NOT VERIFIED'], () =>
-        verifyPack(file, options),
+        verifyPack(file, options, (text) => output.err(text)),
       ),
     ),
   );

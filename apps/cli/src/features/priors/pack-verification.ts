@@ -10,17 +10,18 @@ import {
   type RoundSource,
   checkPack,
 } from '@secagg/client';
-import { SecaggError } from '@secagg/schema';
+import { decisionProofMessage, SecaggError } from '@secagg/schema';
 import {
   type AuditedRound,
   publishedResult,
   roundEvidence,
   verifyDecisionProof,
+  verifyFleet,
   auditFiles,
   auditTranscript,
 } from '@secagg/protocol';
 import { recomputePriors } from '@secagg/priors/internal';
-import { clusterName, readTrustedKey } from '../../authority/directory/fleet-lookup';
+import { clusterName, createKeyFinder, type KeyFinder } from '../../authority/directory/fleet-lookup';
 import { type Verdict } from '../../verification/verdict';
 import { readTree } from '../../files';
 import { withCoordinator } from '../../services';
@@ -39,9 +40,10 @@ interface VerifyOptions {
 const createRoundError = (round: number, what: string): SecaggError =>
   new SecaggError('invalid', `round ${round}: ${what}`, { round });
 
-function checkDecision(key: Uint8Array, pack: PriorsPack, round: RoundSource): void {
+function checkDecision(findKey: KeyFinder, pack: PriorsPack, round: RoundSource): void {
   if (round.decision === undefined) throw createRoundError(round.round, 'the pack contains no decision for this round');
-  const decided = verifyDecisionProof(key, new Uint8Array(Buffer.from(round.decision, 'base64')));
+  const proof = new Uint8Array(Buffer.from(round.decision, 'base64'));
+  const decided = verifyDecisionProof(findKey(decisionProofMessage.decode(proof), round.round), proof);
   const { body } = decided.decision;
   const { deadline_ms: deadlineMs, round_time_ms: beganMs } = decided.verified.config;
   if (decided.round !== round.round || decided.cluster !== pack.cluster || decided.fleet !== pack.fleet)
@@ -136,7 +138,7 @@ function formatRanges(numbers: readonly number[]): string {
 
 /** Returns a function that loads and audits a round's transcript from the selected source. */
 function createAuditor(
-  key: Uint8Array,
+  findKey: KeyFinder,
   { kind, cluster }: PriorsPack,
   { coordinator, transcripts, ...credentials }: VerifyOptions,
 ): Audit {
@@ -146,9 +148,10 @@ function createAuditor(
     );
   if (coordinator !== undefined)
     return (round) =>
-      withCoordinator(coordinator, credentials, async (client) =>
-        auditTranscript(key, await client.transcript(cluster, round)),
-      );
+      withCoordinator(coordinator, credentials, async (client) => {
+        const transcript = await client.transcript(cluster, round);
+        return auditTranscript(findKey(transcript, round), transcript);
+      });
   if (transcripts === undefined)
     throw createUncheckedError(
       'signatures cover only the rounds; pass --coordinator or --transcripts to recompute the priors, or ' +
@@ -156,7 +159,9 @@ function createAuditor(
     );
   const found = new Map<number, AuditedRound>();
   for (const name of readdirSync(transcripts)) {
-    const { audited } = auditFiles(readTree(join(transcripts, name)), key);
+    const { audited } = auditFiles(readTree(join(transcripts, name)));
+    const { documents } = audited.view;
+    verifyFleet(findKey(documents, audited.round.config.round), documents);
     if (audited.round.config.cluster === cluster) found.set(audited.round.config.round, audited);
   }
   return async (round) => {
@@ -166,12 +171,12 @@ function createAuditor(
   };
 }
 
-export async function verifyPack(file: string, options: VerifyOptions): Promise<Verdict> {
+export async function verifyPack(file: string, options: VerifyOptions, warn: (text: string) => void): Promise<Verdict> {
   const pack = readPack(file);
-  const key = readTrustedKey(options.authority);
+  const findKey = createKeyFinder(options.authority, warn);
   checkPack(pack, Date.now(), options.anyOptions);
-  for (const round of pack.rounds) checkDecision(key, pack, round);
-  if (!options.roundsOnly) await recompute(pack, createAuditor(key, pack, options));
+  for (const round of pack.rounds) checkDecision(findKey, pack, round);
+  if (!options.roundsOnly) await recompute(pack, createAuditor(findKey, pack, options));
   const { coordinator } = options;
   const latest =
     coordinator === undefined
