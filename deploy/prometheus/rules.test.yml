@@ -456,3 +456,16 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, instance: unexplained }
             exp_annotations: { summary: 'unexplained has a problem. Run `secagg status` on that node.' }
+
+  - name: a budget that ends in seven days raises a ticket, and one that ends in eight does not
+    interval: 1m
+    input_series:
+      - { series: 'secure_agg_privacy_budget_ends_in_seconds{instance="seven",cluster="x"}', values: 604800x30 }
+      - { series: 'secure_agg_privacy_budget_ends_in_seconds{instance="eight",cluster="x"}', values: 691200x30 }
+    alert_rule_test:
+      - alertname: SecaggBudgetEndsSoon
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: seven, cluster: x }
+            exp_annotations:
+              summary: The privacy budget of seven is projected to block a round within seven days.

@@ -110,6 +110,13 @@ groups:
         annotations:
           summary: '{{ $labels.document }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
 
+      - alert: SecaggBudgetEndsSoon
+        expr: secure_agg_privacy_budget_ends_in_seconds <= 7 * 86400
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'The privacy budget of {{ $labels.instance }} is projected to block a round within seven days.'
+
       - alert: SecaggBudgetLow
         # Alert on blocked rounds, because a round may cost more than the remaining budget. Nodes have their own
         # budgets.

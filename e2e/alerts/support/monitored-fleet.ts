@@ -27,8 +27,12 @@ export class MonitoredFleet extends Fleet {
   async create({ options, environment }: Setup = {}): Promise<void> {
     const policy = `--owners several --nodes ${this.ids.join()} --models m --tasks chat`;
     await this.initialise({ policy, options, isScheduled: true });
-    await this.startCoordinator({ ...environment, ...(await this.addTarget('coordinator')) });
+    await this.addCoordinator(environment);
     await this.enrol();
+  }
+
+  async addCoordinator(environment?: Environment): Promise<void> {
+    await this.startCoordinator({ ...environment, ...(await this.addTarget('coordinator')) });
   }
 
   async addNodes(ids = this.ids): Promise<void> {

@@ -8,3 +8,4 @@ export {
   unamplifiedRho,
 } from './accountant/sampling';
 export { inheritCosts } from './ledger/state';
+export { computeBudgetOutlook, getSecondsUntilDay, type Schedule, sumDays } from './ledger/outlook';

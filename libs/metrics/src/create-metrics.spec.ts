@@ -30,6 +30,7 @@ const COMMON = {
   secure_agg_privacy_request_epsilon: 'gauge',
   secure_agg_privacy_drawn_request_epsilon: 'gauge',
   secure_agg_privacy_budget_used_ratio: 'gauge',
+  secure_agg_privacy_budget_ends_in_seconds: 'gauge',
   secure_agg_privacy_protects: 'gauge',
   federation_failed_authentications_total: 'counter',
   federation_malformed_messages_total: 'counter',

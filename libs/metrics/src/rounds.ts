@@ -129,6 +129,8 @@ export interface BudgetFigures {
   readonly drawn?: number;
   /** The spent rho divided by the budget's rho. */
   readonly usedRatio?: number;
+  /** The time until the first UTC day on which the budget is expected to block a round, if there is one. */
+  readonly endsInSeconds?: number | undefined;
   readonly protects: 'window' | 'event';
 }
 /** Budgets by cluster hash. */
@@ -163,20 +165,26 @@ export function budgetMetric(instruments: Instruments): (budgets: BudgetsByClust
     'Share of the window budget that is spent, measured in rho; rounds stop at 1. Absent if the budget limits single requests',
     ['cluster'],
   );
+  const endsIn = instruments.gauge(
+    'secure_agg_privacy_budget_ends_in_seconds',
+    'Time until the first UTC day on which the budget is projected to block a round. Absent if there is no such day',
+    ['cluster'],
+  );
   const protection = instruments.gauge(
     'secure_agg_privacy_protects',
     '1 for the quantity that the budget limits: all rounds in the window (window) or the rounds of one request (event)',
     ['cluster', 'protection'],
   );
   return (budgets) => {
-    for (const metric of [spentEpsilon, remainingEpsilon, requestEpsilon, drawnEpsilon, used, protection])
+    for (const metric of [spentEpsilon, remainingEpsilon, requestEpsilon, drawnEpsilon, used, endsIn, protection])
       metric.reset();
-    for (const [cluster, { spent, remaining, request, drawn = 0, usedRatio, protects }] of budgets) {
+    for (const [cluster, { spent, remaining, request, drawn = 0, usedRatio, endsInSeconds, protects }] of budgets) {
       spentEpsilon.set({ cluster }, spent);
       remainingEpsilon.set({ cluster }, remaining);
       requestEpsilon.set({ cluster }, request);
       drawnEpsilon.set({ cluster }, Math.max(request, drawn));
       if (protects === 'window' && usedRatio !== undefined) used.set({ cluster }, usedRatio);
+      if (endsInSeconds !== undefined) endsIn.set({ cluster }, endsInSeconds);
       for (const name of ['window', 'event']) protection.set({ cluster, protection: name }, name === protects ? 1 : 0);
     }
   };

@@ -186,6 +186,11 @@ async function checkSchedule(client: CoordinatorClient, context: Context): Promi
     }
     const left = `${Math.round((100 * rho.remaining) / rho.budget)}% is left`;
     const until = outlook?.runs_out ? `, projected to last until ${outlook.runs_out}` : '';
-    return [ok('schedule', `the budget lasts for the configured rounds; ${left}${until}`)];
+    // A node has its own ledger, and its status reports when that ledger will block a round.
+    const detail =
+      cluster === undefined
+        ? `the budget lasts for the configured rounds; ${left}${until}`
+        : `the fleet's budget covers its next round${until}; secagg budget show has this node's own ledger`;
+    return [ok('schedule', detail)];
   });
 }

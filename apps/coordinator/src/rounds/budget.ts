@@ -3,9 +3,9 @@
  * advisory, because each node enforces the budget with its own ledger.
  *
  * The ledger counts in budget units, and the reports convert them to rho and epsilon. round-cost.ts predicts the cost
- * of the next round, and budget-outlook.ts predicts how long the budget will last.
+ * of the next round, and budget-forecast.ts predicts how long the budget will last.
  */
-import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
+import { type ClusterBudget } from '@secagg/coordinator-api';
 import {
   type Balance,
   type Budget,
@@ -15,6 +15,7 @@ import {
   rhoToEpsilon,
   unitsToRho,
 } from '@secagg/dp-noise';
+import { getSecondsUntilDay } from '@secagg/dp-noise/internal';
 import { type BudgetFigures } from '@secagg/metrics';
 import {
   breaksPromise,
@@ -30,9 +31,8 @@ import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { findCluster, requireCluster } from '../fleet/routers';
-import { computeBudgetOutlook, type Schedule } from './budget-outlook';
-import { estimateCost, estimateNextCost, withTargetCost } from './round-cost';
-import { withActiveInterval } from './sampling';
+import { describeForecast, predictOutlook } from './budget-forecast';
+import { estimateCost, withTargetCost } from './round-cost';
 
 /** The state of a cluster's budget at one time. */
 interface Account {
@@ -96,6 +96,7 @@ export function buildBudgetReport(
     rounds: balance.rounds,
     ...previewNextRound(state, plan, policy, nowMs),
     outlook,
+    forecast: describeForecast(state, cluster, account, nowMs),
     warnings,
   };
 }
@@ -112,25 +113,6 @@ function convertAmounts({ budget, balance }: Account, convert: (units: number) =
     request: convert(balance.requestUnits),
     remaining: convert(balance.remainingUnits),
   };
-}
-
-/** Projects the schedule if it has an interval and a fixed target, and otherwise the spending of recent days. */
-function predictOutlook(
-  state: CoordinatorState,
-  { plan, trigger }: TriggeredCluster,
-  { ledger, budget }: Account,
-  nowMs: number,
-): BudgetOutlook | null {
-  const nextCost = estimateNextCost(state, plan);
-  let schedule: Schedule | undefined;
-  if (trigger.kind === 'interval' && nextCost)
-    schedule = { ...withActiveInterval(state.view, plan, trigger), costUnits: nextCost.costUnits };
-  const chargeUnits = nextCost?.chargeUnits ?? 0;
-  const outlook = computeBudgetOutlook(ledger, budget, chargeUnits, nowMs, pastRounds(state, plan.cluster), schedule);
-  if (!outlook || plan.maxRounds === undefined) return outlook;
-  // The projection assumes that rounds continue indefinitely, so end it today for a schedule that stops. Today is the
-  // last point of `past`, and also the first point of every projection.
-  return { ...outlook, ahead: outlook.past.slice(-1), runs_out: null };
 }
 
 /** Returns the target cost of the next round (null without noise), or the reason that it could not be announced. */
@@ -161,10 +143,13 @@ export function computeBudgetMetrics(
   nowMs: number,
 ): Map<string, BudgetFigures> {
   const metrics = new Map<string, BudgetFigures>();
-  for (const { plan } of clusters) {
+  for (const cluster of clusters) {
+    const { plan } = cluster;
     const policy = findCluster(state.view, plan.cluster);
     if (!policy) continue;
-    const { budget, balance, noiselessRound, sampledRounds } = getAccount(state, policy, nowMs);
+    const account = getAccount(state, policy, nowMs);
+    const { budget, balance, noiselessRound, sampledRounds } = account;
+    const endDate = predictOutlook(state, cluster, account, nowMs)?.runs_out;
     const delta = 1 / plan.privacy.deltaInverse;
     metrics.set(plan.cluster, {
       spent: noiselessRound ? Infinity : windowEpsilon(balance.spentUnits, delta, sampledRounds),
@@ -174,6 +159,7 @@ export function computeBudgetMetrics(
       drawn: sampledRounds && unitsToEpsilon(sampledRounds.drawnUnits, delta),
       usedRatio: balance.spentUnits / budget.units,
       protects: balance.protects,
+      endsInSeconds: endDate ? getSecondsUntilDay(endDate, nowMs) : undefined,
     });
   }
   return metrics;

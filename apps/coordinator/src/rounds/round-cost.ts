@@ -16,7 +16,7 @@ import {
   planNoise,
   rhoToBudgetUnits,
 } from '@secagg/dp-noise';
-import { amplifiedUnits } from '@secagg/dp-noise/internal';
+import { amplifiedUnits, sumDays } from '@secagg/dp-noise/internal';
 import {
   allocatedRho,
   clusterLedger,
@@ -156,17 +156,6 @@ const RECENT_DAYS = 7;
 function listRecentDays(settled: SettledDays): DayTotal[] {
   const latestFirst = [...settled].sort(([day], [otherDay]) => otherDay - day);
   return latestFirst.slice(0, RECENT_DAYS).map(([, total]) => total);
-}
-
-/** Adds up the costs and the rounds of several days of a ledger. */
-export function sumDays(days: Iterable<DayTotal>): Pick<DayTotal, 'units' | 'rounds'> {
-  let units = 0;
-  let rounds = 0;
-  for (const day of days) {
-    units += day.units;
-    rounds += day.rounds;
-  }
-  return { units, rounds };
 }
 
 /** An estimate with its inputs. Both inputs are replaced when they change, so they can be compared by identity. */

@@ -3,6 +3,7 @@ import { serveSignal } from '@secagg/coordinator-api';
 import { secondsLeft } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
 import { readDisplayedValue } from '@secagg/schema/internal';
+import { updateBudgetGauges } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';
 import { checkNames } from './name-problems';
 import { describeResults } from '../rounds/result-schedule';
@@ -21,6 +22,7 @@ export class Gauges {
     if (!config.standalone) metrics.coordinatorContact(contact.reachable, contact.clockOffsetSeconds);
     const results = describeResults(this.router);
     if (results) metrics.resultOverdue(config.cluster, results.is_overdue);
+    if (!config.standalone && this.router.store.journal.hasBegun) updateBudgetGauges(this.router);
     this.showSignal();
     await Promise.all([this.showObservations(), this.router.signals.refresh()]);
   }

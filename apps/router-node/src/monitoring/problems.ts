@@ -64,7 +64,7 @@ export function listConditions({ router, participant, features }: Sources, findi
     ...findings.notReady,
     ...(held.failedWrites ? [writesFailing(held.failedWrites)] : []),
     // The warning about vector rounds has the same reason, and is more precise.
-    ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(status, state?.restoredAtMs)),
+    ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(router, status, state?.restoredAtMs)),
     ...(losses ? [reportsLost(losses)] : []),
     ...checkLastRejection(status, participant, findings.account),
     ...checkMembership(status),
@@ -87,8 +87,12 @@ export function listConditions({ router, participant, features }: Sources, findi
 }
 
 /** @param restoredAtMs when the node was last restored from a backup */
-function checkBudget({ privacy }: Status, restoredAtMs: number | undefined): Condition[] {
-  if (!privacy || privacy.remaining_rho > 0) return [];
+function checkBudget(
+  { budgetForecast }: RouterParts,
+  { privacy }: Status,
+  restoredAtMs: number | undefined,
+): Condition[] {
+  if (!privacy || privacy.remaining_rho > 0) return budgetForecast.listConditions();
   return [budgetExhausted({ windowDays: privacy.window_days, restoredAtMs })];
 }
 

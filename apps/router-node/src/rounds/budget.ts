@@ -67,6 +67,7 @@ export function updateBudgetGauges(router: RouterParts): void {
     protects: privacy.protects,
     usedRatio: privacy.spent_rho / privacy.budget_rho,
     drawn: privacy.sampling?.drawn_epsilon,
+    endsInSeconds: router.budgetForecast.getSecondsLeft(),
   };
   router.metrics.privacyBudget(new Map([[router.config.cluster, gauges]]));
 }

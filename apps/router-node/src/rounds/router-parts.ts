@@ -10,6 +10,7 @@ import { type SignalService } from '../ingest/signal-service';
 import { type ClaimSettler } from '../store/router/claim-outcomes';
 import { type RouterStore } from '../store/router/router-store';
 import { type ResultSchedule } from './result-schedule';
+import { type BudgetForecast } from './budget-forecast';
 import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { type RoundFeed } from './round-feed';
@@ -27,6 +28,7 @@ export interface RouterParts extends Node, IngestParts {
   readonly exposure: Exposure;
   readonly periods: PeriodService;
   readonly schedule: ResultSchedule;
+  readonly budgetForecast: BudgetForecast;
   readonly trial: TrialService;
   readonly signals: SignalService;
   readonly vectors: VectorService;

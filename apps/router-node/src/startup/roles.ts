@@ -35,6 +35,7 @@ export function createRoles(node: Node, { seats }: Stores, router: RouterParts):
     (signal) => freshness.run(signal),
     (signal) => new Enrolment(node).run(signal),
     (signal) => pollPlan(router, signal),
+    (signal) => router.budgetForecast.poll(signal),
     (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
   ];
   return { freshness, participant, member, loops };

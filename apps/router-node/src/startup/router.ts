@@ -15,6 +15,7 @@ import { ResultSchedule } from '../rounds/result-schedule';
 import { RoundFeed } from '../rounds/round-feed';
 import { type RouterParts } from '../rounds/router-parts';
 import { TrialService } from '../rounds/trial-service';
+import { BudgetForecast } from '../rounds/budget-forecast';
 import { findExhaustedBudget } from '../rounds/vector-budget';
 import { VectorService } from '../rounds/vector-service';
 import { isSignedTask } from '../store/observations/periods';
@@ -39,6 +40,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     trial.refresh();
     features.notifyRound();
   });
+  const schedule = new ResultSchedule();
   return {
     ...node,
     store,
@@ -52,7 +54,8 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     roundFeed,
     names: createNames(node.aliases, config, mayDetect),
     exposure: new Exposure(node),
-    schedule: new ResultSchedule(),
+    schedule,
+    budgetForecast: new BudgetForecast({ ...node, store: stores.store, periods, schedule }),
     signals: new SignalService(node, observations, values),
     vectors: createVectorService(node, stores),
     onIngested({ isFullOfUnlisted, stale, summaries, failures = [] }) {

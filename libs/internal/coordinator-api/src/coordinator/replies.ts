@@ -221,6 +221,16 @@ export const clusterBudgetSchema = z.looseObject({
   next_round_rho: z.number().nullable().describe('null if the next round adds no noise or would be rejected'),
   refusal: z.looseObject({ code: z.string(), available_at: time.nullable() }).nullable(),
   outlook: budgetOutlookSchema.nullable().optional().describe('null if costs do not accumulate across rounds'),
+  forecast: z
+    .looseObject({
+      charge_rho: z.number().describe('worst-case cost that the next round needs in order to start'),
+      cost_rho: z.number().describe('expected final cost of the next round'),
+      every_ms: z.number().min(1).nullable().describe('average interval between rounds; null without a schedule'),
+      pacing: z.string().describe('`spread` or `decay` if rounds always fit the budget, and otherwise `none`'),
+    })
+    .nullable()
+    .optional()
+    .describe('the expected spending; null if rounds have no noise, cannot be planned, or stop after `maxRounds`'),
   warnings: z.array(z.string()).describe('conflicts between the configured rounds and the policy'),
 });
 
@@ -329,6 +339,8 @@ export const latestRoundSchema = z.looseObject({
     .optional(),
   /** True if the cluster has periods, but only an operator starts its rounds. */
   manual: z.boolean().optional(),
+  /** The oldest roster that a round in progress names. Absent if there is no such round, and before 0.11.0. */
+  oldest_roster_version: z.int().min(1).optional(),
 });
 export type LatestRound = z.infer<typeof latestRoundSchema>;
 

@@ -1,14 +1,12 @@
 /**
- * Computes the chart of a cluster's privacy budget: the share that was left on each recent day, the share that will be
+ * Computes the chart of a privacy budget: the share that was left on each recent day, the share that will be
  * left on each coming day, and the first day on which a round would be rejected.
  *
- * Days are UTC days since 1970, and costs are in budget units (round-cost.ts). With a window of W days, the cost of day
+ * Days are UTC days since 1970, and costs are in budget units. With a window of W days, the cost of day
  * d counts against the budget from day d through day d + W, and is available again on day d + W + 1.
  */
-import { type BudgetOutlook } from '@secagg/coordinator-api';
-import { type Budget, DAY_MS, finalCosts, type LedgerState } from '@secagg/dp-noise';
-import { type PastRounds } from '@secagg/protocol';
-import { sumDays } from './round-cost';
+import { DAY_MS, type DayTotal, type LedgerState } from './state';
+import { type Budget, finalCosts } from './window';
 
 /** The number of days that the chart shows before and after today. */
 const SHOWN_DAYS = 60;
@@ -21,7 +19,10 @@ const MIN_AVERAGED_ROUNDS = 4;
 const ROUNDING_TOLERANCE = 1e-9;
 
 /** When the first and the latest round were announced. */
-type Announcements = Pick<PastRounds, 'announcedAtMs' | 'firstAtMs'>;
+interface Announcements {
+  readonly firstAtMs?: number;
+  readonly announcedAtMs: number;
+}
 
 /** Rounds of equal cost that the coordinator starts at a fixed interval. */
 export interface Schedule {
@@ -29,18 +30,33 @@ export interface Schedule {
   readonly costUnits: number;
   /** Whether the coordinator defers rounds so that the budget lasts for the whole window. */
   readonly spreadBudget: boolean;
+  /** When the next round is due. With this time, the projection counts whole rounds instead of an average rate. */
+  readonly nextAtMs?: number | undefined;
+  /**
+   * Makes every cost proportional to this amount, which spending reduces and refills restore. It is the remaining
+   * budget from which a `decay` allocation takes a fraction. Requires `nextAtMs`.
+   */
+  readonly decaysWithUnits?: number | undefined;
 }
 
 type CostsByDay = ReadonlyMap<number, number>;
-type ChartPoint = BudgetOutlook['past'][number];
+type ChartPoint = { day: string; left: number };
+
+/** The share of a budget that is left at the end of each day, and the first day on which a round would be rejected. */
+export type Outlook = { past: ChartPoint[]; ahead: ChartPoint[]; runs_out: string | null };
+
+interface Demand {
+  /** The cost of a day's rounds. */
+  readonly dueUnits: number;
+  /** The budget that must be available for all of those rounds to start. */
+  readonly neededUnits: number;
+}
 
 /** The spending that the projection assumes. */
 interface Forecast {
   readonly unitsPerDay: number;
-  /** The cost of the rounds that are still to come today. */
-  readonly restOfTodayUnits: number;
-  /** The budget that must be left for a round to start, even on a day whose average spending is lower. */
-  readonly minAvailableUnits: number;
+  /** @param addedUnits how much the window's spending has grown since now */
+  readonly getDemand: (day: number, addedUnits: number) => Demand;
   /** False if the coordinator defers rounds instead of exhausting the budget. */
   readonly canRunOut: boolean;
 }
@@ -57,7 +73,7 @@ export function computeBudgetOutlook(
   nowMs: number,
   announcements: Announcements = { announcedAtMs: nowMs },
   schedule?: Schedule,
-): BudgetOutlook | null {
+): Outlook | null {
   if (budget.protects === 'event' || budget.units === 0) return null;
   const today = toDay(nowMs);
   const costs = groupCostsByDay(ledger, today);
@@ -95,12 +111,49 @@ function forecastFromSchedule(schedule: Schedule, budget: Budget, chargeUnits: n
   const isSpread = schedule.spreadBudget && budget.window !== 'lifetime';
   let unitsPerDay = (schedule.costUnits * DAY_MS) / schedule.everyMs;
   if (isSpread) unitsPerDay = Math.min(unitsPerDay, budget.units / (getWindowDays(budget) + 1));
-  const remainingFractionOfToday = toDay(nowMs) + 1 - nowMs / DAY_MS;
-  return {
-    unitsPerDay,
-    restOfTodayUnits: unitsPerDay * remainingFractionOfToday,
-    minAvailableUnits: getMinAvailableUnits(chargeUnits, schedule.costUnits, unitsPerDay),
-    canRunOut: !isSpread,
+  if (!isSpread && schedule.nextAtMs !== undefined)
+    return {
+      unitsPerDay,
+      getDemand: countRounds(schedule, Math.max(nowMs, schedule.nextAtMs), chargeUnits),
+      canRunOut: true,
+    };
+  const restOfTodayUnits = unitsPerDay * (toDay(nowMs) + 1 - nowMs / DAY_MS);
+  const minAvailableUnits = getMinAvailableUnits(chargeUnits, schedule.costUnits, unitsPerDay);
+  const getDemand = assumeSteadyRate(unitsPerDay, restOfTodayUnits, minAvailableUnits, nowMs);
+  return { unitsPerDay, getDemand, canRunOut: !isSpread };
+}
+
+/** Each round ends up at its final cost, but the last round of a day needs its whole charge in order to start. */
+function countRounds(schedule: Schedule, nextAtMs: number, chargeUnits: number): Forecast['getDemand'] {
+  const { everyMs, costUnits, decaysWithUnits } = schedule;
+  const countBefore = (day: number): number => Math.max(0, Math.ceil((day * DAY_MS - nextAtMs) / everyMs));
+  return (day, addedUnits) => {
+    const rounds = countBefore(day + 1) - countBefore(day);
+    if (rounds === 0) return { dueUnits: 0, neededUnits: 0 };
+    if (!decaysWithUnits) return { dueUnits: rounds * costUnits, neededUnits: (rounds - 1) * costUnits + chargeUnits };
+    const morningUnits = Math.max(0, decaysWithUnits - addedUnits);
+    const getUnitsAfter = (count: number) => morningUnits * Math.max(0, 1 - costUnits / decaysWithUnits) ** count;
+    const lastChargeUnits = (chargeUnits * getUnitsAfter(rounds - 1)) / decaysWithUnits;
+    return {
+      dueUnits: morningUnits - getUnitsAfter(rounds),
+      neededUnits: morningUnits - getUnitsAfter(rounds - 1) + lastChargeUnits,
+    };
+  };
+}
+
+/**
+ * @param restOfTodayUnits the cost of the rounds that are still to come today
+ * @param minAvailableUnits the budget that must be left for a round to start, even on a day with less spending
+ */
+function assumeSteadyRate(
+  unitsPerDay: number,
+  restOfTodayUnits: number,
+  minAvailableUnits: number,
+  nowMs: number,
+): Forecast['getDemand'] {
+  return (day) => {
+    const dueUnits = day === toDay(nowMs) ? restOfTodayUnits : unitsPerDay;
+    return { dueUnits, neededUnits: Math.max(dueUnits, minAvailableUnits) };
   };
 }
 
@@ -115,12 +168,10 @@ function forecastFromHistory(
   const unitsPerDay = averageRecentDays(costs, ledger, today) ?? averageAllRounds(costs, ledger, announcements, nowMs);
   const settled = sumDays(ledger.settled.values());
   const unitsPerRound = settled.units / Math.max(1, settled.rounds);
-  return {
-    unitsPerDay,
-    restOfTodayUnits: Math.max(0, unitsPerDay - (costs.get(today) ?? 0)),
-    minAvailableUnits: getMinAvailableUnits(chargeUnits, unitsPerRound, unitsPerDay),
-    canRunOut: true,
-  };
+  const restOfTodayUnits = Math.max(0, unitsPerDay - (costs.get(today) ?? 0));
+  const minAvailableUnits = getMinAvailableUnits(chargeUnits, unitsPerRound, unitsPerDay);
+  const getDemand = assumeSteadyRate(unitsPerDay, restOfTodayUnits, minAvailableUnits, nowMs);
+  return { unitsPerDay, getDemand, canRunOut: true };
 }
 
 /**
@@ -185,13 +236,12 @@ function projectBudget(
   // Stop after one full window, by which time every day in the window is a projected day.
   const lastDay = today + (budget.window === 'lifetime' ? LIFETIME_DAYS : windowDays + 1);
   const costs = new Map(pastCosts);
-  let spentUnits = sumWindow(costs, budget, today);
+  const initialUnits = sumWindow(costs, budget, today);
+  let spentUnits = initialUnits;
   for (let day = today; day <= lastDay; day++) {
     if (day > today) spentUnits -= costs.get(day - windowDays - 1) ?? 0;
     const availableUnits = budget.units - spentUnits;
-    const dueUnits = day === today ? forecast.restOfTodayUnits : forecast.unitsPerDay;
-
-    const neededUnits = Math.max(dueUnits, forecast.minAvailableUnits);
+    const { dueUnits, neededUnits } = forecast.getDemand(day, spentUnits - initialUnits);
     const isRejected = dueUnits > 0 && availableUnits < neededUnits * (1 - ROUNDING_TOLERANCE);
     if (forecast.canRunOut && isRejected) runsOut ??= formatDay(day);
 
@@ -201,6 +251,20 @@ function projectBudget(
     if (day > today && day <= today + SHOWN_DAYS) comingDays.push(toChartPoint(day, spentUnits, budget));
   }
   return { comingDays, runsOut };
+}
+
+/** Returns the time until a UTC day (YYYY-MM-DD) begins, or 0 if it has begun. */
+export const getSecondsUntilDay = (date: string, nowMs: number): number => Math.max(0, Date.parse(date) - nowMs) / 1000;
+
+/** Adds up the costs and the rounds of several days of a ledger. */
+export function sumDays(days: Iterable<DayTotal>): Pick<DayTotal, 'units' | 'rounds'> {
+  let units = 0;
+  let rounds = 0;
+  for (const day of days) {
+    units += day.units;
+    rounds += day.rounds;
+  }
+  return { units, rounds };
 }
 
 /** Adds up the costs from `firstDay` through `lastDay`. */

@@ -6,8 +6,8 @@ import {
   decideCorrection,
   emptyLedger,
   type LedgerState,
-} from '@secagg/dp-noise';
-import { computeBudgetOutlook } from './budget-outlook';
+} from '..';
+import { computeBudgetOutlook } from './outlook';
 
 const today = 20_000;
 const nowMs = today * DAY_MS + 1;

@@ -1,0 +1,177 @@
+/**
+ * Predicts when the node's own ledger will block a round. The costs and the interval of future rounds come from the
+ * coordinator's budget report. That report is unverified, so it affects only the status and the metrics.
+ */
+import { type ClusterBudget, pause } from '@secagg/client';
+import { type Condition } from '@secagg/conditions';
+import { availableAt, type Budget, DAY_MS, ledgerBalance, type LedgerState, unitsToRho } from '@secagg/dp-noise';
+import { computeBudgetOutlook, getSecondsUntilDay } from '@secagg/dp-noise/internal';
+import { certificateProblem, clusterBudget } from '@secagg/protocol';
+import { SecaggError } from '@secagg/schema';
+import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { type Node } from '../node';
+import { budgetEnds } from '../warnings/budget-conditions';
+import { bindingBudget } from './budget';
+import { describeResults } from './result-schedule';
+import { getRouterState, type RouterParts } from './router-parts';
+
+/** The status warns this long before a blocked round. `SecaggBudgetEndsSoon` has the same threshold. */
+const NOTICE_MS = 7 * DAY_MS;
+const CHECK_EVERY_MS = 10_000;
+const REFRESH_MS = HOUR_MS;
+const RETRY_MS = 5 * MINUTE_MS;
+/** Absorbs the rounding of a budget that `join` has copied from the policy as a decimal number. */
+const RELATIVE_TOLERANCE = 1e-9;
+
+/** The coordinator's plan for future rounds, in budget units. */
+export interface SpendingPlan {
+  readonly chargeUnits: number;
+  readonly costUnits: number;
+  /** Undefined if rounds have no schedule. */
+  readonly everyMs: number | undefined;
+  /** `spread` or `decay` if the coordinator keeps every round within the cluster's budget. */
+  readonly pacing: string;
+  readonly clusterRemainingUnits: number;
+  /** True if the node has spent more than the cluster, as it can after a restore. */
+  readonly hasExtraCharges: boolean;
+}
+
+export interface BudgetFacts {
+  readonly ledger: LedgerState;
+  readonly budget: Budget;
+  /** The policy's budget, which is at least as generous as the node's. */
+  readonly signedBudget: Budget;
+  readonly nextRoundAtMs: number | undefined;
+  readonly nowMs: number;
+}
+
+export interface BudgetEnd {
+  /** The first UTC day with a blocked round, as YYYY-MM-DD. */
+  readonly date: string;
+  /** Present if the next round is blocked. It is the time at which that round would fit, or null if it never would. */
+  readonly blockedUntilMs?: number | null;
+}
+
+const isSmaller = ({ budget, signedBudget }: BudgetFacts): boolean =>
+  budget.units < signedBudget.units * (1 - RELATIVE_TOLERANCE);
+
+const getWindowDays = ({ window }: Budget): number => (window === 'lifetime' ? Infinity : window.days);
+
+const isLonger = ({ budget, signedBudget }: BudgetFacts): boolean =>
+  getWindowDays(budget) > getWindowDays(signedBudget);
+
+/** Returns undefined if the budget is not expected to block any round. */
+export function predictBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): BudgetEnd | undefined {
+  const { ledger, budget, signedBudget, nowMs } = facts;
+  const { chargeUnits, costUnits, everyMs, pacing } = plan;
+  if (budget.protects === 'event') return undefined;
+  // The coordinator paces rounds for the cluster's budget, which does not help a node with less.
+  const hasLess = isSmaller(facts) || isLonger(facts) || plan.hasExtraCharges || signedBudget.protects === 'event';
+  if (pacing !== 'none' && !hasLess) return undefined;
+
+  const nextAtMs = Math.max(nowMs, facts.nextRoundAtMs ?? nowMs);
+  // A round in progress is charged at its worst case, and the difference returns before the next round.
+  const refundUnits = ledgerBalance(ledger, budget, nowMs).openUnits * (1 - costUnits / chargeUnits);
+  const fitsAtMs = availableAt(ledger, budget, chargeUnits - refundUnits, nowMs);
+  if (fitsAtMs === null || fitsAtMs > nextAtMs)
+    return { date: new Date(nextAtMs).toISOString().slice(0, 10), blockedUntilMs: fitsAtMs };
+
+  const isDecaying = pacing === 'decay' && signedBudget.protects !== 'event';
+  const decaysWithUnits = isDecaying ? plan.clusterRemainingUnits : undefined;
+  const schedule =
+    everyMs === undefined ? undefined : { everyMs, costUnits, nextAtMs, spreadBudget: false, decaysWithUnits };
+  const date = computeBudgetOutlook(ledger, budget, chargeUnits, nowMs, undefined, schedule)?.runs_out;
+  return date ? { date } : undefined;
+}
+
+/** Returns a problem if the next round is blocked, and a note if another one will be within seven days. */
+export function checkBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): Condition[] {
+  const end = predictBudgetEnd(plan, facts);
+  if (!end) return [];
+  const isSoon = end.blockedUntilMs !== undefined || getSecondsUntilDay(end.date, facts.nowMs) * 1000 <= NOTICE_MS;
+  if (!isSoon) return [];
+  const { signedBudget } = facts;
+  return [
+    budgetEnds({
+      ...end,
+      signedRho: isSmaller(facts) ? unitsToRho(signedBudget.units) : undefined,
+      signedDays: isLonger(facts) ? getWindowDays(signedBudget) : undefined,
+      hasOtherMode: signedBudget.protects === 'event',
+    }),
+  ];
+}
+
+type Sources = Node & Pick<RouterParts, 'store' | 'periods' | 'schedule'>;
+
+export class BudgetForecast {
+  private plan: SpendingPlan | undefined;
+
+  constructor(private readonly router: Sources) {}
+
+  /** Polls the report hourly, and after a change of the policy. Neither time depends on the node's data. */
+  async poll(signal: AbortSignal): Promise<void> {
+    const { client, config, context, store, now } = this.router;
+    let last: { atMs: number; waitMs: number; policyVersion: number } | undefined;
+    while (!signal.aborted) {
+      const view = store.journal.hasBegun ? getRouterState(this.router).view : undefined;
+      const isMember = view && certificateProblem(view, context.identity, 'router', now()) === undefined;
+      const isDue = !last || last.policyVersion !== view?.policy.version || Math.abs(now() - last.atMs) >= last.waitMs;
+      if (isMember && isDue) {
+        last = { atMs: now(), waitMs: REFRESH_MS, policyVersion: view.policy.version };
+        try {
+          this.plan = this.readPlan(await client.budget(config.cluster, { signal, attempts: 1 }));
+        } catch (error) {
+          if (signal.aborted) return;
+          if (!(error instanceof SecaggError)) throw error;
+          last.waitMs = RETRY_MS;
+        }
+      }
+      await pause(CHECK_EVERY_MS, signal).catch(() => undefined);
+    }
+  }
+
+  listConditions(): Condition[] {
+    const facts = this.readFacts();
+    return this.plan && facts ? checkBudgetEnd(this.plan, facts) : [];
+  }
+
+  /** Returns the time until the first day with a blocked round, or undefined if none is expected. */
+  getSecondsLeft(): number | undefined {
+    const facts = this.readFacts();
+    const end = this.plan && facts && predictBudgetEnd(this.plan, facts);
+    return end && getSecondsUntilDay(end.date, this.router.now());
+  }
+
+  private readPlan(report: ClusterBudget | undefined): SpendingPlan | undefined {
+    // A malicious coordinator must not be able to make the status fail, so the amounts are limited instead of validated.
+    const toUnits = (rho: number): number => Math.min(Math.max(1, rho / unitsToRho(1)), Number.MAX_SAFE_INTEGER);
+    if (!report?.forecast) return undefined;
+    const { charge_rho, cost_rho, every_ms, pacing } = report.forecast;
+    const { router } = this;
+    const { spentUnits, openUnits } = ledgerBalance(getRouterState(router).ledger, bindingBudget(router), router.now());
+    return {
+      chargeUnits: toUnits(charge_rho),
+      costUnits: toUnits(Math.min(cost_rho, charge_rho)),
+      everyMs: every_ms ?? undefined,
+      pacing,
+      clusterRemainingUnits: toUnits(report.rho.remaining),
+      hasExtraCharges: spentUnits - openUnits > toUnits(report.rho.spent) * (1 + RELATIVE_TOLERANCE),
+    };
+  }
+
+  private readFacts(): BudgetFacts | undefined {
+    const { router } = this;
+    if (!this.plan) return undefined;
+    const { ledger, view } = getRouterState(router);
+    const policy = view.policy.clusters.find(({ cluster }) => cluster === router.config.cluster);
+    if (!policy) return undefined;
+    const nextAt = describeResults(router)?.next_at;
+    return {
+      ledger,
+      budget: bindingBudget(router),
+      signedBudget: clusterBudget(policy),
+      nextRoundAtMs: nextAt ? Date.parse(nextAt) : undefined,
+      nowMs: router.now(),
+    };
+  }
+}

@@ -1,0 +1,139 @@
+/** Checks the budget forecast of real services: in the status, in their scrapes and in the shipped alert. */
+import { writeFileSync } from 'node:fs';
+import {
+  applyLedgerEvent,
+  type Budget,
+  DAY_MS,
+  decideCharge,
+  decideCorrection,
+  emptyLedger,
+  rhoToBudgetUnits,
+} from '@secagg/dp-noise';
+import { clusterBudget } from '@secagg/protocol';
+import { needsProgram } from '@secagg/test-support/platform';
+import { eventually } from '@secagg/test-support/wait';
+import { readJson } from '../../apps/cli/src/files';
+import { checkBudgetEnd } from '../../apps/router-node/src/rounds/budget-forecast';
+import { MonitoredFleet } from './support/monitored-fleet';
+
+jest.setTimeout(600_000);
+
+const ALERT = 'SecaggBudgetEndsSoon';
+
+needsProgram(describe, 'promtool')('the budget forecast', () => {
+  let fleet: MonitoredFleet;
+
+  const readSettings = (id: string) => readJson(fleet.at(id, 'router-node.json')) as Record<string, number>;
+  const setBudget = (id: string, budgetRho: number): void =>
+    writeFileSync(fleet.at(id, 'router-node.json'), JSON.stringify({ ...readSettings(id), budgetRho }));
+  const readGauge = (instance: string) =>
+    fleet.read(instance, `secure_agg_privacy_budget_ends_in_seconds{cluster="${fleet.cluster}"}`);
+  const waitForGauge = (instance: string) =>
+    eventually(`the forecast of ${instance}`, async () => (await readGauge(instance)) !== undefined, 120_000);
+  const findWarning = async (id: string) =>
+    (await fleet.status(id)).due?.find(({ reason }) => reason === 'budget_ends');
+
+  async function readForecast() {
+    const forecast = (await fleet.client.budget(fleet.cluster))?.forecast;
+    if (!forecast?.every_ms) throw new Error('the coordinator has no schedule');
+    return { ...forecast, every_ms: forecast.every_ms };
+  }
+
+  beforeAll(async () => {
+    fleet = new MonitoredFleet();
+    await fleet.create();
+    const { charge_rho: rho } = await readForecast();
+    // With four rounds a day, these budgets last for one round and for twenty days.
+    setBudget('router-0', 1.1 * rho);
+    setBudget('router-1', 80 * rho);
+    await fleet.addNodes();
+    await fleet.waitForCommittee();
+    for (const id of ['router-0', 'router-1']) await waitForGauge(id);
+    await fleet.record();
+    await fleet.pass(20);
+  });
+  afterAll(() => fleet.close());
+
+  it('raises a ticket only for the budget that ends within seven days', async () => {
+    await fleet.recording.expectAlerts([ALERT], 'instance="router-0",severity="ticket"');
+    await fleet.recording.expectAlerts([], 'instance!="router-0"');
+    expect(await findWarning('router-0')).toMatchObject({ severity: 'note' });
+    expect(await findWarning('router-1')).toBeUndefined();
+  });
+
+  it('reports a problem once the next round is blocked', async () => {
+    fleet.clock.advanceTo(Date.parse((await fleet.client.overview()).clusters[0].next as string));
+    await fleet.finishRound(await fleet.waitForRound());
+    expect(await findWarning('router-0')).toMatchObject({
+      severity: 'due',
+      detail: expect.stringContaining('next round'),
+    });
+  });
+
+  it('is well, and joins the next round, after following the advice', async () => {
+    const advised = /budgetRho\D+ to ([\d.e-]+\d)/.exec(JSON.stringify(await findWarning('router-0')));
+    setBudget('router-0', Number(advised?.[1]));
+    await fleet.stopNode('router-0');
+    await fleet.addNodes(['router-0']);
+    fleet.clock.advanceTo(Date.parse((await fleet.client.overview()).clusters[0].next as string));
+    await fleet.finishRound(await fleet.waitForRound(1));
+    expect(await findWarning('router-0')).toBeUndefined();
+  });
+
+  it.each(['spread', 'none'])('never warns in two windows of the recommended fleet (pacing: %s)', async (pacing) => {
+    const { charge_rho: rho, every_ms: everyMs } = await readForecast();
+    const { budgetRho, budgetWindowDays: days } = readSettings('router-2');
+    const budget: Budget = { units: rhoToBudgetUnits(budgetRho), window: { days } };
+    const signedBudget = clusterBudget(fleet.directory.policy().clusters[0]);
+    // In the worst case, no round costs less than its charge.
+    const units = rhoToBudgetUnits(rho);
+    const plan = {
+      chargeUnits: units,
+      costUnits: units,
+      everyMs,
+      pacing,
+      clusterRemainingUnits: 0,
+      hasExtraCharges: false,
+    };
+    let ledger = emptyLedger();
+    for (let round = 1; round * everyMs <= 2 * (days + 1) * DAY_MS; round++) {
+      const atMs = fleet.clock.nowMs + round * everyMs;
+      const facts = { ledger, budget, signedBudget, nextRoundAtMs: atMs, nowMs: atMs - everyMs / 2 };
+      expect(checkBudgetEnd(plan, facts)).toEqual([]);
+      const key = { cluster: 'a', configHash: 'b', round };
+      const charge = decideCharge(ledger, budget, { ...key, units }, atMs);
+      if (charge.outcome !== 'charged') throw new Error(`the budget blocks round ${round}`);
+      ledger = applyLedgerEvent(ledger, charge.event);
+      const correction = decideCorrection(ledger, key, units, atMs);
+      if (correction.outcome === 'settled') ledger = applyLedgerEvent(ledger, correction.event);
+    }
+  });
+
+  describe('with a policy whose budget lasts for a few days', () => {
+    async function restartCoordinator(plan: object): Promise<void> {
+      await fleet.coordinator?.stop();
+      fleet.configure(plan);
+      await fleet.addCoordinator();
+    }
+
+    it('has no forecast at the coordinator while it spreads the budget', async () => {
+      expect(await readGauge('coordinator')).toBeUndefined();
+      await fleet.operate('fleet policy --budget-epsilon 2.5');
+      expect((await readForecast()).pacing).toBe('spread');
+      expect(await readGauge('coordinator')).toBeUndefined();
+    });
+
+    it('raises the ticket for the coordinator without spreading', async () => {
+      await restartCoordinator({ trigger: { kind: 'interval', everyMs: DAY_MS / 4, spreadBudget: false } });
+      await fleet.record();
+      await fleet.pass(20);
+      await fleet.recording.expectAlerts([ALERT], `instance="coordinator",alertname="${ALERT}"`);
+    });
+
+    it('has no forecast at the coordinator with a decay', async () => {
+      await restartCoordinator({ privacy: { allocation: { kind: 'decay', numerator: 1, denominator: 10 } } });
+      expect((await readForecast()).pacing).toBe('decay');
+      expect(await readGauge('coordinator')).toBeUndefined();
+    });
+  });
+});
