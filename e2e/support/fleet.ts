@@ -99,6 +99,11 @@ export class Fleet {
     return this.reader.client;
   }
 
+  /** Makes `client` read the keys in the fleet directory again, after a rotation. */
+  resetClient(): void {
+    this.reader = undefined;
+  }
+
   at(...names: string[]): string {
     return join(this.root, ...names);
   }

@@ -1,4 +1,6 @@
 /** Reads the keys and signed documents needed at startup. Every error names the setting and the file. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { identityPublicKey } from '@secagg/crypto';
 import {
   ConfigError,
@@ -18,7 +20,12 @@ import { checkPlans } from './rounds/plan-problems';
 export async function checkStart(config: Config, environment: Record<string, string | undefined>): Promise<void> {
   const { identity, authorityKey, documents } = await readStartFiles(config, environment);
   // If no document files are configured, the documents come from the database and cannot be checked here.
-  if (documents) await checkDocuments(config, verifyFleet(authorityKey, documents), identity);
+  if (!documents) return;
+  const view = verifyFleet(authorityKey, documents);
+  // After two rotations, the files can name a key that no longer exists. The database then has a later roster.
+  const hasDatabase = config.dataDir === undefined || existsSync(join(config.dataDir, 'coordinator.db'));
+  if (identity.nextKey && hasDatabase) checkPlans(view, config.clusters);
+  else await checkDocuments(config, view, identity);
 }
 
 /**

@@ -26,7 +26,7 @@ coordinator:
   replicas: 2
   # Name of the Secret with the files in fleet/parties/coordinator. It replaces `identity`, `config` and `documents`.
   directorySecret: ''
-  # Name of the Secret that contains identity.key, and also store.key if `sealed` is true.
+  # Name of the Secret that contains identity.key, any identity.key.next, and store.key if `sealed` is true.
   identity: secagg-coordinator
   sealed: false
   # The Secret and key that contain the postgres:// URL of an existing database.
@@ -92,7 +92,7 @@ maintainer:
 #   joinArgs: []
 #   # An invited node omits `cluster` and `identity`. A node without a fleet replaces `cluster` with `standalone: true`.
 #   cluster: <hash>
-#   # Name of the Secret that contains identity.key and store.key.
+#   # Name of the Secret that contains identity.key, any identity.key.next, and store.key.
 #   identity: router-0
 #   # The gateway's containers. They do not wait for the node, which is at http://127.0.0.1:8500. They also run as user
 #   # 10001 unless their securityContext overrides it.

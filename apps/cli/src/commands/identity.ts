@@ -1,5 +1,6 @@
 /** The `identity` commands. A party that generates its own key never has to reveal it, even to the authority. */
 import { command, group } from '../command';
+import { serviceUrl } from '../parse';
 import {
   createIdentity,
   createNextIdentity,
@@ -21,9 +22,17 @@ export const identityCommand = () =>
       .option(...idOption)
       .action(createIdentity),
     command('next', 'generate the next key; the party switches to it once the roster lists it')
-      .argument('<file>', 'current private key file; the next key is written to FILE.next')
+      .argument(
+        '<file>',
+        'private key file; the next key is written to FILE.next, and a certified key there first replaces FILE',
+      )
       .option(STORE_KEY_OPTION, 'encrypt the next key with this store key; use it if the current key is sealed')
       .option(...idOption)
+      .option(
+        '--coordinator <url>',
+        "coordinator that confirms the previous rotation (default: the party's own)",
+        serviceUrl,
+      )
       .action(createNextIdentity),
     command('seal', 'encrypt a private key that is unencrypted, or sealed under the previous store key')
       .argument('<file>')

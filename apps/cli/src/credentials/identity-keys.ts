@@ -1,5 +1,5 @@
 /** Creates and seals a party's signing keys, and rotates the store key that seals them. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import {
   type AtRest,
   generateIdentityKey,
@@ -12,6 +12,7 @@ import {
 import {
   nextIdentityFile,
   previousStoreKeyFile,
+  promoteNextIdentity,
   readKeyFile,
   readStoreKey,
   replaceKeyFile,
@@ -21,8 +22,9 @@ import {
 } from '@secagg/host';
 import { hex, sameBytes } from '@secagg/protocol';
 import { type PartyId, partyId } from '@secagg/schema';
-import { readSecret, writeSecret, checkFilePath } from '../files';
+import { readSecret, writeSecret, checkFilePath, withFileLock } from '../files';
 import { CommandError, UsageError } from '../output';
+import { checkOldKeyUnused } from './key-promotion';
 
 interface Sealing {
   readonly id: string;
@@ -84,11 +86,41 @@ export function createIdentity(file: string, options: Partial<Sealing>) {
   return create(file, options, (key) => writeSecret(file, key));
 }
 
-export function createNextIdentity(file: string, options: Partial<Sealing>) {
+type RotationOptions = Partial<Sealing> & { readonly coordinator?: string };
+
+/** Reads a key that may be sealed. */
+function readKey(file: string, sealing: Sealing | undefined): Uint8Array {
+  if (!isSealed(file)) return readSecret(file);
+  if (!sealing) throw new CommandError(`${file} is sealed; pass --store-key and --id`);
+  return open(file, sealing);
+}
+
+/** Replaces the old key with the one from the previous rotation, in a single rename. */
+async function finishRotation(file: string, options: RotationOptions): Promise<void> {
+  const next = nextIdentityFile(file);
+  const sealing = parseSealingOptions(options);
+  const checked = readFileSync(next);
+  const keys = { secretKey: readKey(file, sealing), nextKey: readKey(next, sealing) };
+  try {
+    await checkOldKeyUnused(file, keys, options);
+    // A running node rotates its own key, and does not acquire the lock.
+    if (!existsSync(next) || !checked.equals(readFileSync(next)))
+      throw new CommandError(`${next} changed while this command was running; repeat the command`);
+    promoteNextIdentity(file);
+  } finally {
+    wipe(keys.secretKey, keys.nextKey, checked);
+  }
+}
+
+/** Starts a rotation. If this is interrupted at any point, one of the two files still contains the certified key. */
+export async function createNextIdentity(file: string, options: RotationOptions) {
   const next = nextIdentityFile(file);
   if (!existsSync(checkFilePath(file))) throw new CommandError(`${file} is missing`);
-  if (existsSync(next)) throw new CommandError(`${next} already exists`);
-  return create(next, options, (key) => writeNextIdentity(file, key));
+  return withFileLock(file, async () => {
+    const isRepeated = existsSync(next);
+    if (isRepeated) await finishRotation(file, options);
+    return { ...create(next, options, (key) => writeNextIdentity(file, key)), ...(isRepeated && { promoted: file }) };
+  });
 }
 
 /** Also seals the next key, if there is one. */
@@ -115,8 +147,7 @@ export function rotateStoreKey(file: string) {
 
 export function showIdentity(file: string, options: Partial<Sealing>) {
   const sealing = parseSealingOptions(options);
-  if (!sealing && isSealed(file)) throw new CommandError(`${file} is sealed; pass --store-key and --id`);
-  const secretKey = sealing ? open(file, sealing) : readSecret(file);
+  const secretKey = sealing ? open(file, sealing) : readKey(file, undefined);
   const shown = { public_key: hex(identityPublicKey(secretKey)), sealed: sealing !== undefined };
   wipe(secretKey);
   return shown;

@@ -3,7 +3,7 @@ import { type CoordinatorClient, pause } from '@secagg/client';
 import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
 import { CommandError } from '../output';
 
-const FINAL = ['published', 'aborted', 'undecided'];
+export const FINAL_PHASES = ['published', 'aborted', 'undecided'];
 const POLL_INTERVAL_MS = 1000;
 const MAX_LONG_POLL_MS = 25_000;
 
@@ -44,7 +44,7 @@ export async function waitForRound(
   const number = round ?? latest.round;
   for (;;) {
     const found = await client.roundStatus(cluster, number, { waitMs: Math.min(MAX_LONG_POLL_MS, getRemainingMs()) });
-    if (found && FINAL.includes(found.phase)) return found;
+    if (found && FINAL_PHASES.includes(found.phase)) return found;
     if (getRemainingMs() === 0)
       throw new CommandError(`round ${number} has not finished after ${waitS} s${found ? `: ${found.phase}` : ''}`);
   }

@@ -194,6 +194,9 @@ export const roundRoutes = (
       const planned = clusters.get(cluster);
       // Without this hint, nodes would expect a result in every period.
       const isManual = planned?.trigger.kind === 'manual' && hasPeriods(journal.state.view, planned.plan);
+      const rosters = [...journal.state.rounds.values()]
+        .filter((other) => other.verified.config.cluster === cluster && !isFinal(other.phase))
+        .map((other) => other.verified.config.roster_version);
       return jsonReply({
         cluster,
         round,
@@ -203,6 +206,7 @@ export const roundRoutes = (
         ...(live?.abortReason === undefined ? {} : { reason: live.abortReason }),
         ...(next?.atMs === undefined ? {} : { next: describeNext(next.atMs, next.deferral) }),
         ...(isManual && { manual: true }),
+        ...(rosters.length > 0 && { oldest_roster_version: Math.min(...rosters) }),
       });
     },
   }),

@@ -34,6 +34,31 @@ it.each([true, false])('generates the next key once and promotes it when certifi
   expect(read()).toEqual({ secretKey: second, nextKey: third, sealed: isSealed });
 });
 
+describe('when a command changes the files of a running node', () => {
+  const [first, second, third] = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte));
+
+  /** Returns a node that has the first two keys in memory, and these two keys in its files. */
+  function changeFiles(secretKey: Uint8Array, nextKey: Uint8Array) {
+    const path = join(directory(), 'identity.key');
+    writeFileSync(path, secretKey, { mode: 0o600 });
+    writeFileSync(`${path}.next`, nextKey, { mode: 0o600 });
+    const identity = new OwnIdentity(id, path, { secretKey: first, nextKey: second, sealed: false }, undefined);
+    return { identity, read: () => readIdentityFile('I', path, id, undefined) };
+  }
+
+  it('does not promote an uncertified key over the certified one', () => {
+    const { identity, read } = changeFiles(second, third);
+    expect(identity.keyAfter(rosterWith(second))).toEqual(third);
+    expect(read()).toMatchObject({ secretKey: second, nextKey: third });
+  });
+
+  it('keeps its key and changes no file if they lack it', () => {
+    const { identity, read } = changeFiles(first, third);
+    expect(identity.keyAfter(rosterWith(second))).toEqual(second);
+    expect(read()).toMatchObject({ secretKey: first, nextKey: third });
+  });
+});
+
 it("throws the file system's error if the next key is unwritable", () => {
   const identity = new OwnIdentity(
     id,

@@ -1,16 +1,18 @@
 /** Reads the keys and other files that the node needs at start-up. Every error names the setting and the file. */
 import { randomFillSync } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { type AtRest, generateIdentityKey, sealIdentityKey, secretBytes } from '@secagg/crypto';
 import { type AliasRules, NO_ALIASES, parseAliases } from '@secagg/gateway-formats/aliases';
 import {
   ConfigError,
   Faults,
+  HostFault,
   type IdentityFile,
   InvalidValueError,
   type LoginEntry,
   parseJsonFile,
   promoteNextIdentity,
+  readIdentityFile,
   readOwnKeys,
   readPublicKey,
   readTokenFile,
@@ -21,7 +23,7 @@ import {
   writeNextIdentity,
   describeFileError,
 } from '@secagg/host';
-import { type FleetView, type Identity, ownKey } from '@secagg/protocol';
+import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from '../config';
 import { createLoginReader } from './token-file';
@@ -109,7 +111,7 @@ export class OwnIdentity implements Identity {
     readonly id: PartyId,
     private readonly path: string,
     { secretKey, nextKey, sealed }: IdentityFile,
-    storeKey: AtRest | undefined,
+    private readonly storeKey: AtRest | undefined,
   ) {
     this.secretKey = secretKey;
     if (nextKey) this.nextKey = nextKey;
@@ -120,8 +122,10 @@ export class OwnIdentity implements Identity {
 
   /**
    * Returns the key for the next certificate, after storing it durably. Throws the file system's error if that fails.
+   * Returns the current key if the files no longer contain it, because they may then belong to a replacement.
    */
   keyAfter(view: FleetView): Uint8Array {
+    if (!this.reload(view)) return ownKey(view, this);
     if (this.nextKey && ownKey(view, this) === this.nextKey) {
       promoteNextIdentity(this.path);
       this.secretKey = this.nextKey;
@@ -133,5 +137,26 @@ export class OwnIdentity implements Identity {
       this.nextKey = seed;
     }
     return this.nextKey;
+  }
+
+  /**
+   * Adopts the keys in the files, which `secagg identity next` may have changed since the node started. Returns false,
+   * and changes nothing, unless the files contain the key in use.
+   */
+  private reload(view: FleetView): boolean {
+    if (!existsSync(this.path)) return true;
+    let stored: IdentityFile;
+    try {
+      // The permissions were checked at startup.
+      stored = readIdentityFile('identityKeyFile', this.path, this.id, this.storeKey, true);
+    } catch (error) {
+      if (error instanceof HostFault) return false;
+      throw error;
+    }
+    if (!sameBytes(ownKey(view, { id: this.id, ...stored }), ownKey(view, this))) return false;
+    this.secretKey = stored.secretKey;
+    if (stored.nextKey) this.nextKey = stored.nextKey;
+    else delete this.nextKey;
+    return true;
   }
 }

@@ -85,7 +85,11 @@ export function replaceKeyFile(path: string, content: Uint8Array, like = path): 
 }
 
 /** Replaces the current signing key with the next key. The old key is lost. */
-export const promoteNextIdentity = (path: string): void => renameFile(nextIdentityFile(path), path);
+export function promoteNextIdentity(path: string): void {
+  renameFile(nextIdentityFile(path), path);
+  // The rename must be durable before a new `.next` file is, or a power loss could leave that file next to the old key.
+  syncPath(dirname(path));
+}
 
 const tryOpenIdentity = (storeKey: AtRest, content: Uint8Array, id: PartyId): Uint8Array | undefined =>
   unlessRefused(() => openIdentityKey(storeKey, content, id));

@@ -13,9 +13,13 @@ export const OPERATION_FORMS: TerminalForms = {
     title: 'Generated a private key.',
     next: ["send the public key to the fleet's authority, for `secagg fleet issue --public-key`"],
   }),
-  'identity next': () => ({
-    title: 'Generated the next private key.',
-    next: ["send the public key to the fleet's authority, for `secagg fleet renew --public-key`"],
+  'identity next': ({ promoted }) => ({
+    title: promoted
+      ? 'Replaced the old private key with the certified one, and generated the next key. Both files have changed.'
+      : 'Generated the next private key.',
+    next: [
+      "restart any service that uses these files, and send the public key to the fleet's authority, for `secagg fleet renew --public-key`",
+    ],
   }),
   'identity seal': ({ file }, invocation) => ({
     title: 'Encrypted the private key.',

@@ -1,0 +1,122 @@
+/**
+ * Decides whether a party's previous rotation is complete, so that its next key may replace the old one. Only the
+ * coordinator knows this: a local roster may be unpublished or outdated, and does not show the rounds in progress.
+ */
+import { existsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { CoordinatorClient } from '@secagg/client';
+import { identityPublicKey, wipe } from '@secagg/crypto';
+import { nextIdentityFile, readCertificates, settingName } from '@secagg/host';
+import { type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
+import { signRead } from '@secagg/protocol/internal';
+import { type PartyId, partyId, SecaggError } from '@secagg/schema';
+import { FleetDirectory, readAuthorityKey, readCertificate } from '../authority/directory/fleet-directory';
+import { coordinatorUrl, readTrustedKey } from '../authority/directory/fleet-lookup';
+import { readLocalSetUp } from '../node/node-directory';
+import { CommandError } from '../output';
+import { findReaderKeys } from '../reader-keys';
+import { FINAL_PHASES } from '../rounds/waiting';
+import { getServiceUrl, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
+import { withClient } from '../services';
+
+interface KeyPair {
+  readonly secretKey: Uint8Array;
+  readonly nextKey: Uint8Array;
+}
+
+interface OwnerOptions {
+  readonly id?: string;
+  readonly coordinator?: string;
+}
+
+/** Returns the settings of the service that uses this key file, if they are next to it or in the environment. */
+function findService(file: string): SetUp | undefined {
+  const config = ['coordinator.json', 'router-node.json'].map((name) => join(dirname(file), name)).find(existsSync);
+  const candidates = [...(config === undefined ? [] : [readServiceSetUp({}, config)]), readLocalSetUp()];
+  const setUp = candidates.find(({ identityKeyFile: used }) => used !== undefined && resolve(used) === resolve(file));
+  return setUp && { ...setUp, port: setUp.port ?? 8400 };
+}
+
+function findCoordinator(file: string, service: SetUp | undefined): string {
+  if (service?.coordinatorUrl !== undefined) return service.coordinatorUrl;
+  // A party's files are in FLEET/parties/ID.
+  const recorded = new FleetDirectory(resolve(file, '../../..')).findRecord()?.coordinator;
+  if (recorded !== undefined) return recorded;
+  return service && !isNode(service) ? getServiceUrl(service) : coordinatorUrl(undefined);
+}
+
+function findParty(file: string, service: SetUp | undefined, given: string | undefined): PartyId | undefined {
+  if (given !== undefined) return partyId.parse(given);
+  if (service) return service.id ?? partyId.parse('coordinator');
+  const certificate = join(dirname(file), 'certificate.cbor');
+  return existsSync(certificate) ? readCertificate(certificate).certificate.id : undefined;
+}
+
+/** Returns true if a round in progress was announced under an earlier roster, which may name the old key. */
+async function hasEarlierRound(client: CoordinatorClient, { policy, roster }: FleetView): Promise<boolean> {
+  const rounds = await Promise.all(policy.clusters.map(({ cluster }) => client.latestRound(cluster)));
+  return rounds.some((latest) => {
+    if (!latest) return false;
+    // An earlier coordinator does not report the version, so any round in progress may need the old key.
+    const version = latest.oldest_roster_version ?? (FINAL_PHASES.includes(latest.phase) ? Infinity : 0);
+    return version < roster.version;
+  });
+}
+
+async function checkRoster(client: CoordinatorClient, authorityKey: Uint8Array, file: string, keys: KeyPair) {
+  const view = verifyFleet(authorityKey, await client.fleet());
+  const findCertificate = (secretKey: Uint8Array) => {
+    const publicKey = identityPublicKey(secretKey);
+    return [...view.certificates.values()].find(({ public_key: listed }) => sameBytes(listed, publicKey));
+  };
+  const next = nextIdentityFile(file);
+  const [current, certified] = [keys.secretKey, keys.nextKey].map(findCertificate);
+  if (current && current !== certified)
+    throw new CommandError(
+      `${next} already exists, and the roster still lists the key in ${file}; to finish that rotation, restart any ` +
+        `service that uses these files, and then run secagg fleet renew ${current.id} --public-key ` +
+        hex(identityPublicKey(keys.nextKey)),
+    );
+  if (!certified)
+    throw new CommandError(
+      `${next} already exists, and the roster lists neither its key nor the one in ${file}; run this command on the ` +
+        'files that the party uses now',
+    );
+  const signsInRounds = certified.roles.some((role) => role !== 'operator');
+  if (signsInRounds && (await hasEarlierRound(client, view)))
+    throw new CommandError(
+      `a round in progress may still need the key in ${file}; keep both key files, and repeat this command when the ` +
+        'round has finished',
+    );
+}
+
+/**
+ * Checks that the coordinator's roster certifies the next key, and that no round in progress needs the old key.
+ * @throws CommandError if the old key may still be in use
+ * @throws SecaggError if the coordinator does not respond, or belongs to another fleet
+ */
+export async function checkOldKeyUnused(file: string, keys: KeyPair, options: OwnerOptions): Promise<void> {
+  const service = findService(file);
+  const authorityFile = service?.authorityKeyFile ?? join(dirname(file), 'authority.pub');
+  const authorityKey = existsSync(authorityFile) ? readAuthorityKey(authorityFile) : readTrustedKey(undefined);
+  const party = findParty(file, service, options.id);
+  const caFile = service?.coordinatorCaFile;
+  const url = options.coordinator ?? findCoordinator(file, service);
+  const reader = party ? { authorityKey, party, secretKeys: [keys.secretKey, keys.nextKey] } : findReaderKeys({}).keys;
+  const client = new CoordinatorClient({
+    url,
+    ca: caFile === undefined ? undefined : readCertificates(settingName('coordinatorCaFile'), caFile),
+    signRead: reader && ((target, atMs) => signRead(reader, target, atMs)),
+  });
+  try {
+    await withClient(client, () => checkRoster(client, authorityKey, file, keys));
+  } catch (error) {
+    if (!(error instanceof SecaggError)) throw error;
+    const message =
+      `${nextIdentityFile(file)} already exists and may be the key in use, so keep both files; the coordinator must ` +
+      `confirm the previous rotation (pass its URL with --coordinator if necessary): ${error.message}`;
+    throw new SecaggError(error.code, message, error.details);
+  } finally {
+    wipe(...(reader?.secretKeys ?? []));
+  }
+}
