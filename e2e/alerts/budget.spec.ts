@@ -118,7 +118,8 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
 
     it('has no forecast at the coordinator while it spreads the budget', async () => {
       expect(await readGauge('coordinator')).toBeUndefined();
-      await fleet.operate('fleet policy --budget-epsilon 2.5');
+      const [name] = Object.keys(fleet.directory.record().clusters);
+      await fleet.operate(`fleet policy --cluster ${name} --budget-epsilon 2.5`);
       expect((await readForecast()).pacing).toBe('spread');
       expect(await readGauge('coordinator')).toBeUndefined();
     });
