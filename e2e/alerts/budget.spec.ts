@@ -8,6 +8,7 @@ import {
   decideCorrection,
   emptyLedger,
   rhoToBudgetUnits,
+  rhoToEpsilon,
 } from '@secagg/dp-noise';
 import { clusterBudget } from '@secagg/protocol';
 import { needsProgram } from '@secagg/test-support/platform';
@@ -119,13 +120,16 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
     it('has no forecast at the coordinator while it spreads the budget', async () => {
       expect(await readGauge('coordinator')).toBeUndefined();
       const [name] = Object.keys(fleet.directory.record().clusters);
-      await fleet.operate(`fleet policy --cluster ${name} --budget-epsilon 2.5`);
+      const epsilon = rhoToEpsilon(20 * (await readForecast()).cost_rho, 1e-6);
+      await fleet.operate(`fleet policy --cluster ${name} --budget-epsilon ${epsilon}`);
+      await fleet.operate('fleet publish');
       expect((await readForecast()).pacing).toBe('spread');
       expect(await readGauge('coordinator')).toBeUndefined();
     });
 
     it('raises the ticket for the coordinator without spreading', async () => {
       await restartCoordinator({ trigger: { kind: 'interval', everyMs: DAY_MS / 4, spreadBudget: false } });
+      expect(await readGauge('coordinator')).toBeLessThan((7 * DAY_MS) / 1000);
       await fleet.record();
       await fleet.pass(20);
       await fleet.recording.expectAlerts([ALERT], `instance="coordinator",alertname="${ALERT}"`);
