@@ -109,7 +109,7 @@ describe('with the packed packages', () => {
   ])('the classes print the result that %s documents', async (page, heading) => {
     const [code] = readGuideBlocks(page, heading, 'js');
     const output = await runScript(project.directory, '--input-type=module', '-e', code);
-    expect(output.trim()).toBe(code.split('// ').at(-1));
+    expect(output.trim()).toBe(/console\.log\(.*\); \/\/ (.+)/.exec(code)?.[1]);
   });
 
   const selfContained = examples.filter(({ name }) => ![...NEEDS_NODE, ...IN_GUIDE].includes(name));

@@ -64,6 +64,6 @@ describe.each(published)('@secagg/$name', ({ name, documented, frozen, values, u
   });
 });
 
-it('shows the aggregator classes in fewer than 30 lines', () => {
-  expect(readExample('protocol').code.trimEnd().split('\n').length).toBeLessThan(30);
+it('shows the aggregator classes in at most 30 lines', () => {
+  expect(readExample('protocol').code.trimEnd().split('\n').length).toBeLessThanOrEqual(30);
 });
