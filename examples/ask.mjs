@@ -1,29 +1,32 @@
 /**
  * Makes one instrumented model call. Replace the client and the instrumentation with your own.
  *
- *     npm install openai@6 @opentelemetry/instrumentation-openai
+ *     npm install openai@6 @arizeai/openinference-instrumentation-openai
  *     npm install @opentelemetry/api @opentelemetry/sdk-trace-node @opentelemetry/exporter-trace-otlp-proto
  *     npx secagg check-source -- node ask.mjs
  */
-import { createRequire } from 'node:module';
-import { metrics } from '@opentelemetry/api';
+import { setImmediate } from 'node:timers/promises';
+import { OpenAIInstrumentation } from '@arizeai/openinference-instrumentation-openai';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
-import { OpenAIInstrumentation } from '@opentelemetry/instrumentation-openai';
 import { BatchSpanProcessor, NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import OpenAI from 'openai';
 
 // The exporter and the client read their URLs from the variables that the check sets.
 const provider = new NodeTracerProvider({ spanProcessors: [new BatchSpanProcessor(new OTLPTraceExporter())] });
 provider.register();
-new OpenAIInstrumentation().setMeterProvider(metrics.getMeterProvider());
+new OpenAIInstrumentation().manuallyInstrument(OpenAI);
 
-// The instrumentation patches `openai` when it is loaded with `require`.
-const { OpenAI } = createRequire(import.meta.url)('openai');
+// The check shortens this timeout when its provider does not respond.
+const client = new OpenAI({ timeout: 1000 * Number(process.env.CHECK_SOURCE_TIMEOUT_S) });
 
 try {
   const messages = [{ role: 'user', content: 'What is the capital of France?' }];
-  const response = await new OpenAI().chat.completions.create({ model: 'gpt-4o-mini', messages });
-  console.log(response.choices[0].message.content);
+  // Without streaming, this instrumentation exports no span if the connection breaks during the response.
+  const options = { stream: true, stream_options: { include_usage: true } };
+  const stream = await client.chat.completions.create({ model: 'gpt-4o-mini', messages, ...options });
+  for await (const { choices } of stream) process.stdout.write(choices[0]?.delta.content ?? '');
 } finally {
-  // Flush the span even if the call fails.
+  // The instrumentation reads its own copy of the stream. Let it end the span, and flush even if the call fails.
+  await setImmediate();
   await provider.shutdown();
 }

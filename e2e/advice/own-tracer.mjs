@@ -1,12 +1,13 @@
 /** An application with its own tracer, which reports one model call correctly. */
-const { OPENAI_BASE_URL, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT } = process.env;
+const { CHECK_SOURCE_TIMEOUT_S, OPENAI_BASE_URL, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT } = process.env;
 const MODEL = 'llama-3.3-70b';
 
-const post = (url, body) =>
-  fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+const post = (url, body, signal) =>
+  fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body), signal });
 
 async function callModel() {
-  const response = await post(`${OPENAI_BASE_URL}/chat/completions`, { model: MODEL, messages: [] });
+  const signal = AbortSignal.timeout(1000 * CHECK_SOURCE_TIMEOUT_S);
+  const response = await post(`${OPENAI_BASE_URL}/chat/completions`, { model: MODEL, messages: [] }, signal);
   if (!response.ok) return { 'error.type': response.status };
   const { choices, usage } = await response.json();
   return {

@@ -7,9 +7,10 @@ const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 3600;
 
 const DETAILS = `
-The check runs the command six times against a mock provider, and needs no node.
+The check runs the command seven times against a mock provider, and needs no node.
 It sets OPENAI_BASE_URL, ANTHROPIC_BASE_URL and the OTLP variables, replaces
 those providers' keys, and removes other keys and exporters from the environment.
+To test timeouts, set your client's timeout to CHECK_SOURCE_TIMEOUT_S seconds.
 
 The check is not a sandbox. The command can still read your files and reach the
 network, so use a throwaway script that loads no keys or URLs of its own.
@@ -25,7 +26,7 @@ const appendVerbatim = (word: string, previous: string[] = []): string[] => [...
 export const checkSourceCommand = () =>
   command(
     'check-source',
-    'check how a node counts the spans of your libraries. Exits with status 1 unless every case counts as defined',
+    'check how a node counts the spans of your libraries. Exits with status 1 unless every tested case counts as defined',
   )
     .argument('<command...>', 'command that makes one instrumented model call, after --', appendVerbatim)
     .option('--record <file>', 'save the spans for a bug report; they can contain prompts', parseOutputFile)

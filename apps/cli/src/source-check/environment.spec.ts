@@ -1,6 +1,6 @@
 import { buildEnvironment } from './environment';
 
-const build = (inherited: NodeJS.ProcessEnv) => buildEnvironment(inherited, 'provider', 'recorder');
+const build = (inherited: NodeJS.ProcessEnv) => buildEnvironment(inherited, 'provider', 'recorder', 2);
 
 it.each([
   'OPENAI_API_KEY',
@@ -24,6 +24,9 @@ it.each([
   'SECAGG_CONFIG',
   'OTEL_EXPORTER_OTLP_LOGS_ENDPOINT',
   'OTEL_EXPORTER_OTLP_TRACES_HEADERS',
+  'OTEL_SDK_DISABLED',
+  'METADATA_SERVER_DETECTION',
+  'CHECK_SOURCE_TIMEOUT_S',
   'LANGFUSE_HOST',
   'LANGFUSE_SECRET_KEY',
   'PHOENIX_COLLECTOR_ENDPOINT',

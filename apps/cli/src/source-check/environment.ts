@@ -3,6 +3,9 @@ import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
 
 const DUMMY_KEY = 'sk-secagg-check-source';
 
+/** Gives the command the timeout for its model call, in seconds. */
+export const TIMEOUT_VARIABLE = 'CHECK_SOURCE_TIMEOUT_S';
+
 /** Settings that change the content of spans must remain. Windows ignores the case of names, and so do some SDKs. */
 const REMOVED = [
   // Credentials.
@@ -11,7 +14,7 @@ const REMOVED = [
   // The addresses of providers and exporters, and the headers that authenticate to them.
   /_(BASE_?URL|API_BASE|API_URL|ENDPOINTS?|HEADERS|DSN|CONNECTION_STRING)$/i,
   /^(LANGFUSE|PHOENIX|OLLAMA|DD|MLFLOW|OPIK)_(.+_)?(HOST|UR[IL])(_OVERRIDE)?$/i,
-  /^OTEL_(EXPORTER_|(EXPERIMENTAL_)?CONFIG_FILE$)/i,
+  /^OTEL_(EXPORTER_|SDK_DISABLED$|(EXPERIMENTAL_)?CONFIG_FILE$)/i,
   // LangChain would export to its default host even without a key.
   /^LANG(CHAIN|SMITH)_TRACING/i,
   /^(ROUTER_NODE|SECAGG)_/i,
@@ -21,6 +24,7 @@ export function buildEnvironment(
   inherited: NodeJS.ProcessEnv,
   providerUrl: string,
   recorderUrl: string,
+  callTimeoutS: number,
 ): NodeJS.ProcessEnv {
   const retained = Object.entries(inherited).filter(([name]) => !REMOVED.some((pattern) => pattern.test(name)));
   const exempt = inherited.no_proxy || inherited.NO_PROXY;
@@ -28,6 +32,7 @@ export function buildEnvironment(
   return {
     ...Object.fromEntries(retained),
     ...NO_CLOUD_DISCOVERY,
+    [TIMEOUT_VARIABLE]: String(callTimeoutS),
     NO_PROXY: noProxy,
     no_proxy: noProxy,
     OPENAI_API_KEY: DUMMY_KEY,

@@ -1,4 +1,4 @@
-import { ANSWER, CASES } from './cases';
+import { ANSWER, CASES, EMPTY_ANSWER, TIMEOUT } from './cases';
 import { judgeCase } from './judge-case';
 import { type CaseRun } from './run-case';
 
@@ -9,7 +9,9 @@ const RUN: CaseRun = {
   durationMs: 3000,
   stderr: '',
   requests: 1,
+  hasIgnoredTimeout: false,
   spans: 1,
+  tracers: [],
   exports: [],
   calls: [],
   skipped: [],
@@ -20,7 +22,10 @@ describe('for a server error', () => {
   const [serverError] = CASES.filter(({ name }) => name === 'status_500');
 
   it.each<[string, Partial<CaseRun>, string]>([
-    ['2 failures', { calls: [failure, failure] }, 'only one instrumentation'],
+    ['2 failures', { calls: [failure, failure], tracers: ['a', 'b'] }, 'only one instrumentation'],
+    ['2 failures', { calls: [failure, failure], tracers: ['a'] }, 'several spans for one request'],
+    ['0 calls (no_model_call)', { skipped: ['no_model_call'] }, "Instrument the provider's SDK"],
+    ['0 calls (rejected)', { rejected: ['the span of a failed call names no model'] }, "Instrument the provider's SDK"],
     ['3 failures', { calls: [failure, failure, failure], requests: 3 }, 'Each attempt counts'],
     ['0 calls (no span)', { spans: 0 }, 'Flush the exporter'],
     ['0 calls (rejected)', { rejected: ['model is missing'] }, 'model is missing'],
@@ -44,4 +49,23 @@ it.each([
 ])('finds that a latency of %d s %s', (latency, result) => {
   const calls = [{ ...failure, success: true, latency_s: latency }];
   expect(judgeCase(ANSWER, { ...RUN, calls }, undefined)[1]).toMatchObject({ check: 'latency', result });
+});
+
+it.each([
+  ['opentelemetry.instrumentation.genai.openai', /Set OTEL_\w+=SPAN_ONLY\.$/],
+  ['@opentelemetry/instrumentation-openai', /replace it with @arizeai\S+$/],
+  ['@mastra/otel-exporter', /turn that on\.$/],
+])('gives %s its own remedy for an empty answer', (tracer, remedy) => {
+  const run = { ...RUN, calls: [{ ...failure, success: true }], tracers: [tracer] };
+  expect(judgeCase(EMPTY_ANSWER, run, 'small')[0].remedy).toMatch(remedy);
+});
+
+describe('when the provider does not respond', () => {
+  it.each<[Partial<CaseRun>, string, string]>([
+    [{ skipped: ['client_gone'] }, 'differs', 'the node skips your timeouts'],
+    [{ hasIgnoredTimeout: true, hasTimedOut: true }, 'not_tested', 'CHECK_SOURCE_TIMEOUT_S'],
+  ])('judges %j as %s', (run, result, remedy) => {
+    const checks = judgeCase(TIMEOUT, { ...RUN, ...run }, 'small');
+    expect(checks).toMatchObject([{ result, remedy: expect.stringContaining(remedy) }]);
+  });
 });

@@ -3,6 +3,7 @@ import { DEFAULT_TOKENS } from '@secagg/mock-services/provider-formats';
 import { type RewardObservation } from '@secagg/schema';
 import { countOutputTokens } from '@secagg/schema/internal';
 import { ANSWER, ANSWER_MS, type Case } from './cases';
+import { chooseRemedy, findSkipReason, USE_TIMEOUT } from './remedies';
 import { type CaseRun } from './run-case';
 
 /** One row of the table. */
@@ -10,7 +11,7 @@ export interface Check {
   readonly check: 'outcome' | 'latency' | 'tokens' | 'model';
   readonly expected: string;
   readonly counted: string;
-  readonly result: 'agrees' | 'differs' | 'inconclusive';
+  readonly result: 'agrees' | 'differs' | 'inconclusive' | 'not_tested';
   readonly remedy?: string;
 }
 
@@ -36,6 +37,7 @@ const decide = (agrees: boolean, remedy: string): Pick<Check, 'result' | 'remedy
 function checkOutcome(testCase: Case, run: CaseRun): Check {
   const isSkipped = testCase.expected === 'skipped';
   const row = { check: 'outcome', expected: isSkipped ? '0 calls' : `1 ${testCase.expected}` } as const;
+  if (run.hasIgnoredTimeout) return { ...row, counted: 'timeout ignored', result: 'not_tested', remedy: USE_TIMEOUT };
   if (run.hasTimedOut)
     return { ...row, counted: 'time limit reached', result: 'inconclusive', remedy: RAISE_TIME_LIMIT };
   if (run.requests === 0) {
@@ -46,10 +48,6 @@ function checkOutcome(testCase: Case, run: CaseRun): Check {
   const agrees = isSkipped ? run.calls.length === 0 : counted === row.expected;
   return { ...row, counted, ...decide(agrees, chooseRemedy(testCase, run)) };
 }
-
-/** Most traces also have spans that are not model calls, so that reason applies only if there is no other. */
-const findSkipReason = ({ skipped }: CaseRun): string =>
-  skipped.find((reason) => reason !== 'no_model_call') ?? 'no_model_call';
 
 function describeCalls(run: CaseRun): string {
   const { calls, rejected, spans } = run;
@@ -63,21 +61,6 @@ function describeCalls(run: CaseRun): string {
     ...(successes > 0 ? [`${successes} ${successes === 1 ? 'success' : 'successes'}`] : []),
     ...(failures > 0 ? [`${failures} ${failures === 1 ? 'failure' : 'failures'}`] : []),
   ].join(', ');
-}
-
-function chooseRemedy({ expected, remedy }: Case, run: CaseRun): string {
-  const { calls, requests, rejected, spans } = run;
-  if (calls.length > 1 && expected !== 'skipped')
-    return calls.length > requests
-      ? 'Several spans count for one request. Use only one instrumentation, and export one span for each model call.'
-      : "Each attempt counts as a call. Let the provider's SDK retry instead, so that one span covers all attempts.";
-  if (calls.length > 0) return remedy;
-  if (rejected.length > 0) return `Correct the span that the node rejected: ${rejected[0]}.`;
-  if (spans === 0)
-    return 'Flush the exporter even if the call fails. If the script does, the instrumentation omits such calls.';
-  if (findSkipReason(run) === 'no_model_call')
-    return 'No span describes the model call. Export one with gen_ai.operation.name=chat and gen_ai.request.model.';
-  return remedy;
 }
 
 /** A span may include the client's own work, so only the duration of the whole command is an upper bound. */

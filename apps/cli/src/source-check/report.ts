@@ -21,18 +21,22 @@ interface CaseSummary extends Pick<CaseRun, 'requests' | 'spans' | 'skipped' | '
 
 const WIDTH = 80;
 const GENERAL_REMEDY =
-  'If you cannot change the spans, send plain observations to POST /v1/observations instead. If the spans are ' +
-  'correct, save them with --record FILE, and report a bug in Secagg.';
+  "If you cannot change the spans, try another instrumentation for the provider's SDK, such as OpenInference's, or " +
+  'send plain observations to POST /v1/observations. If the spans are correct, save them with --record FILE, and ' +
+  'report a bug in Secagg.';
 
 export function buildReport(results: readonly CaseResult[], warnings: readonly string[]): CommandResult {
   const checks = results.flatMap((result) => result.checks);
-  const agrees = checks.every(({ result }) => result === 'agrees');
+  const agrees = checks.every(({ result }) => result === 'agrees' || result === 'not_tested');
+  const omitsTimeouts = checks.some(({ result }) => result === 'not_tested');
+  const notTested = ['cancellations', ...(omitsTimeouts ? ['timeouts'] : [])];
   const remedy = checks.some(({ result }) => result === 'differs') ? GENERAL_REMEDY : undefined;
-  const json = { agrees, cases: results.map(toJson), not_tested: ['cancellations', 'timeouts'], remedy };
+  const json = { agrees, cases: results.map(toJson), not_tested: notTested, remedy };
   const paragraphs = [
     ...listRemedies(results),
     ...(remedy ? [remedy] : []),
-    `${agrees ? 'Every case counts as defined. ' : ''}Cancellations and timeouts are not tested.`,
+    (agrees ? `Every ${omitsTimeouts ? 'other ' : ''}case counts as defined. ` : '') +
+      `Cancellations ${omitsTimeouts ? 'and timeouts ' : ''}are not tested.`,
     ...warnings.map((warning) => `Warning: ${warning}`),
   ];
   const blocks = [formatTable(results), ...paragraphs.map((paragraph) => wrap(paragraph, WIDTH))];
@@ -50,7 +54,7 @@ function formatTable(results: readonly CaseResult[]): string[] {
       check === 'outcome' ? testCase.title : `  ${check}`,
       expected,
       counted,
-      result === 'agrees' ? result : result.toUpperCase(),
+      result === 'agrees' ? result : result.replace('_', ' ').toUpperCase(),
     ]),
   );
   return alignColumns([['Case', 'Should count as', 'Counts as', 'Result'], ...rows]);

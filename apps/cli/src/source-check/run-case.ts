@@ -1,6 +1,7 @@
 /** Runs one case with its own provider, recorder and store, so that a late span cannot affect another case. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -9,7 +10,7 @@ import { type ExportRequest } from '@secagg/mock-services/otlp';
 import { startProvider } from '@secagg/mock-services/provider';
 import { type ReceivedExport, startSpanRecorder } from '@secagg/mock-services/span-recorder';
 import { requireProgram } from '../programs';
-import { type Case } from './cases';
+import { type Case, TIMEOUT } from './cases';
 import { buildEnvironment } from './environment';
 import { type CommandRun, runCommand } from './run-command';
 import { deferStopSignals } from './stop-signals';
@@ -17,6 +18,8 @@ import { deferStopSignals } from './stop-signals';
 export interface CaseRun extends CommandRun, SpanCount {
   /** The number of requests for an answer that reached the provider, including retries. */
   readonly requests: number;
+  /** True if the command continued to wait for a provider that did not respond. */
+  readonly hasIgnoredTimeout: boolean;
   readonly spans: number;
   readonly exports: readonly ExportRequest[];
 }
@@ -24,28 +27,55 @@ export interface CaseRun extends CommandRun, SpanCount {
 /** Excludes other requests, such as token counts and embeddings. */
 const MODEL_PATH = /\/(completions|responses|messages)\/?(\?|$)/;
 
-export async function runCase({ respond }: Case, command: readonly string[], timeoutMs: number): Promise<CaseRun> {
+/** The timeout that the command receives when the provider does not respond. Its retries multiply this time. */
+const CALL_TIMEOUT_S = 2;
+/** A request that is still open after this time shows that the command ignores its timeout. */
+const MAX_SILENCE_MS = 10_000;
+
+export async function runCase(testCase: Case, command: readonly string[], timeoutMs: number): Promise<CaseRun> {
+  const isSilent = testCase === TIMEOUT;
   let requests = 0;
+  let hasWaited = false;
   const provider = await startProvider(
-    (call, { url = '' }) => {
+    async (call, { url = '', socket }) => {
       if (!MODEL_PATH.test(url)) return { status: 404, message: 'The mock provider does not serve this path.' };
       requests += 1;
-      return respond(call);
+      if (isSilent && !hasWaited) {
+        if (await waitForClose(socket)) return { fault: 'hang' };
+        hasWaited = true;
+      }
+      return testCase.respond(call);
     },
     { streamsUsage: true },
   );
   const recorder = await startSpanRecorder();
   try {
-    const run = await runCommand(command, buildEnvironment(process.env, provider.url, recorder.url), timeoutMs);
+    const env = buildEnvironment(process.env, provider.url, recorder.url, isSilent ? CALL_TIMEOUT_S : timeoutMs / 1000);
+    const run = await runCommand(command, env, timeoutMs);
+    // The run's own limit can be shorter than the provider's silence.
+    const hasIgnoredTimeout = hasWaited || (isSilent && run.hasTimedOut && requests === 1);
     const exports = recorder.received.map(({ request }) => request);
     const groups = exports.flatMap(({ resourceSpans }) => resourceSpans.flatMap(({ scopeSpans }) => scopeSpans));
     const spans = groups.flatMap((group) => group.spans).length;
     const count = await deferStopSignals(() => countWithNode(recorder.received));
-    return { ...run, ...count, rejected: [...recorder.problems, ...count.rejected], requests, spans, exports };
+    const rejected = [...recorder.problems, ...count.rejected];
+    return { ...run, ...count, rejected, requests, hasIgnoredTimeout, spans, exports };
   } finally {
     provider.close();
     recorder.close();
   }
+}
+
+/** Returns false if the client is still connected after `MAX_SILENCE_MS`. */
+function waitForClose(socket: Socket): Promise<boolean> {
+  return new Promise((resolve) => {
+    if (socket.destroyed) return resolve(true);
+    const timer = setTimeout(resolve, MAX_SILENCE_MS, false);
+    socket.once('close', () => {
+      clearTimeout(timer);
+      resolve(true);
+    });
+  });
 }
 
 async function countWithNode(received: readonly ReceivedExport[]): Promise<SpanCount> {

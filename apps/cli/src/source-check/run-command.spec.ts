@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { needsPosix, needsProgram } from '@secagg/test-support/platform';
 import { getPort, listen } from '@secagg/test-support/ports';
+import { ExitWithStatus } from '../output';
 import { runCommand } from './run-command';
 
 const LIMIT_MS = 600_000;
@@ -46,3 +47,15 @@ needsPosix(it, 'process groups')('stops a child that outlives the command', asyn
 it('explains that a program is missing', async () => {
   await expect(runCommand(['python ask.py'], process.env, LIMIT_MS)).rejects.toThrow('as separate words');
 });
+
+needsPosix(it, 'signals').each(['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const)(
+  'stops the command on %s',
+  async (signal) => {
+    const others = process.listeners(signal);
+    const { finish } = await startWithChild();
+    const added = process.listeners(signal).filter((listener) => !others.includes(listener));
+    for (const listener of added) listener(signal);
+    if (added.length === 0) jest.advanceTimersByTime(LIMIT_MS);
+    await expect(finish()).rejects.toBeInstanceOf(ExitWithStatus);
+  },
+);

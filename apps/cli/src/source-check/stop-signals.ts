@@ -2,7 +2,7 @@
 import { constants } from 'node:os';
 import { ExitWithStatus } from '../output';
 
-export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 
 /**
  * Keeps this process alive until the task has finished.

@@ -11,6 +11,8 @@ export interface SpanCountRequest {
 export interface SpanCount {
   /** The calls that would enter a round, after the node has merged duplicates and retries. */
   readonly calls: readonly RewardObservation[];
+  /** The distinct tracers whose spans describe a call. */
+  readonly tracers: readonly string[];
   /** The distinct reasons for which the node skipped spans. */
   readonly skipped: readonly string[];
   /** The distinct errors with which the node rejected spans or exports. */

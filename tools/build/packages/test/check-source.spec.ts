@@ -44,24 +44,32 @@ const listDifferences = (out: string): string[] =>
   it('prints the table that the guide shows', () => {
     const removeTimes = (text: string): string => text.replace(/\d+\.\d\d/g, '').replace(/ +/g, ' ');
     expect(removeTimes(first.out)).toContain(removeTimes(readGuideBlocks(...GUIDE, 'text')[0]));
-    expect(first.status).toBe(1);
+    expect(first.status).toBe(0);
   });
 
-  it('passes after the owner applies the remedy', async () => {
-    const [, name, value] = /(OTEL_\w+)=(\w+)/.exec(first.out) ?? [];
-    expect(await secagg(check.slice(2), { [name]: value })).toMatchObject({
-      status: 0,
-      out: expect.stringContaining('Every case counts as defined. Cancellations and timeouts are not tested.'),
-    });
+  it("advises the example's own setting if content capture is off", async () => {
+    const script = readFileSync(join(project.directory, copy[2]), 'utf8');
+    const [, name, value] = /"(OTEL_\w+)", "(\w+)"/.exec(script) ?? [];
+    const { status, out } = await secagg(check.slice(2), { [name]: 'NO_CONTENT' });
+    expect({ status, out }).toEqual({ status: 1, out: expect.stringContaining(`${name}=${value}`) });
   });
 });
 
-it('finds only the documented difference in the JavaScript example', async () => {
+it('passes every case with the JavaScript example', async () => {
   const examples = join(project.directory, 'node_modules/secagg/examples');
   // Only the example may find the workspace's packages.
   symlinkSync(join(workspace, 'node_modules'), join(examples, 'node_modules'), 'junction');
-  const { out } = await checkScript([join(examples, 'ask.mjs')]);
-  expect(listDifferences(out)).toEqual(['empty_answer outcome: 1 success']);
+  const { status, out } = await checkScript([join(examples, 'ask.mjs')]);
+  expect({ status, differences: listDifferences(out) }).toEqual({ status: 0, differences: [] });
+});
+
+it('passes a correct tracer that ignores the timeout', async () => {
+  const script = join(project.directory, 'no-timeout.mjs');
+  const tracer = readFileSync(join(workspace, 'e2e/advice/own-tracer.mjs'), 'utf8');
+  writeFileSync(script, tracer.replace('1000 * CHECK_SOURCE_TIMEOUT_S', '600_000'));
+  const { status, out } = await secagg(['check-source', '--', process.execPath, script]);
+  expect(out).toMatch(/^Timeout .+ NOT TESTED$.+CHECK_SOURCE_TIMEOUT_S.+and timeouts are not\stested/ms);
+  expect(status).toBe(0);
 });
 
 describe('with a wrong tracer', () => {
@@ -76,13 +84,14 @@ describe('with a wrong tracer', () => {
       'answer latency: 0.01 s',
       'answer tokens: 7 (2 output)',
       ...cases.map((name) => `${name} outcome: 1 success`),
+      'timeout outcome: timeout ignored',
     ]);
     expect(result.status).toBe(1);
   });
 
   it('records the spans without the resource, and warns about prompts', () => {
     const recording = readFileSync(join(project.directory, 'spans.jsonl'), 'utf8');
-    expect(recording.match(/^\{"case":.+gen_ai\.request\.model/gm)).toHaveLength(6);
+    expect(recording.match(/^\{"case":.+gen_ai\.request\.model/gm)).toHaveLength(7);
     expect(recording).not.toContain('private-host');
     expect(JSON.parse(result.out)).toHaveProperty('warnings', [expect.stringContaining('can contain prompts')]);
   });

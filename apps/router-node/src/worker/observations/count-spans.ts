@@ -5,6 +5,7 @@ import { createNames } from '@secagg/gateway-formats/names';
 import { MAX_BATCH } from '@secagg/gateway-formats/rows';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
+import { toTracerName } from '@secagg/gateway-formats/unknown-names';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { z } from 'zod';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
@@ -14,7 +15,8 @@ import { OpenBatches } from './open-batch';
 export async function countSpans({ dataDir, exports }: SpanCountRequest): Promise<SpanCount> {
   const tables = openObservationTables({ dataDir, hash: (text) => hash('sha256', text) });
   try {
-    const batches = openBatches(tables);
+    const tracers = new Set<string>();
+    const batches = openBatches(tables, tracers);
     const skipped = new Set<string>();
     const rejected = new Set<string>();
     for (const [id, { format, body }] of exports.entries()) {
@@ -27,13 +29,14 @@ export async function countSpans({ dataDir, exports }: SpanCountRequest): Promis
     const { observations } = tables;
     const keys = observations.waitingByKey(MAX_BATCH).map(([key]) => key);
     const calls = observations.read(observations.waiting.ready(keys).map(({ id }) => id));
-    return { calls: [...calls], skipped: [...skipped], rejected: [...rejected] };
+    return { calls: [...calls], tracers: [...tracers].sort(), skipped: [...skipped], rejected: [...rejected] };
   } finally {
     tables.close();
   }
 }
 
-function openBatches(tables: ObservationTables): OpenBatches {
+/** @param tracers receives the tracer of each call */
+function openBatches(tables: ObservationTables, tracers: Set<string>): OpenBatches {
   const settings = z.object(formatSettings).parse({});
   const names = createNames(createAliases(NO_ALIASES), settings, () => false);
   const commits = new GroupCommit(tables, { maxObservations: MAX_BATCH, maxUnlistedObservations: 0 }, Date.now);
@@ -42,7 +45,10 @@ function openBatches(tables: ObservationTables): OpenBatches {
     return pending;
   };
   return new OpenBatches(settings, names, {
-    acceptRows: (rows) => commit(commits.acceptRows(rows)),
+    acceptRows(rows) {
+      for (const row of rows) if (row.kind === 'observation') tracers.add(toTracerName(row.tracer));
+      return commit(commits.acceptRows(rows));
+    },
     withdraw: (attempts) => commit(commits.withdraw(attempts)),
   });
 }
