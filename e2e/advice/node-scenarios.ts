@@ -29,8 +29,8 @@ async function applySuggestedAlias(fleet: Fleet): Promise<void> {
   await restartNode(fleet, { SECAGG_ALIASES_FILE: fleet.at('aliases.json') });
 }
 
-async function sendUntestedSpans(fleet: Fleet): Promise<void> {
-  const values = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'llama-3.3-70b' };
+async function sendSpans(fleet: Fleet, attributes: Record<string, string>): Promise<void> {
+  const values = { 'gen_ai.operation.name': 'chat', 'gen_ai.request.model': 'llama-3.3-70b', ...attributes };
   const span = {
     startTimeUnixNano: (Date.now() - 1000) * 1e6,
     endTimeUnixNano: Date.now() * 1e6,
@@ -39,9 +39,22 @@ async function sendUntestedSpans(fleet: Fleet): Promise<void> {
   await fetch(`${fleet.node(NODE).url}/v1/traces`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ resourceSpans: [{ scopeSpans: [{ spans: Array<object>(20).fill(span) }] }] }),
+    body: JSON.stringify({
+      resourceSpans: [{ scopeSpans: [{ scope: { name: 'own' }, spans: Array<object>(20).fill(span) }] }],
+    }),
   });
 }
+
+const checkSourceAfter = (reason: string, attributes: Record<string, string>): Scenario['cases'][number] => ({
+  reason,
+  node: NODE,
+  commands: ['check-source'],
+  cause: (fleet) => sendSpans(fleet, attributes),
+  fillIn: () => ({ COMMAND: process.execPath }),
+  addOptions: () => [join(__dirname, 'own-tracer.mjs')],
+  needsBuild: true,
+  isFix: false,
+});
 
 async function discardSignal(fleet: Fleet): Promise<void> {
   await fleet.node(NODE).client.putSignal({
@@ -90,16 +103,9 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
         finish: applySuggestedAlias,
         isFix: true,
       },
-      {
-        reason: 'untested_tracers',
-        node: NODE,
-        commands: ['check-source'],
-        cause: sendUntestedSpans,
-        fillIn: () => ({ COMMAND: process.execPath }),
-        addOptions: () => [join(__dirname, 'own-tracer.mjs')],
-        needsBuild: true,
-        isFix: false,
-      },
+      checkSourceAfter('spans_all_skipped', { 'gen_ai.operation.name': 'invoke_agent' }),
+      checkSourceAfter('untested_tracers', {}),
+      checkSourceAfter('spans_look_cancelled', { 'gen_ai.response.finish_reasons': '[]' }),
       {
         reason: 'signal_discarded',
         node: NODE,

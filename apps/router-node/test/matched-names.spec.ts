@@ -146,11 +146,31 @@ describe.each([
     await sendSpan(request, false);
     expect((await store.service.status()).warnings).toEqual([]);
     await sendSpan({ ...request, [answer]: 'gpt-4o-mini-2024-07-18' });
-    expect((await store.service.status()).warnings[0]).toHaveProperty(
-      'remedies.0.text',
-      expect.stringContaining('{"models":{"gpt-4o":"gpt-4o-mini"}}'),
-    );
+    expect((await store.service.status()).warnings).toMatchObject([{ reason: 'model_answers_differ' }]);
     expect(await runRound()).toEqual([0, 3]);
+  });
+
+  const MIXED = 'several models answer as';
+  const readAdvice = async (): Promise<string[]> =>
+    (await store.service.status()).warnings.flatMap(({ remedies }) => remedies.map(({ text }) => text));
+
+  it.each([
+    ['auto', ['gpt-4o-mini', 'gpt-4o-mini-2024-07-18', 'auto'], '{"models":{"auto":"gpt-4o-mini"}}'],
+    ['gpt-4o', ['gpt-4o-mini'], '{"models":{"gpt-4o":"gpt-4o-mini"}}'],
+    ['auto', ['gpt-4o', 'gpt-4o-mini', 'gpt-4o-mini'], MIXED],
+    ['auto', ['private', 'gpt-4o-mini'], MIXED],
+    ['auto', ['gpt-4o-mini', 'private'], MIXED],
+    ['gpt-4o', ['gpt-4o', 'gpt-4o-mini'], MIXED],
+  ])('if %s is answered by %j, advises %s', async (name, answers, advice) => {
+    await sendSpan({ 'gen_ai.request.model': name, 'gen_ai.response.model': name }, false);
+    for (const answer of answers) await sendSpan({ 'gen_ai.request.model': name, 'gen_ai.response.model': answer });
+    expect(await readAdvice()).toEqual([expect.stringContaining(advice)]);
+  });
+
+  it('suggests no alias for a routed group with two models', async () => {
+    for (const model of ['gpt-4o', 'gpt-4o-mini'])
+      await call('gpt-4o', '', { deployment_model: model, secagg: { ranking_id: model } });
+    expect(await readAdvice()).toEqual([expect.stringContaining(MIXED)]);
   });
 
   describe('if only the provider shows that a name is from Ollama', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { SCOPE_ATTRIBUTE } from '@secagg/gateway-formats/otlp/conventions';
 import { findSpanRules } from '@secagg/gateway-formats/otlp/instrumentations';
 import { countOutputTokens } from '@secagg/schema/internal';
-import { RECORDED_CALLS, type RecordedCall } from '@secagg/testbed/recordings/calls';
+import { RECORDED_CALLS, type RecordedCall, TIMEOUT_MS } from '@secagg/testbed/recordings/calls';
 import { type ExportRequest, mapSpans } from '@secagg/mock-services/otlp';
 import { ENCODINGS } from '@secagg/testbed/recordings/field-orders';
 import { readPinnedVersions, readRecording, type Recording } from '@secagg/testbed/recordings/recording';
@@ -165,14 +165,18 @@ describe.each(recordedSources)('the recording of $Source', ({ Source: title, Lib
     const counts = answers.map((answer) => ({ total: answer.tokens, output: countOutputTokens(answer) }));
     expect(counts).toEqual(answers.map(() => ({ total: 30, output: 10 })));
     const invalidRequests = calls.filter(({ model }) => model.startsWith('status-400'));
-    expect(status).toHaveProperty('reports.skipped.caller_failure', invalidRequests.length);
+    const hasStatuses = invalidRequests.every((call) => findCell(call) === 'skipped');
+    if (hasStatuses) expect(status).toHaveProperty('reports.skipped.caller_failure', invalidRequests.length);
     const { length: rejected } = calls
       .filter((call) => findCell(call).includes('rejected'))
       .flatMap(({ responses }) => responses.filter((response) => typeof response !== 'string'));
     expect(status).toHaveProperty('reports.rejected', rejected > 0 ? { 'invalid: model': rejected } : {});
     const untimed = observations.filter(({ latency_s: latency }) => latency === 0);
     expect(untimed).toEqual(observations.filter(({ model }) => title === 'LlamaIndex' && model.endsWith('-stream')));
-    for (const unknown of ['finish_reasons', 'error_types', 'operations'])
+    const timeouts = observations.filter(({ model }) => model.startsWith('timeout') || model === 'stalled-stream');
+    if (title !== 'LlamaIndex') expect(timeouts.filter(({ latency_s: s }) => s < TIMEOUT_MS / 2000)).toEqual([]);
+    for (const unknown of ['finish_reasons', 'operations'])
       expect(status).toHaveProperty(`reports.unknown_${unknown}`, {});
+    expect(status).toHaveProperty('reports.unknown_error_types', hasStatuses ? {} : { unknown: expect.any(Number) });
   });
 });

@@ -174,6 +174,37 @@ describe.each<[string, string, number, (position: number) => object]>([
   });
 });
 
+describe('when spans arrive', () => {
+  const others = (count: number): object[] =>
+    Array.from({ length: count }, (_, i) => createSpan(i, undefined, { 'gen_ai.operation.name': 'invoke_agent' }));
+  const findSeverity = async (): Promise<string | undefined> => {
+    const due = (await node.call('GET', '/v1/status')).json?.due as { reason: string; severity: string }[];
+    return due.find(({ reason }) => reason === 'spans_all_skipped')?.severity;
+  };
+
+  it('reports that all were skipped, until one counts', async () => {
+    const severities = [await findSeverity()];
+    for (const spans of [others(19), others(1), [createSpan(0, undefined)], others(20)]) {
+      await send('framework', [spans]);
+      severities.push(await findSeverity());
+    }
+    expect(severities).toEqual([undefined, 'note', 'due', undefined, undefined]);
+  });
+
+  it('shows only a note if other reports count', async () => {
+    const observation = { model: 'm', task: 'general', success: true, latency_s: 1 };
+    expect((await node.call('POST', '/v1/observations', JSON.stringify([observation]))).status).toBeLessThan(300);
+    await send('framework', [others(20)]);
+    expect(await findSeverity()).toBe('note');
+  });
+});
+
+it("reports that the latency of Logfire's streams is incomplete", async () => {
+  await send('logfire.openai', [[createSpan(0, undefined, { 'logfire.span_type': 'log', duration: '3' })]]);
+  const { json: status } = await node.call('GET', '/v1/status');
+  expect(status?.due).toContainEqual(expect.objectContaining({ reason: 'spans_start_late', severity: 'due' }));
+});
+
 it("counts the Agents SDK's steps separately if they share a parent", async () => {
   const errors = [undefined, 'Overloaded', undefined, undefined];
   await send('openinference.instrumentation.openai_agents', [errors.map((error, i) => createSpan(i, error))]);

@@ -1,6 +1,7 @@
 import { type PublishedSignal } from '@secagg/client';
 import { createMetrics } from '@secagg/metrics';
 import { type RouterParts } from '../rounds/router-parts';
+import { type StoreStatus } from '../worker/observations/messages';
 import { Gauges } from './gauges';
 
 const CLUSTER = 'ab'.repeat(32);
@@ -26,6 +27,7 @@ it('reports the current age of the result in seconds', async () => {
   const metrics = createMetrics({ app: 'router-node', processMetrics: false });
   const setAge = jest.spyOn(metrics, 'fleetResultAge');
   const held = { waiting: 0, taken: 0, unlistedSkipped: 0, unlistedExpired: 0, expired: 0 };
+  const status = Promise.resolve({ ...held, names: { catalogue: null, listed: 0, unlisted: 0 } } as StoreStatus);
   const gauges = new Gauges({
     // A standalone node has no schedule and no coordinator, so the test needs neither.
     config: { cluster: CLUSTER, standalone: true },
@@ -35,16 +37,15 @@ it('reports the current age of the result in seconds', async () => {
       history: { get: () => undefined },
       journal: { hasBegun: false },
     },
-    observations: { status: async () => ({ ...held, names: { catalogue: null, listed: 0, unlisted: 0 } }) },
     signals: { refresh: async () => undefined },
     metrics,
     now: () => nowMs,
   } as unknown as RouterParts);
 
-  await gauges.refresh();
+  await gauges.refresh(status);
   expect(setAge).toHaveBeenLastCalledWith(CLUSTER, 90);
 
   nowMs += 30_000;
-  await gauges.refresh();
+  await gauges.refresh(status);
   expect(setAge).toHaveBeenLastCalledWith(CLUSTER, 120);
 });

@@ -7,6 +7,7 @@ import { updateBudgetGauges } from '../rounds/budget';
 import { type RouterParts } from '../rounds/router-parts';
 import { checkNames } from './name-problems';
 import { describeResults } from '../rounds/result-schedule';
+import { type StoreStatus } from '../worker/observations/messages';
 
 /** Updates the metrics that no event drives, whenever they are scraped. */
 export class Gauges {
@@ -15,7 +16,8 @@ export class Gauges {
 
   constructor(private readonly router: RouterParts) {}
 
-  async refresh(): Promise<void> {
+  /** @param held the status of the store, which the verdict of the same scrape also uses */
+  async refresh(held: Promise<StoreStatus>): Promise<void> {
     const { config, fleet, contact, metrics, context, now } = this.router;
     const { known } = fleet;
     if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
@@ -24,7 +26,7 @@ export class Gauges {
     if (results) metrics.resultOverdue(config.cluster, results.is_overdue);
     if (!config.standalone && this.router.store.journal.hasBegun) updateBudgetGauges(this.router);
     this.showSignal();
-    await Promise.all([this.showObservations(), this.router.signals.refresh()]);
+    await Promise.all([held.then((status) => this.showObservations(status)), this.router.signals.refresh()]);
   }
 
   private showSignal(): void {
@@ -52,9 +54,8 @@ export class Gauges {
     );
   }
 
-  private async showObservations(): Promise<void> {
-    const { observations, metrics, store } = this.router;
-    const held = await observations.status();
+  private showObservations(held: StoreStatus): void {
+    const { metrics, store } = this.router;
     const { names, taken, unlistedSkipped, unlistedExpired, expired } = held;
     const participations = store.journal.hasBegun ? store.journal.state.participations.values() : [];
     metrics.namesMismatched(checkNames(held, participations).some(({ severity }) => severity !== 'note'));

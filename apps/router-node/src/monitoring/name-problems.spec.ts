@@ -1,7 +1,10 @@
+import { PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { createPayload } from '../../test/support/named-calls';
+import { createPayload, createSpan, wrapSpans } from '../../test/support/named-calls';
 import { SharingStore } from '../../test/support/sharing-store';
 import { useTestFolder } from '../../test/support/test-directory';
+import { ServedKeys } from '../store/observations/served-keys';
+import { namesStoppedMatching } from '../warnings/symptom-conditions';
 import { checkNames } from './name-problems';
 
 const PERIOD_MS = 60_000;
@@ -51,4 +54,43 @@ it('separates the unlisted requests that retention deletes', async () => {
   await report('gpt-4o', 'acme', 'acme');
   await store.service.deleteExpired(store.nowMs + 8 * 86_400_000);
   expect(await store.service.status()).toMatchObject({ expired: 3, unlistedExpired: 2 });
+});
+
+describe('when several models answer under one name', () => {
+  it('suggests no alias for a similar listed name', async () => {
+    const spans = ['small', 'large'].map((model) =>
+      createSpan({ 'gen_ai.request.model': 'qwen25', 'gen_ai.response.model': model }, store.nowMs),
+    );
+    await store.report(wrapSpans(spans), 'traces');
+    expect(JSON.stringify(checkNames(await store.service.status(), []))).toMatch(/no request matches/);
+  });
+
+  it('suggests no alias for the model that it replaced', () => {
+    const facts = { listed: 'gpt-4o', unlisted: ['auto', 'new'], mixedNames: ['auto'], requests: 200, isOld: false };
+    expect(namesStoppedMatching(facts).remedies[0].text).toContain('{"models":{"new":"gpt-4o"}}');
+  });
+});
+
+describe('with more names than a matcher caches by default', () => {
+  const NAMES = 10_500;
+  beforeEach(async () => {
+    await report(...Array.from({ length: NAMES }, (_, i) => `job-${i}`));
+    await store.service.status();
+  });
+  afterEach(() => jest.restoreAllMocks());
+
+  it('matches only the new names for a later status', async () => {
+    const matchModel = jest.spyOn(PairMatcher.prototype, 'matchModel');
+    await report('another');
+    await store.service.describeAccount();
+    expect(await store.service.status()).toMatchObject({ unlisted: NAMES + 1 });
+    expect(matchModel.mock.calls).toEqual([['another']]);
+  });
+
+  it('deletes expired requests without listing all names', async () => {
+    const countWaiting = jest.spyOn(ServedKeys.prototype, 'countWaiting');
+    await store.service.deleteExpired(store.nowMs + 8 * 86_400_000);
+    expect(countWaiting).not.toHaveBeenCalled();
+    expect(await store.service.status()).toMatchObject({ unlisted: 0, unlistedExpired: NAMES });
+  });
 });

@@ -68,7 +68,7 @@ export function listConditions({ router, participant, features }: Sources, findi
     ...(losses ? [reportsLost(losses)] : []),
     ...checkLastRejection(status, participant, findings.account),
     ...checkMembership(status),
-    ...listSymptoms(findings.account, status, readScheduleFacts(router)),
+    ...listSymptoms(findings.account, status, readScheduleFacts(router), held.mixedNames),
     ...checkPeriods(status),
     ...checkReports(status),
     ...findings.warnings.map(annotateWarning),

@@ -25,14 +25,20 @@ const RENAMING_DUE_MS = 7 * DAY_MS;
 type Rounds = Pick<Status, 'participations' | 'last_refusal' | 'periods'>;
 type Schedule = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound' | 'nowMs'>;
 
-export function listSymptoms(account: AccountReport | undefined, rounds: Rounds, schedule: Schedule): Condition[] {
+export function listSymptoms(
+  account: AccountReport | undefined,
+  rounds: Rounds,
+  schedule: Schedule,
+  mixedNames?: readonly string[],
+): Condition[] {
   const { periodMs = DAY_MS, verifiedRound = 0, nowMs } = schedule;
   const symptoms = checkRounds(rounds, verifiedRound);
   if (!account) return symptoms;
   const { recent, renamed, lastArrivalMs } = account;
   if (account.wasStoreLost) symptoms.push(storeLost({ file: OBSERVATIONS_FILE }));
   symptoms.push(...checkLosses(account, rounds));
-  if (renamed) symptoms.push(namesStoppedMatching({ ...renamed, isOld: nowMs - renamed.sinceMs > RENAMING_DUE_MS }));
+  if (renamed)
+    symptoms.push(namesStoppedMatching({ ...renamed, mixedNames, isOld: nowMs - renamed.sinceMs > RENAMING_DUE_MS }));
   if (recent.before_first_period) symptoms.push(beforeFirstPeriod({ requests: recent.before_first_period }));
   if (lastArrivalMs !== null && nowMs - lastArrivalMs >= periodMs)
     symptoms.push(gatewaySilent({ since: formatMinute(lastArrivalMs) }));

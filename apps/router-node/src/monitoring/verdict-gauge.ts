@@ -18,21 +18,20 @@ export class VerdictGauge {
 
   constructor(
     private readonly metrics: Metrics,
-    private readonly buildStatus: () => Promise<Status>,
     private readonly now: () => number,
   ) {}
 
-  async refresh(): Promise<void> {
+  async refresh(buildStatus: () => Promise<Status>): Promise<void> {
     // The age is negative if the clock has been set back.
     const ageMs = this.now() - this.updatedAtMs;
     if (ageMs >= 0 && ageMs < MAX_AGE_MS) return;
-    this.pending ??= this.update().finally(() => (this.pending = undefined));
+    this.pending ??= this.update(buildStatus).finally(() => (this.pending = undefined));
     await this.pending;
   }
 
-  private async update(): Promise<void> {
+  private async update(buildStatus: () => Promise<Status>): Promise<void> {
     try {
-      showVerdict(this.metrics, await this.buildStatus());
+      showVerdict(this.metrics, await buildStatus());
     } catch {
       // The scrape still succeeds, and `GET /v1/status` reports the error.
       this.metrics.nodeWell(false);

@@ -52,10 +52,13 @@ export const getStatus = (sources: StatusSources): Operation =>
   });
 
 /** The forecast can read every waiting row. No condition depends on it, so a scrape sets `withForecast` to false. */
-export async function buildStatus(sources: StatusSources, { withForecast = true } = {}): Promise<Status> {
+export async function buildStatus(
+  sources: StatusSources,
+  { withForecast = true, stored = sources.router.observations.status() } = {},
+): Promise<Status> {
   const { router, participant, readiness, member, features } = sources;
   const { config, store, contact } = router;
-  const [held, signals] = await Promise.all([router.observations.status(), router.signals.refresh()]);
+  const [held, signals] = await Promise.all([stored, router.signals.refresh()]);
   const known = store.journal.hasBegun;
   const notReady = readiness.listConditions();
   const warnings = router.warnings.list(held.warnings);

@@ -24,8 +24,7 @@ export function createMonitoring(
   const readiness = new Readiness(router, member !== undefined, participant);
   const statusSources = { router, participant, readiness, member, features };
   const gauges = new Gauges(router);
-  const getStatus = () => buildStatus(statusSources, { withForecast: false });
-  const verdict = new VerdictGauge(router.metrics, getStatus, router.now);
+  const verdict = new VerdictGauge(router.metrics, router.now);
   for (const source of INGEST_SOURCES.values()) router.reports.initialiseMetrics(source);
   return {
     readiness,
@@ -34,7 +33,9 @@ export function createMonitoring(
       freshness.check();
       readiness.updateGauge();
       for (const feature of features) feature.refreshGauges?.();
-      await Promise.all([gauges.refresh(), verdict.refresh()]);
+      const stored = router.observations.status();
+      const getStatus = () => buildStatus(statusSources, { withForecast: false, stored });
+      await Promise.all([gauges.refresh(stored), verdict.refresh(getStatus)]);
     },
     checkReadiness() {
       // As with `/readyz`, a later call reports the result of this check.

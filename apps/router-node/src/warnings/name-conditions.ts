@@ -24,7 +24,7 @@ interface UnlistedNames {
   readonly hasMatches: boolean;
 }
 
-export const describeAliases = (aliases: Partial<AliasRules>): string =>
+const describeAliases = (aliases: Partial<AliasRules>): string =>
   `add ${JSON.stringify(aliases)} to aliasesFile, and restart the node`;
 
 function adviseOnUnlisted({ nearMatch, hasMatches }: UnlistedNames): Remedy[] {
@@ -42,14 +42,33 @@ function adviseOnUnlisted({ nearMatch, hasMatches }: UnlistedNames): Remedy[] {
   ];
 }
 
+interface Mismatches {
+  readonly aliases: AliasEntries;
+  readonly mixedNames: readonly string[];
+}
+
 const formatReported = (aliases: AliasEntries): string => formatNames(aliases.map(([name]) => name));
 
-const adviseAliases = (aliases: AliasEntries): Remedy[] => [
-  {
-    actor: 'node_owner',
-    text: `if each name always stands for one model, ${describeAliases({ models: Object.fromEntries(aliases) })}`,
-  },
-];
+/**
+ * Suggests aliases only for the names that stand for one model.
+ * @param fix what the gateway's owner can do about the other names
+ */
+export function adviseAliases({ aliases, mixedNames }: Mismatches, premise: string, fix: string): Remedy[] {
+  const single = aliases.filter(([name]) => !mixedNames.includes(name));
+  const mixed = aliases.filter(([name]) => mixedNames.includes(name));
+  const remedies: Remedy[] = [];
+  if (single.length > 0)
+    remedies.push({
+      actor: 'node_owner',
+      text: `${premise}, ${describeAliases({ models: Object.fromEntries(single) })}`,
+    });
+  if (mixed.length > 0)
+    remedies.push({ actor: 'gateway_owner', text: `several models answer as ${formatReported(mixed)}, so ${fix}` });
+  return remedies;
+}
+
+const IF_SINGLE = 'if each name always stands for one model';
+export const REPORT_BEHIND_ROUTER = 'report these calls from the gateway that selects the model, and add no alias';
 
 export const namesUnlisted = defineCondition<UnlistedNames>({
   reason: 'names_unlisted',
@@ -67,25 +86,25 @@ export const namesUnlisted = defineCondition<UnlistedNames>({
   ],
 });
 
-export const modelAnswersDiffer = defineCondition<AliasEntries>({
+export const modelAnswersDiffer = defineCondition<Mismatches>({
   reason: 'model_answers_differ',
   summary:
     "A span's requested model [stands for another listed model](connect-your-router.md#names-with-signed-pairs).",
   severity: 'due',
-  detail: (aliases) =>
+  detail: ({ aliases }) =>
     `calls to ${formatReported(aliases)} are answered by another listed model, but rounds count a span under the ` +
     'model that it requested',
-  remedies: adviseAliases,
+  remedies: (facts) => adviseAliases(facts, IF_SINGLE, REPORT_BEHIND_ROUTER),
 });
 
-export const modelLabelDiffers = defineCondition<AliasEntries>({
+export const modelLabelDiffers = defineCondition<Mismatches>({
   reason: 'model_label_differs',
   summary: 'A routed LiteLLM group [stands for another listed model](connect-your-router.md#names-with-signed-pairs).',
   severity: 'due',
-  detail: (aliases) =>
+  detail: ({ aliases }) =>
     `calls to ${formatReported(aliases)} count under their deployment's model, but routing applies the fleet's ` +
     'results for their label',
-  remedies: adviseAliases,
+  remedies: (facts) => adviseAliases(facts, IF_SINGLE, 'give each model its own group, and add no alias'),
 });
 
 /** Suggests no alias, because the listed model with a similar name is usually a different one. */

@@ -149,9 +149,52 @@ export const spansWithoutResponse = defineCondition<NameCounts>({
   summary: 'At least 20 spans of a tracer [showed no response](sources.md#problems-of-a-tracer), and none succeeded.',
   severity: 'due',
   detail: (calls) =>
-    `answers may be lost, because the node skipped ${sumCalls(calls)} spans without a response as cancelled calls, ` +
+    `answers or timeouts may be lost, because the node skipped ${sumCalls(calls)} spans without a response as cancelled calls, ` +
     `and has no recent success from ${formatBusiest(calls)}`,
   remedies: () => [REPLACE_TRACER],
+});
+
+export const spansStartLate = defineCondition<NameCounts>({
+  reason: 'spans_start_late',
+  summary: 'The spans of streams [omit the wait for the response](sources.md#problems-of-a-tracer).',
+  severity: 'due',
+  detail: (calls) =>
+    `latencies are too low and speeds too high, because ${sumCalls(calls)} of the streams from ` +
+    `${formatBusiest(calls)} were timed only from the start of the response`,
+  remedies: () => [REPLACE_TRACER],
+});
+
+export const spansLookCancelled = defineCondition<NameCounts>({
+  reason: 'spans_look_cancelled',
+  summary: 'At least 20 spans of a tracer [were skipped as cancelled calls](sources.md#problems-of-a-tracer).',
+  severity: 'note',
+  detail: (calls) =>
+    `the node skipped ${sumCalls(calls)} spans from ${formatBusiest(calls)} as cancelled calls, because they show ` +
+    'neither a complete response nor an error; if they are timeouts or broken streams, success rates are too high',
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: 'this is expected if callers cancel calls; otherwise, check how a timeout counts',
+      command: ['check-source', '--', 'COMMAND'],
+    },
+  ],
+});
+
+export const spansAllSkipped = defineCondition<{ reasons: NameCounts; isDue: boolean }>({
+  reason: 'spans_all_skipped',
+  summary:
+    'Spans arrive, but [none has counted](sources.md#problems-of-a-tracer). This is a note below 20 spans, or if ' +
+    'the node has received another report of a call within a day.',
+  severity: ({ isDue }) => (isDue ? 'due' : 'note'),
+  detail: ({ reasons }) =>
+    `spans arrive, but none has counted as a call; the node skipped ${sumCalls(reasons)} as ${formatBusiest(reasons)}`,
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text: "if the application has called a model, instrument the provider's SDK, and check its spans",
+      command: ['check-source', '--', 'COMMAND'],
+    },
+  ],
 });
 
 export const untestedTracers = defineCondition<NameCounts>({

@@ -5,7 +5,7 @@
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { formatNames } from '@secagg/schema/internal';
 import { countOutcomes, type Loss, type Outcomes } from '../store/observations/outcomes';
-import { describeAliases } from './name-conditions';
+import { adviseAliases, REPORT_BEHIND_ROUTER } from './name-conditions';
 import { formatOutcomes, formatRequests } from './outcome-phrases';
 
 /** The latest published round without this node. */
@@ -99,6 +99,7 @@ interface Renaming {
   readonly unlisted: readonly string[];
   readonly requests: number;
   readonly isOld: boolean;
+  readonly mixedNames?: readonly string[];
 }
 
 export const namesStoppedMatching = defineCondition<Renaming>({
@@ -109,10 +110,10 @@ export const namesStoppedMatching = defineCondition<Renaming>({
   detail: ({ listed, unlisted, requests }) =>
     `the gateway has stopped reporting the model ${formatNames([listed])}, and has instead reported ` +
     `${formatRequests(requests)} for ${formatNames(unlisted)}, which the fleet does not list`,
-  remedies: ({ listed, unlisted }) => {
-    const models = Object.fromEntries(unlisted.map((name) => [name, listed]));
+  remedies: ({ listed, unlisted, mixedNames = [] }) => {
+    const aliases = unlisted.map((name) => [name, listed] as const);
     return [
-      { actor: 'node_owner', text: `if these are the same model, ${describeAliases({ models })}` },
+      ...adviseAliases({ aliases, mixedNames }, 'if these are the same model', REPORT_BEHIND_ROUTER),
       { actor: 'operator', text: 'list the new model otherwise' },
     ];
   },

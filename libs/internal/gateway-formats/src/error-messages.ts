@@ -68,6 +68,8 @@ const TIMEOUTS: readonly RegExp[] = [
   /^context deadline exceeded|^(?:net\/http: request|context) canceled[\w ]* \(Client\.Timeout exceeded/,
   // JavaScript's `AbortSignal.timeout`, and OpenAI's and Anthropic's SDKs.
   /^the operation was aborted due to timeout|^request timed out/i,
+  // Mastra's `modelSettings.timeout`.
+  /^(?:Model call|Agent execution) timed out /,
 ];
 
 const PROVIDER_FAILURES: readonly RegExp[] = [
@@ -81,6 +83,8 @@ const PROVIDER_FAILURES: readonly RegExp[] = [
   /^Request failed$|^200: /,
   // OpenAI's Agents SDK.
   /^Chat Completions stream ended before receiving a finish_reason/,
+  // The Vercel AI SDK, if the connection closes during a response.
+  /^Failed to process successful response/,
   // `@secagg/ai-sdk`.
   /^the model did not finish its answer/,
 ];

@@ -9,7 +9,7 @@ import { joinKey, type RoundLayout, splitSignalKey } from '@secagg/schema';
 import { GENERAL_TASK, isWatchKey, type SignedPairs } from '@secagg/schema/internal';
 import { foldName, parseModelId } from './normalise-name';
 
-const MAX_CACHED_KEYS = 10_000;
+const CACHED_KEYS = 10_000;
 
 function indexNames(names: readonly string[], normalise: (name: string) => string): Map<string, string[]> {
   const index = new Map<string, string[]>();
@@ -27,8 +27,13 @@ export class PairMatcher {
   private readonly tasks: ReadonlyMap<string, readonly string[]>;
   private readonly cache = new Map<string, string>();
   private readonly modelCache = new Map<string, string | undefined>();
+  private capacity = CACHED_KEYS;
 
-  constructor({ models, tasks }: Pick<SignedPairs, 'models' | 'tasks'>) {
+  /** @param countKeysInUse returns the number of keys that the caller matches repeatedly, which must all fit in the cache */
+  constructor(
+    { models, tasks }: Pick<SignedPairs, 'models' | 'tasks'>,
+    private readonly countKeysInUse = (): number => 0,
+  ) {
     this.models = indexNames(models, (model) => parseModelId(model).name);
     this.tasks = indexNames(tasks, foldName);
   }
@@ -52,16 +57,22 @@ export class PairMatcher {
     const colon = key.lastIndexOf(':');
     const model = isWatchKey(key) ? undefined : this.matchCachedModel(key.slice(0, colon));
     const matched = model === undefined ? key : joinKey(model, this.matchTask(key.slice(colon + 1)));
-    if (this.cache.size >= MAX_CACHED_KEYS) this.cache.clear();
+    if (this.cache.size >= this.capacity) this.growOrClearCache();
     this.cache.set(key, matched);
     return matched;
+  }
+
+  private growOrClearCache(): void {
+    this.capacity = Math.max(CACHED_KEYS, 2 * this.countKeysInUse());
+    // The margin prevents another count after only a few keys.
+    if (this.cache.size >= 0.75 * this.capacity) this.cache.clear();
   }
 
   /** Matches a model only once, even if each of its requests has another task label. */
   private matchCachedModel(model: string): string | undefined {
     if (this.modelCache.has(model)) return this.modelCache.get(model);
     const matched = this.matchModel(model);
-    if (this.modelCache.size >= MAX_CACHED_KEYS) this.modelCache.clear();
+    if (this.modelCache.size >= CACHED_KEYS) this.modelCache.clear();
     this.modelCache.set(model, matched);
     return matched;
   }

@@ -41,11 +41,13 @@ function describeRow(row: Row): string {
 describe.each<[string, (reason: string, content: string) => Row]>([
   [
     'a span',
-    (reason, content) => toSpanRow({ [REASONS]: reason, 'gen_ai.output.messages': JSON.stringify([{ content }]) }),
+    (reason, content) =>
+      toSpanRow({ [REASONS]: reason, 'gen_ai.output.messages': JSON.stringify([{ role: 'assistant', content }]) }),
   ],
   [
     "a span's recorded answer",
-    (reason, content) => toSpanRow({ 'gen_ai.output.messages': JSON.stringify([{ content, finish_reason: reason }]) }),
+    (reason, content) =>
+      toSpanRow({ 'gen_ai.output.messages': JSON.stringify([{ role: 'assistant', content, finish_reason: reason }]) }),
   ],
   [
     "LiteLLM's log",

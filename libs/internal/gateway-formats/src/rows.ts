@@ -40,10 +40,12 @@ export interface ObservationRow {
   readonly unknownErrorType?: string | undefined;
   /** The name of a span's instrumentation scope, as the sender wrote it. Only the status uses it. */
   readonly tracer?: string | undefined;
-  /** True if Secagg's tests neither run nor replay the span's instrumentation. */
+  /** True if Secagg's tests neither run nor replay the span's instrumentation. Undefined unless the report is a span. */
   readonly hasUntestedTracer?: boolean;
   /** True if the span ended before its call did. The observation's latency is then 0. */
   readonly hasUnknownLatency?: boolean;
+  /** True if the observation's latency omits the wait for the start of the response. */
+  readonly hasPartialLatency?: boolean;
   readonly taskOrigin?: TaskOrigin;
   /** True if only the tag of a comparison or a judge, which a caller can imitate, keeps the call out of rounds. */
   readonly hasUnverifiedTag?: boolean;

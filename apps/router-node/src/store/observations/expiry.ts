@@ -4,28 +4,37 @@ import { HOUR_MS } from '../retention-limits';
 import { type ObservationTables } from './observation-tables';
 
 type Retention = Pick<Config, 'observationRetentionHours' | 'requestWindowHours' | 'maxRememberedRequests'>;
+type KeyCounts = readonly (readonly [key: string, requests: number])[];
+
+interface ExpiredChunk {
+  /** The number of observations that count as expired now. */
+  readonly observations: number;
+  /** The deleted observations that were waiting for a round, under the keys that a round would use. */
+  readonly waiting: KeyCounts;
+  /** False if any expired data remains. */
+  readonly isDone: boolean;
+}
 
 /**
  * Deletes a bounded amount of expired data in one transaction.
- * @param countWaiting counts the waiting requests, so that the account can record the deleted ones
- * @returns the number of observations that count as expired now, and whether any expired data remains
+ * @param divide adds up the listed and the unlisted requests, so that the account can record the deleted ones
  */
 export function deleteExpiredChunk(
   tables: ObservationTables,
   retention: Retention,
   nowMs: number,
-  countWaiting?: () => Record<'listed' | 'unlisted', number>,
-): { readonly observations: number; readonly isDone: boolean } {
+  divide?: (requests: KeyCounts) => Record<'listed' | 'unlisted', number>,
+): ExpiredChunk {
   const { observations, reservoir, requests, batches, features } = tables;
   const observedBeforeMs = nowMs - retention.observationRetentionHours * HOUR_MS;
   const reportedBeforeMs = nowMs - retention.requestWindowHours * HOUR_MS;
   requests.trimIndex();
   return tables.transaction(() => {
     const before = observations.counts();
-    const waitingBefore = countWaiting?.();
+    const waiting = observations.countChunkOlderThan(observedBeforeMs, tables.buckets.signed !== undefined);
     const oldestRememberedId = observations.nextId - retention.maxRememberedRequests;
     batches.deleteOlderThan(observedBeforeMs);
-    tables.localSignal.dropExpired(nowMs);
+    const signals = tables.localSignal.dropExpired(nowMs);
     tables.localVector.deleteOlderThan(observedBeforeMs);
     tables.contributed.deleteOlderThan(observedBeforeMs);
     tables.account.correctFutureTimes();
@@ -48,16 +57,11 @@ export function deleteExpiredChunk(
     const unsampled = expired > 0 ? Math.round((reservoir.omitted * expired) / before.waiting) : 0;
     reservoir.countOmitted(-unsampled);
     if (tables.periods.terms) tables.periods.countExpired({ retention: deleted, unsampled });
-    if (countWaiting && waitingBefore) {
-      const { listed, unlisted } = countWaiting();
-      const outcomes = {
-        expired: waitingBefore.listed - listed,
-        unlisted: waitingBefore.unlisted - unlisted,
-        unsampled,
-      };
-      tables.account.count(outcomes, observedBeforeMs);
+    if (divide) {
+      const { listed, unlisted } = divide([...waiting, ...signals]);
+      tables.account.count({ expired: listed, unlisted, unsampled }, observedBeforeMs);
     }
-    return { observations: deleted, isDone };
+    return { observations: deleted, waiting, isDone };
   });
 }
 

@@ -215,8 +215,11 @@ export class LocalSignalTable {
     }
   }
 
-  /** Deletes the expired pairs, and the signals that were accepted for another cluster or privacy unit. */
-  dropExpired(nowMs: number): void {
+  /**
+   * Deletes the expired pairs, and the signals that were accepted for another cluster or privacy unit.
+   * @returns the deleted requests that were waiting for a round
+   */
+  dropExpired(nowMs: number): [key: string, requests: number][] {
     const { periods } = this;
     const getSinceMs = (row: Row): number => row.sinceMs ?? (periods.terms && row.arrivedAtMs) ?? Infinity;
     const expired = this.readAll(null).filter(
@@ -226,6 +229,11 @@ export class LocalSignalTable {
     this.delete(expired);
     this.records.correctFutureTimes(nowMs);
     this.records.count('discarded', countRequests(expired), nowMs);
+    return expired
+      .filter((row) => this.isInScope(row))
+      .flatMap(({ pairs }) =>
+        Object.entries(pairs).map(([key, { requests = 0 }]): [string, number] => [key, requests]),
+      );
   }
 
   /** Deletes all signals after a restore. Any request before `nowMs` may have been published since the backup. */

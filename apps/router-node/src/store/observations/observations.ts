@@ -52,6 +52,9 @@ function* splitIds(ids: readonly number[]): Generator<number[]> {
   for (let at = 0; at < sorted.length; at += CHUNK) yield Array.from(sorted.subarray(at, at + CHUNK));
 }
 
+const selectOldRows = (state: string): string =>
+  `SELECT id FROM observation WHERE taken_by ${state} AND received_at_ms < ? LIMIT ?`;
+
 export class ObservationTable {
   readonly unsampled: UnsampledRequests;
   readonly served: ServedKeys;
@@ -284,6 +287,13 @@ export class ObservationTable {
     }
   }
 
+  /** Counts the waiting rows that the next call of {@link deleteChunkOlderThan} deletes, by key. */
+  countChunkOlderThan(beforeMs: number, usesServedKeys: boolean): [key: string, rows: number][] {
+    const sql = `SELECT ${usesServedKeys ? 'coalesce(served_key, key)' : 'key'}, count(*) FROM observation NOT INDEXED
+                 WHERE id IN (${selectOldRows('IS NULL')}) GROUP BY 1`;
+    return this.database.all(sql, beforeMs, CHUNK) as [string, number][];
+  }
+
   /**
    * Deletes some of the observations that arrived before `beforeMs`. This includes those of a round whose outcome the
    * node has not learned, because the node already built that round's contribution.
@@ -292,7 +302,7 @@ export class ObservationTable {
    */
   deleteChunkOlderThan(beforeMs: number, onClaimed?: (roundKey: string, rows: number) => void): boolean {
     const deleted = ['IS NULL', 'IS NOT NULL'].map((state) => {
-      const old = `SELECT id FROM observation WHERE taken_by ${state} AND received_at_ms < ? LIMIT ?`;
+      const old = selectOldRows(state);
       const byClaim = `SELECT taken_by, count(*) FROM observation NOT INDEXED WHERE id IN (${old}) GROUP BY taken_by`;
       for (const [roundKey, rows] of this.database.all(byClaim, beforeMs, CHUNK))
         if (roundKey !== null) onClaimed?.(roundKey as string, rows as number);

@@ -56,9 +56,15 @@ export class PairBuckets {
     return { retained, spare: rows.filter(({ id }) => !ids.has(id)) };
   }
 
+  /** Returns an upper bound on the number of distinct keys that wait for a round. */
+  private countWaitingKeys(): number {
+    const sql = 'SELECT (SELECT count(*) FROM observation_count) + (SELECT count(*) FROM served_count)';
+    return this.database.get(sql)?.[0] as number;
+  }
+
   private adopt(signed: SignedPairs | undefined): void {
     this.signed = signed;
-    this.matcher = signed && new PairMatcher(signed);
+    this.matcher = signed && new PairMatcher(signed, () => this.countWaitingKeys());
     this.keys = new Set(signed && listSignedKeys(signed));
   }
 }

@@ -47,10 +47,20 @@ export function renameServedKey(aliases: Aliases, { key, servedKey, keyIsAnswer 
 }
 
 export class ServedKeys {
+  private cached: { readonly changes: number; readonly counts: readonly ServedCount[] } | undefined;
+
   constructor(private readonly database: Database) {}
 
   /** Counts all waiting rows. A row without a served key has its own key in that place. */
-  countWaiting(): ServedCount[] {
+  countWaiting(): readonly ServedCount[] {
+    // A rollback does not change `total_changes`, so a transaction must bypass the cache.
+    if (this.database.inTransaction) return this.readCounts();
+    const changes = this.database.get('SELECT total_changes()')?.[0] as number;
+    if (this.cached?.changes !== changes) this.cached = { changes, counts: this.readCounts() };
+    return this.cached.counts;
+  }
+
+  private readCounts(): ServedCount[] {
     return this.database.rows<ServedCount>(
       `SELECT key, served_key AS servedKey, key_is_answer AS keyIsAnswer, waiting FROM served_count
        UNION ALL

@@ -3,7 +3,6 @@
  * therefore shows as soon as the node has verified it, although its rows are deleted only by the node's next round.
  */
 import { ofRoundKey } from '@secagg/protocol';
-import { isWatchKey } from '@secagg/schema/internal';
 import { type AccountPeriod, type OpenClaim } from '../../store/observations/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { addOutcomes, countOutcomes, moveOutcome, type Outcomes } from '../../store/observations/outcomes';
@@ -57,9 +56,9 @@ export class OpenPeriods {
     const spans = periods.terms ? this.listSpans(Infinity, startMs) : [];
     const arrivals = this.stored.countWaiting(listEnds(spans));
     const current = arrivals[spans.length];
-    const rows = this.stored.divide(current.rows);
+    const rows = this.stored.summarise(current.rows);
     const signals = this.stored.divide(current.signals);
-    const allowed = this.countWithinLimits(current.rows);
+    const allowed = this.countWithinLimits(rows.listedKeys);
     const outcomes = addOutcomes(
       signals.listed > 0 ? { waiting: signals.listed, displaced: allowed } : { waiting: allowed },
       { unlisted: rows.unlisted + signals.unlisted, unsampled: rows.listed - allowed + reservoir.omitted },
@@ -119,7 +118,7 @@ export class OpenPeriods {
     countedSinceMs: number,
   ): AccountPeriod[] {
     const skipped = spans.map(({ outcome, ...span }, index) => {
-      const rows = this.stored.divide(arrivals[index].rows);
+      const rows = this.stored.summarise(arrivals[index].rows);
       const signals = this.stored.divide(arrivals[index].signals);
       const counts = this.tables.account.sumCounts(index === 0 ? countedSinceMs : span.sinceMs, span.untilMs);
       const outcomes = addOutcomes(
@@ -138,11 +137,10 @@ export class OpenPeriods {
   }
 
   /** Ignores the limit per requester, which would need a scan of all rows. */
-  private countWithinLimits(rows: Arrivals['rows']): number {
+  private countWithinLimits(listed: Iterable<readonly [key: string, requests: number]>): number {
     const { buckets, reservoir } = this.tables;
     const byBucket = new Map<string, number>();
-    for (const [key, requests] of rows) {
-      if (isWatchKey(key) || !this.stored.isListed(key)) continue;
+    for (const [key, requests] of listed) {
       const bucket = buckets.getBucket(key);
       byBucket.set(bucket, (byBucket.get(bucket) ?? 0) + requests);
     }

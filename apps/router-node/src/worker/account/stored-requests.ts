@@ -1,5 +1,4 @@
 /** Counts the stored requests by their time of arrival and their name. It never reads an observation's values. */
-import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { type AccountPeriod } from '../../store/observations/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
@@ -9,12 +8,21 @@ import { type WaitingNames } from '../observations/waiting-names';
 const MAX_MODELS = 50;
 
 type KeyCounts = Map<string, number>;
+type KeyCount = readonly [key: string, requests: number];
+
+interface RowSummary extends Record<'listed' | 'unlisted', number> {
+  readonly listedKeys: readonly KeyCount[];
+  readonly models: AccountPeriod['models'];
+}
 
 /** The stored requests that arrived in one span of time. */
 export interface Arrivals {
   readonly rows: ReadonlyMap<string, number>;
   readonly signals: ReadonlyMap<string, number>;
 }
+
+/** Stored keys are valid, and validating them again would take most of a scrape's time. */
+const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
 
 const addCount = (counts: KeyCounts, key: string, requests: number): unknown =>
   counts.set(key, (counts.get(key) ?? 0) + requests);
@@ -25,6 +33,8 @@ const addCount = (counts: KeyCounts, key: string, requests: number): unknown =>
  */
 export class StoredRequests {
   private readonly earlierRows = new LastResult<KeyCounts[]>();
+  private readonly currentRows = new LastResult<KeyCounts>();
+  private readonly summaries = new WeakMap<Arrivals['rows'], RowSummary & { readonly signed: unknown }>();
   private readonly waitingSignals = new LastResult<KeyCounts[]>();
   private readonly claimed = new Map<string, LastResult<Arrivals[]>>();
 
@@ -42,16 +52,9 @@ export class StoredRequests {
     const earlier = this.earlierRows.get([timesMs, earlierCount, !buckets.signed], () =>
       this.countRows(null, timesMs).slice(0, -1),
     );
-    // The stored totals make it unnecessary to scan the rows of the current period.
-    const current = this.countWaitingRows();
-    for (const counts of earlier) for (const [key, requests] of counts) addCount(current, key, -requests);
+    const current = this.countCurrentRows(earlier);
     const signals = this.waitingSignals.get([timesMs, localSignal.revision], () => this.countSignals(null, timesMs));
     return [...earlier, current].map((rows, span) => ({ rows, signals: signals[span] }));
-  }
-
-  /** Uses no cache, so it is safe in a transaction. */
-  countAllWaiting(): Record<'listed' | 'unlisted', number> {
-    return this.divide([...this.countWaitingRows(), ...this.countSignals(null, [])[0]]);
   }
 
   countClaimed(roundKey: string, timesMs: readonly number[]): Arrivals[] {
@@ -70,7 +73,7 @@ export class StoredRequests {
   }
 
   /** Ignores shared comparisons, which the account counts when they are drawn. */
-  divide(counts: Iterable<readonly [key: string, requests: number]>): Record<'listed' | 'unlisted', number> {
+  divide(counts: Iterable<KeyCount>): Record<'listed' | 'unlisted', number> {
     const sums = { listed: 0, unlisted: 0 };
     for (const [key, requests] of counts)
       if (!isWatchKey(key)) sums[this.isListed(key) ? 'listed' : 'unlisted'] += requests;
@@ -78,27 +81,47 @@ export class StoredRequests {
   }
 
   /** Every key counts as listed until the node knows the fleet's models. */
-  isListed(key: string): boolean {
+  private isListed(key: string): boolean {
     const { buckets, catalogue } = this.tables;
     if (buckets.signed) return !buckets.isUnlisted(key);
     return (!catalogue.isKnown && !this.names.planned) || this.names.isInCatalogue(key);
   }
 
+  /** With signed pairs, the result is cached for as long as `rows` is, because a store can have many unlisted names. */
+  summarise(rows: Arrivals['rows']): RowSummary {
+    const { signed } = this.tables.buckets;
+    const cached = this.summaries.get(rows);
+    if (signed && cached?.signed === signed) return cached;
+    const listedKeys = [...rows].filter(([key]) => !isWatchKey(key) && this.isListed(key));
+    const summary = { ...this.divide(rows), listedKeys, models: this.sumByModel(rows) };
+    this.summaries.set(rows, { ...summary, signed });
+    return summary;
+  }
+
   listBusiestModels({ rows, signals }: Arrivals): AccountPeriod['models'] {
+    return signals.size === 0 ? this.summarise(rows).models : this.sumByModel([...rows, ...signals]);
+  }
+
+  /** Returns the busiest models. */
+  private sumByModel(counts: Iterable<KeyCount>): AccountPeriod['models'] {
     const { matcher } = this.tables.buckets;
     const models: KeyCounts = new Map();
-    for (const [key, requests] of [...rows, ...signals])
+    for (const [key, requests] of counts)
       if (requests > 0 && !isWatchKey(key))
-        addCount(models, splitSignalKey(matcher?.matchKey(key) ?? key).model, Math.round(requests));
+        addCount(models, getModel(matcher?.matchKey(key) ?? key), Math.round(requests));
     return [...models].sort(([, a], [, b]) => b - a).slice(0, MAX_MODELS);
   }
 
-  private countWaitingRows(): KeyCounts {
+  /** The stored totals make it unnecessary to scan the rows of the current period. */
+  private countCurrentRows(earlier: readonly KeyCounts[]): KeyCounts {
     const { observations, buckets } = this.tables;
-    const counts: KeyCounts = new Map();
-    for (const { key, servedKey, waiting } of observations.served.countWaiting())
-      addCount(counts, buckets.signed ? servedKey : key, waiting);
-    return counts;
+    const totals = observations.served.countWaiting();
+    return this.currentRows.get([totals, earlier, !buckets.signed], () => {
+      const counts: KeyCounts = new Map();
+      for (const { key, servedKey, waiting } of totals) addCount(counts, buckets.signed ? servedKey : key, waiting);
+      for (const span of earlier) for (const [key, requests] of span) addCount(counts, key, -requests);
+      return counts;
+    });
   }
 
   private countRows(roundKey: string | null, timesMs: readonly number[]): KeyCounts[] {

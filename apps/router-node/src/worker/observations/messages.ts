@@ -62,6 +62,8 @@ export interface StoreStatus {
   readonly missingKeys: Readonly<Record<string, number>>;
   /** The busiest of `missingKeys` that resembles a listed pair. */
   readonly nearMatch?: NearMatch | undefined;
+  /** The names under which several models have answered, for which the status must suggest no alias. */
+  readonly mixedNames?: readonly string[];
   readonly claims: readonly Claim[];
   readonly failedWrites?: FailedWrites | undefined;
   readonly names: NameCounts;

@@ -14,6 +14,7 @@ import {
   modelLabelDiffers,
   modelNameAmbiguous,
 } from '../../warnings/name-conditions';
+import { AnsweringModels } from './answering-models';
 
 const MAX_NAMES = 10;
 
@@ -38,12 +39,18 @@ export class MisnamedModels {
   private recent = new Map<string, Mismatch>();
   /** When each ambiguous name was last reported. */
   private ambiguous = new Map<string, number>();
+  /** A rollback retains these, because the repeated reports have the same answers. */
+  private readonly answers = new AnsweringModels();
 
   /** @param matcher undefined unless the policy signs pairs */
   note(row: ObservationRow, matcher: PairMatcher | undefined, atMs: number): void {
     if (!matcher) return;
     const { model: label, ranking_id: rankingId } = row.observation;
     const { servedModel: served = label, answeringModel: answering = served } = row;
+    // The span of a failed call can repeat the requested name as that of the answering model.
+    if (row.answeringModel !== undefined && row.observation.success) this.answers.add(served, answering, matcher, atMs);
+    else if (row.tracer === undefined && rankingId !== undefined && row.servedModel !== undefined)
+      this.answers.add(label, served, matcher, atMs);
     if (isAmbiguousModel(served) && matcher.matchModel(served) === undefined) remember(this.ambiguous, served, atMs);
     else if (answering !== served) {
       const target = matcher.matchModel(answering);
@@ -70,12 +77,18 @@ export class MisnamedModels {
     return [...this.checkMismatches(nowMs), ...this.checkAmbiguous(nowMs)];
   }
 
+  /** Lists the names under which several models have recently answered. No alias is correct for such a name. */
+  listMixedNames(nowMs: number): string[] {
+    return this.answers.listMixedNames(nowMs);
+  }
+
   private checkMismatches(nowMs: number): Condition[] {
+    const mixedNames = this.listMixedNames(nowMs);
     return MISMATCHES.flatMap((kind) => {
       const aliases = [...this.recent]
         .filter(([, mismatch]) => mismatch.kind === kind && nowMs - mismatch.atMs < WARNING_TTL_MS)
         .map(([name, { target }]) => [name, target] as const);
-      return aliases.length === 0 ? [] : kind(aliases);
+      return aliases.length === 0 ? [] : kind({ aliases, mixedNames });
     });
   }
 

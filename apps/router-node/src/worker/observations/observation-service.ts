@@ -111,6 +111,7 @@ export class ObservationService {
         countUnknownOperation: (row) => this.commits.rows.unknownNames.add(row),
         readReport: (report) => tables.pairDraws.read(report),
         countUnansweredCall: (tracer) => this.commits.rows.tracers.addUnansweredCall(tracer, now()),
+        countSkippedSpans: (reason, spans) => this.commits.rows.tracers.addSkippedSpans(reason, spans, now()),
         countFailureWithoutModel: (tracer) => this.commits.rows.tracers.addFailureWithoutModel(tracer, now()),
       },
       tables.features,
@@ -306,13 +307,12 @@ export class ObservationService {
   async deleteExpired(nowMs = this.now()): Promise<void> {
     for (let isDone = false; !isDone;)
       isDone = await this.runJob('routine', () => {
-        const unlistedBefore = this.waitingNames.countUnlistedObservations();
-        const step = deleteExpiredChunk(this.tables, this.options.config, nowMs, () =>
-          this.account.stored.countAllWaiting(),
+        const step = deleteExpiredChunk(this.tables, this.options.config, nowMs, (requests) =>
+          this.account.stored.divide(requests),
         );
         this.expired += step.observations;
         if (step.observations > 0) {
-          this.unlistedExpired += unlistedBefore - this.waitingNames.countUnlistedObservations();
+          this.unlistedExpired += this.waitingNames.countUnlisted(step.waiting);
           this.resetSample();
         }
         if (step.isDone) {
@@ -343,7 +343,8 @@ export class ObservationService {
         claims: claims.all(),
         failedWrites: this.commits.failures.describe(),
         ...this.waitingNames.describe(),
-        notes: [...this.commits.rows.tracers.check(this.now()), ...notes],
+        notes: [...this.commits.rows.tracers.check(this.now(), this.tables.account.state.lastArrivalMs), ...notes],
+        mixedNames: this.commits.rows.misnamed.listMixedNames(this.now()),
         warnings: [
           ...warnings,
           ...checkAliasPatterns(this.tables, this.options.aliases, this.aliases),

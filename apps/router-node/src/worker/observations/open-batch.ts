@@ -13,6 +13,7 @@ import {
   type Row,
   type RowOutcome,
   type SkippedRow,
+  type SkipReason,
 } from '@secagg/gateway-formats/rows';
 import { type FormatSettings } from '@secagg/gateway-formats/settings';
 import { MAPPERS, openReader } from '@secagg/gateway-formats/sources';
@@ -37,6 +38,8 @@ export interface IngestStore {
   countFailureWithoutModel?(tracer: string | undefined): void;
   /** Receives the tracer of each call that was skipped because its span shows no response, at the same time. */
   countUnansweredCall?(tracer: string | undefined): void;
+  /** Receives the number of spans that were skipped for each reason, at the same time. */
+  countSkippedSpans?(reason: SkipReason, spans: number): void;
 }
 
 export class OpenBatches {
@@ -72,7 +75,8 @@ export class OpenBatches {
       store.readReport?.(report);
       return features.readReport(report);
     };
-    return new IngestSession(openReader(start, settings, yieldToEventLoop), map, store, bounds, readNotes);
+    const read = openReader(start, settings, yieldToEventLoop);
+    return new IngestSession(read, map, store, bounds, readNotes, source === 'traces');
   }
 }
 
@@ -91,6 +95,7 @@ export class IngestSession {
   private readonly withdrawn: CallAttempt[] = [];
   /** The changes to the status's counters, which wait for the commit because a retry would repeat them. */
   private readonly deferredCounts: (() => void)[] = [];
+  private readonly skippedSpans = new Map<SkipReason, number>();
   private notes: ValueNotes[] = [];
 
   constructor(
@@ -99,6 +104,7 @@ export class IngestSession {
     private readonly store: IngestStore,
     private readonly bounds: ValueBounds,
     private readonly readNotes?: (value: unknown, row: Row) => ByFeature | undefined,
+    private readonly hasSpans = false,
   ) {}
 
   /**
@@ -155,6 +161,7 @@ export class IngestSession {
     if (row.unknownOperation !== undefined) this.deferredCounts.push(() => this.store.countUnknownOperation?.(row));
     if (row.unansweredTracer !== undefined)
       this.deferredCounts.push(() => this.store.countUnansweredCall?.(row.unansweredTracer));
+    if (this.hasSpans) this.skippedSpans.set(row.reason, (this.skippedSpans.get(row.reason) ?? 0) + 1);
     this.answer.skip(row.reason);
   }
 
@@ -176,5 +183,7 @@ export class IngestSession {
     // Skipped rows settle only if every write succeeded, because the store cannot recognise them in a retry.
     this.settled.splice(start, 0, ...this.skipped.splice(0));
     for (const count of this.deferredCounts.splice(0)) count();
+    for (const [reason, spans] of this.skippedSpans) this.store.countSkippedSpans?.(reason, spans);
+    this.skippedSpans.clear();
   }
 }

@@ -140,6 +140,7 @@ export class RowAdder {
         return outcome;
       }
       const { ids } = row;
+      if (row.hasUntestedTracer !== undefined) this.tracers.addCallSpan(nowMs);
       if (ids && reports.linkIfDuplicate(ids, row.observation.quality)) {
         if (row.observation.ranking_id !== undefined) routedDuplicates.push([ids, row]);
         return 'duplicate';

@@ -50,12 +50,12 @@ describe('when 20 spans of a tracer show no response', () => {
     expect(problems.check(0)).toMatchObject([{ reason: 'spans_without_response' }]);
   });
 
-  it('assumes real cancellations for a day after a success', () => {
+  it('shows only a note for a day after a success', () => {
     addCall('tracer', true);
     addUnanswered(DAY_MS - 1);
-    expect(problems.check(DAY_MS)).toEqual([]);
+    expect(problems.check(DAY_MS)).toMatchObject([{ reason: 'spans_look_cancelled', severity: 'note' }]);
     addUnanswered(DAY_MS);
-    expect(problems.check(DAY_MS)).toHaveLength(1);
+    expect(problems.check(DAY_MS)).toMatchObject([{ reason: 'spans_without_response' }]);
   });
 });
 

@@ -3,12 +3,15 @@
  * text, so only the status shows them.
  */
 import { type Condition } from '@secagg/conditions';
-import { type ObservationRow } from '@secagg/gateway-formats/rows';
+import { type ObservationRow, type SkipReason } from '@secagg/gateway-formats/rows';
 import { limitName, toTracerName } from '@secagg/gateway-formats/unknown-names';
 import { DAY_MS } from '@secagg/schema/internal';
 import {
   failuresWithoutModel,
+  spansAllSkipped,
   spansEndEarly,
+  spansLookCancelled,
+  spansStartLate,
   spansWithoutResponse,
   untestedTracers,
 } from '../../warnings/report-conditions';
@@ -25,54 +28,93 @@ function countSpan(tallies: Tallies, tracer: string | undefined, atMs: number): 
   return name;
 }
 
+const isRecent = (atMs: number | null, nowMs: number): boolean => atMs !== null && Math.abs(nowMs - atMs) < DAY_MS;
+
 /** Omits a tracer after a day without such spans, so that its problem clears when the owner has replaced it. */
 const listRecent = (tallies: Tallies, nowMs: number): [tracer: string, spans: number][] =>
-  [...tallies].filter(([, { atMs }]) => Math.abs(nowMs - atMs) < DAY_MS).map(([name, { spans }]) => [name, spans]);
+  [...tallies].filter(([, { atMs }]) => isRecent(atMs, nowMs)).map(([name, { spans }]) => [name, spans]);
+
+const sumSpans = (counts: readonly [string, number][]): number => counts.reduce((sum, [, spans]) => sum + spans, 0);
 
 export class TracerProblems {
   private untested: Tallies = new Map();
   private untimed: Tallies = new Map();
+  private partlyTimed: Tallies = new Map();
   private readonly unattributed: Tallies = new Map();
   private readonly successful: Tallies = new Map();
   private readonly unanswered: Tallies = new Map();
+  private readonly cancelled: Tallies = new Map();
+  /** The spans that were skipped since the last span of a call, by reason. */
+  private readonly skipped: Tallies = new Map();
+  private lastCallSpanMs: number | null = null;
 
-  addCall({ observation, tracer, hasUntestedTracer, hasUnknownLatency }: ObservationRow, atMs: number): void {
+  addCall(row: ObservationRow, atMs: number): void {
+    const { observation, tracer, hasUntestedTracer, hasUnknownLatency, hasPartialLatency } = row;
     if (observation.success && tracer !== undefined) this.unanswered.delete(countSpan(this.successful, tracer, atMs));
     if (hasUntestedTracer) countSpan(this.untested, tracer, atMs);
     if (hasUnknownLatency) countSpan(this.untimed, tracer, atMs);
+    if (hasPartialLatency) countSpan(this.partlyTimed, tracer, atMs);
+  }
+
+  /** Records a span that describes a call, even if another report of that call arrived first. */
+  addCallSpan(atMs: number): void {
+    this.lastCallSpanMs = atMs;
+    this.skipped.clear();
+  }
+
+  addSkippedSpans(reason: SkipReason, spans: number, atMs: number): void {
+    this.skipped.set(reason, { spans: (this.skipped.get(reason)?.spans ?? 0) + spans, atMs });
   }
 
   addFailureWithoutModel(tracer: string | undefined, atMs: number): void {
     countSpan(this.unattributed, tracer, atMs);
   }
 
-  /** A recent success shows that the tracer records responses, so the caller did cancel this call. */
+  /** A recent success shows that the tracer records responses, so this call was cancelled or timed out. */
   addUnansweredCall(tracer: string | undefined, atMs: number): void {
     const success = this.successful.get(limitName(this.successful, toTracerName(tracer)));
     if (!success || atMs - success.atMs >= DAY_MS) countSpan(this.unanswered, tracer, atMs);
+    countSpan(this.cancelled, tracer, atMs);
   }
 
   /** Returns a function that restores the present counts of calls. Rejected spans are never rolled back. */
   save(): () => void {
     const untested = new Map(this.untested);
     const untimed = new Map(this.untimed);
+    const partlyTimed = new Map(this.partlyTimed);
     return () => {
+      this.partlyTimed = partlyTimed;
       this.untested = untested;
       this.untimed = untimed;
     };
   }
 
-  check(nowMs: number): Condition[] {
+  /** @param lastArrivalMs when the latest call arrived from any source, rounded up */
+  check(nowMs: number, lastArrivalMs: number | null = null): Condition[] {
     const unattributed = listRecent(this.unattributed, nowMs);
     const untimed = listRecent(this.untimed, nowMs);
     const untested = listRecent(this.untested, nowMs).filter(([, spans]) => spans >= MIN_SPANS);
     const unanswered = listRecent(this.unanswered, nowMs).filter(([, spans]) => spans >= MIN_SPANS);
-    const failures = unattributed.reduce((sum, [, spans]) => sum + spans, 0);
-    const conditions: Condition[] = [];
+    const partlyTimed = listRecent(this.partlyTimed, nowMs);
+    const cancelled = listRecent(this.cancelled, nowMs).filter(
+      ([tracer, spans]) => spans >= MIN_SPANS && !unanswered.some(([other]) => other === tracer),
+    );
+    const failures = sumSpans(unattributed);
+    const conditions = this.checkSkipped(nowMs, lastArrivalMs);
     if (failures >= MIN_SPANS) conditions.push(failuresWithoutModel(Object.fromEntries(unattributed)));
     if (untimed.length > 0) conditions.push(spansEndEarly(Object.fromEntries(untimed)));
     if (unanswered.length > 0) conditions.push(spansWithoutResponse(Object.fromEntries(unanswered)));
+    if (partlyTimed.length > 0) conditions.push(spansStartLate(Object.fromEntries(partlyTimed)));
+    if (cancelled.length > 0) conditions.push(spansLookCancelled(Object.fromEntries(cancelled)));
     if (untested.length > 0) conditions.push(untestedTracers(Object.fromEntries(untested)));
     return conditions;
+  }
+
+  private checkSkipped(nowMs: number, lastArrivalMs: number | null): Condition[] {
+    const skipped = listRecent(this.skipped, nowMs);
+    if (skipped.length === 0 || isRecent(this.lastCallSpanMs, nowMs)) return [];
+    // An application's first spans usually precede its first model call, and a hook may report the same calls.
+    const isDue = sumSpans(skipped) >= MIN_SPANS && nowMs - (lastArrivalMs ?? -Infinity) >= DAY_MS;
+    return [spansAllSkipped({ reasons: Object.fromEntries(skipped), isDue })];
   }
 }

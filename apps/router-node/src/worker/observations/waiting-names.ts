@@ -69,12 +69,10 @@ export class WaitingNames {
     return { ...status, nearMatch: this.selectNearMatch(status.missingKeys) };
   }
 
-  /** Counts the waiting observations that the signed pairs or the announced catalogue lack. Signals do not count. */
-  countUnlistedObservations(): number {
-    const { observations, catalogue } = this.tables;
-    if (this.signedPairs) return this.compareWithSignedPairs().unlisted;
-    if (!catalogue.isKnown) return 0;
-    return observations.counts().waiting - observations.countListed();
+  /** Adds up the requests whose keys the signed pairs or the announced catalogue lack. */
+  countUnlisted(requests: readonly Readonly<KeyCount>[]): number {
+    const { buckets, catalogue } = this.tables;
+    return sumCounts(requests.filter(([key]) => (this.signedPairs ? buckets.isUnlisted(key) : !catalogue.lists(key))));
   }
 
   /** Counts the waiting requests, including those in signals, that the announced or planned catalogue lists or lacks. */
@@ -116,7 +114,8 @@ export class WaitingNames {
   private compareWithCatalogue(): NameStatus {
     const { observations, catalogue } = this.tables;
     const missingKeys = catalogue.isKnown ? this.selectMissingKeys(observations.listUnlisted(MAX_MISSING_KEYS)) : {};
-    return { unlisted: this.countUnlistedObservations(), missingKeys, names: this.countAgainstCatalogue() };
+    const unlisted = catalogue.isKnown ? observations.counts().waiting - observations.countListed() : 0;
+    return { unlisted, missingKeys, names: this.countAgainstCatalogue() };
   }
 
   /** Rounds with signed pairs count an observation under the model that served it, and not under the gateway's label. */
@@ -219,7 +218,7 @@ export class WaitingNames {
   }
 }
 
-const sumCounts = (counts: readonly KeyCount[]): number => counts.reduce((sum, [, count]) => sum + count, 0);
+const sumCounts = (counts: readonly Readonly<KeyCount>[]): number => counts.reduce((sum, [, count]) => sum + count, 0);
 
 /** Sorts the largest count first. */
 const compareCounts = ([, a]: KeyCount, [, b]: KeyCount): number => b - a;

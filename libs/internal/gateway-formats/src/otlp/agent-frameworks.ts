@@ -93,6 +93,15 @@ export const AGENT_FRAMEWORKS: Readonly<Record<string, Instrumentation>> = {
     isEmpty: (call) => hasZeroOutput(call) || hasEmptyAnswerEvent(call),
     readAttempt: (span, _, times) => linkByParent(span, times),
   },
+  // Each step has a span, with a child for each attempt. Every exporter of Mastra has its own tracer.
+  Mastra: {
+    isTested: true,
+    matches: (attributes) => attributes.get('mastra.span.type') === 'model_inference',
+    // An aborted call has the status OK, even if the signal was a timeout.
+    isStopped: lacksOutput,
+    mayHaveResponded: () => true,
+    readAttempt: (span, _, times) => linkByParent(span, times),
+  },
   'OpenInference for LlamaIndex': {
     isTested: true,
     scopes: ['openinference.instrumentation.llama_index'],

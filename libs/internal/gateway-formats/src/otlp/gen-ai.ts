@@ -13,7 +13,7 @@ import { readPrompt } from './span-content';
 import { hasError, readFailure } from './span-ending';
 import { findUnknownOperation, isModelCall } from './span-operation';
 import { judgeSpan } from './span-outcome';
-import { endsBeforeEvents, readTimes } from './span-times';
+import { endsBeforeEvents, extendStart, readTimes } from './span-times';
 import { readUsage } from './span-usage';
 
 export interface GenAiSettings extends Pick<
@@ -91,8 +91,9 @@ function observationRow(
   const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
   const id = toSpanId(span.traceId, span.spanId);
   const response = asText(attributes.get('gen_ai.response.id'));
-  const times = readTimes(span);
   const rules = findSpanRules(attributes);
+  const partialDuration = rules.readPartialDuration?.(attributes);
+  const times = extendStart(readTimes(span), partialDuration);
   const parent = rules.isEarlierAttempt?.(attributes) ? undefined : hexId(span.parentSpanId);
   const hasUnknownLatency = endsBeforeEvents(span, times, rules);
   const row = callRow({
@@ -112,6 +113,7 @@ function observationRow(
     tracer,
     hasUntestedTracer: !rules.isTested,
     hasUnknownLatency,
+    ...(partialDuration !== undefined && { hasPartialLatency: true }),
     attempt: rules.readAttempt?.(span, attributes, times),
   };
 }

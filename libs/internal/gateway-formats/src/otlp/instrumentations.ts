@@ -7,6 +7,7 @@ import { asNumber, asObject, asText, isTrue } from '../fields';
 import { AGENT_FRAMEWORKS } from './agent-frameworks';
 import { AI_SDK_SCOPE, NAMES, SCOPE_ATTRIBUTE } from './conventions';
 import { type Attributes, findScalar, readStructure } from './format';
+import { LOGFIRE } from './logfire';
 import { linkByParent, linkByPrompt } from './span-attempt';
 import { readErrorType, readFinishReasons } from './span-ending';
 import {
@@ -185,6 +186,7 @@ const INSTRUMENTATIONS: Readonly<Record<string, Instrumentation>> = {
     // Requests that only count tokens, such as `CountTokens` and `Tokenize`, have the kind `LLM`.
     isAuxiliary: ({ name }) => /^\w*Token/.test(asText(name) ?? ''),
   },
+  ...LOGFIRE,
   ...AGENT_FRAMEWORKS,
 };
 

@@ -26,7 +26,16 @@ describe.each(['output.value', 'gen_ai.output.messages'])('the attribute %s', (n
 
   it("ignores the fields of a model's own JSON answer", () => {
     const word = fc.constantFrom('Jane is ill', 'failed', 'queued', 'cancelled', '');
-    const key = fc.constantFrom('status', 'stop_reason', 'finish_reason', 'content', 'output', 'choices', 'message');
+    const key = fc.constantFrom(
+      'status',
+      'stop_reason',
+      'finish_reason',
+      'content',
+      'output',
+      'choices',
+      'message',
+      'role',
+    );
     const { value } = fc.letrec((tie) => ({
       value: fc.oneof(
         { maxDepth: 3 },
@@ -35,8 +44,7 @@ describe.each(['output.value', 'gen_ai.output.messages'])('the attribute %s', (n
         fc.dictionary(key, tie('value')),
       ),
     }));
-    // By the conventions, a list in `gen_ai.output.messages` consists of messages.
-    const answer = name === 'output.value' ? value : fc.dictionary(key, value);
+    const answer = fc.oneof(value, fc.array(fc.dictionary(key, value), { minLength: 1, maxLength: 2 }));
     fc.assert(fc.property(answer, (output) => expect(map(output)).toMatchObject(PLAIN_SUCCESS)));
   });
 

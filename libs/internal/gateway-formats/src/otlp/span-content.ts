@@ -13,6 +13,8 @@ const RESPONSE_OBJECTS: ReadonlySet<unknown> = new Set([
   'interaction',
 ]);
 
+const ANSWER_ROLES: ReadonlySet<unknown> = new Set(['assistant', 'model', 'tool']);
+
 export function readPrompt(attributes: Attributes): unknown {
   return (
     readStructure(attributes, 'gen_ai.input.messages') ??
@@ -47,7 +49,17 @@ export function readRawResponse(attributes: Attributes): unknown {
 
 function readOutputMessages(attributes: Attributes): unknown {
   const output = readStructure(attributes, 'gen_ai.output.messages');
-  return Array.isArray(output) || isProviderResponse(asObject(output)) ? output : undefined;
+  const isRecognised = Array.isArray(output) ? output.every(isMessage) : isProviderResponse(asObject(output));
+  return isRecognised ? output : undefined;
+}
+
+/** Distinguishes a message or a choice from an item of a JSON list that the model wrote. */
+function isMessage(value: unknown): boolean {
+  const { role, parts, message } = asObject(value) ?? {};
+  if (ANSWER_ROLES.has(role) || asObject(message)?.role === 'assistant') return true;
+  // The role of a stream can be empty, or be the concatenated roles of its chunks.
+  if (!Array.isArray(parts) || (parts.length === 0 && role === undefined)) return false;
+  return parts.every((part) => asText(asObject(part)?.type) !== undefined);
 }
 
 function isProviderResponse(value: JsonObject | undefined): boolean {

@@ -38,6 +38,8 @@ export interface Instrumentation {
   readonly recordsToolCalls?: (call: CallSpan) => boolean;
   /** True if it is known to end spans before their calls, so that any later event is evidence of that. */
   readonly mayEndEarly?: boolean;
+  /** Returns the seconds that passed before the span started, if those are only the last part of the call. */
+  readonly readPartialDuration?: (attributes: Attributes) => number | undefined;
   /** Returns true if the input count omits cached tokens. The counts themselves cannot show this. */
   readonly excludesCache?: (attributes: Attributes) => boolean;
   /** True if the output count omits reasoning tokens. */

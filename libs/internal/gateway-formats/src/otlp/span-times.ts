@@ -21,6 +21,12 @@ export function readTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: Js
   return { start: from / 1e9, end: to / 1e9 };
 }
 
+/** Moves the start of a span back by the time that it reports in an attribute. An invalid duration is ignored. */
+export const extendStart = ({ start, end }: CallTimes, durationS = 0): CallTimes => ({
+  start: durationS > 0 && durationS < start ? start - durationS : start,
+  end,
+});
+
 /** Returns true if an event shows that the call continued after the span's end, so that the duration is no latency. */
 export function endsBeforeEvents(
   span: JsonObject,

@@ -4,7 +4,7 @@
  * The source's application reads one call per line. It makes the call, flushes its spans and prints a `Reply`.
  */
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -12,7 +12,7 @@ import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
 import { type SpanRecorder, startSpanRecorder } from '@secagg/mock-services/span-recorder';
 import { formatPrompt, type ScriptedProviders, startScriptedProviders } from '../sources/calls';
 import { RECORDED_CALLS, TIMEOUT_MS } from './calls';
-import { type CallRecord, isMavenProject, readPinnedVersions, writeRecording } from './recording';
+import { type CallRecord, detectLanguage, readPinnedVersions, writeRecording } from './recording';
 
 interface Reply {
   readonly unsupported?: true;
@@ -20,13 +20,16 @@ interface Reply {
 }
 
 const UV = join(homedir(), '.cache/secagg-tools/uv/bin/uv');
+/** Agent frameworks need a later version than the oldest that Secagg supports. */
+const NODE = join(homedir(), '.cache/secagg-tools/node-24/bin/node');
+const INSTALLERS = { java: installJava, javascript: installJavaScript, python: installPython };
 
 export async function recordSource(directory: string): Promise<void> {
   const scratch = mkdtempSync(join(tmpdir(), 'secagg-recording-'));
   const providers = await startScriptedProviders(RECORDED_CALLS, { streamsUsage: true });
   const collector = await startSpanRecorder();
   try {
-    const command = isMavenProject(directory) ? installJava(directory, scratch) : installPython(directory, scratch);
+    const command = INSTALLERS[detectLanguage(directory)](directory, scratch);
     const calls = await makeCalls(command, directory, providers, collector);
     if (collector.problems.size > 0) throw new Error(`an export was rejected: ${[...collector.problems].join('; ')}`);
     const text = JSON.stringify(calls);
@@ -60,6 +63,15 @@ function installJava(directory: string, scratch: string): string[] {
   return ['java', '-cp', classPath, 'recording.Application'];
 }
 
+/** @returns the command that starts the application */
+function installJavaScript(directory: string, scratch: string): string[] {
+  const packages = Object.entries(readPinnedVersions(directory)).map(([name, version]) => `${name}@${version}`);
+  run('npm', 'install', '--silent', '--ignore-scripts', '--no-audit', '--prefix', scratch, ...packages);
+  const application = join(scratch, 'application.mjs');
+  copyFileSync(join(directory, 'application.mjs'), application);
+  return [NODE, application];
+}
+
 async function makeCalls(
   [program, ...args]: readonly string[],
   directory: string,
@@ -69,6 +81,8 @@ async function makeCalls(
   // Inherit only the search path, to exclude the developer's own exporters, proxies and keys.
   const env = {
     ...NO_CLOUD_DISCOVERY,
+    MASTRA_OFFLINE: 'true',
+    MASTRA_TELEMETRY_DISABLED: 'true',
     PATH: process.env.PATH,
     PYTHONPATH: dirname(directory),
     PROVIDER_URL: providers.providerUrl,

@@ -32,13 +32,20 @@ export function writeRecording(directory: string, { versions, calls }: Recording
   writeFileSync(join(directory, FILE), lines.join(''));
 }
 
-export const isMavenProject = (directory: string): boolean => existsSync(join(directory, 'pom.xml'));
+/** The file that pins the versions of a source in each language, and the pattern of a name and its version. */
+const MANIFESTS = {
+  java: ['pom.xml', /<artifactId>(spring-.+)<\/artifactId>\s*<version>(.+)<\/version>/g],
+  // Nx would treat a directory with a `package.json` as a project.
+  javascript: ['packages.txt', /^(\S+)@(\S+)/gm],
+  python: ['requirements.txt', /^([\w-]+)(?:\[.+\])?==(\S+)/gm],
+} as const;
 
-/** Returns the exact versions that a source's `requirements.txt` or `pom.xml` specifies. */
+export const detectLanguage = (directory: string): keyof typeof MANIFESTS =>
+  (['java', 'javascript'] as const).find((name) => existsSync(join(directory, MANIFESTS[name][0]))) ?? 'python';
+
+/** Returns the exact versions that a source's manifest specifies. */
 export function readPinnedVersions(directory: string): Versions {
-  const [file, pattern] = isMavenProject(directory)
-    ? ['pom.xml', /<artifactId>(spring-.+)<\/artifactId>\s*<version>(.+)<\/version>/g]
-    : ['requirements.txt', /^([\w-]+)(?:\[.+\])?==(\S+)/gm];
+  const [file, pattern] = MANIFESTS[detectLanguage(directory)];
   const pins = readFileSync(join(directory, file), 'utf8').matchAll(pattern);
   return Object.fromEntries([...pins].map(([, name, version]) => [name, version]));
 }

@@ -1,0 +1,38 @@
+/** Detects the names that stand for several models, such as the name `auto` of a routing gateway. */
+import { parseModelId } from '@secagg/gateway-formats/normalise-name';
+import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
+import { modelSchema } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
+
+const MAX_NAMES = 1000;
+
+interface Answers {
+  readonly latest: string;
+  /** When the answering model last changed. */
+  readonly changedAtMs: number;
+}
+
+const isModel = (name: string): boolean => modelSchema.safeParse(name).success;
+
+export class AnsweringModels {
+  /** The name that was used longest ago is first. */
+  private readonly byName = new Map<string, Answers>();
+
+  add(name: string, model: string, matcher: PairMatcher, atMs: number): void {
+    let answers = this.byName.get(name);
+    if (answers?.latest !== model) {
+      // A gateway that repeats its own label does not reveal the model.
+      if (!isModel(name) || !isModel(model) || (model === name && matcher.matchModel(name) === undefined)) return;
+      const identify = (id: string): string => matcher.matchModel(id) ?? parseModelId(id).name;
+      const hasChanged = answers !== undefined && identify(answers.latest) !== identify(model);
+      answers = { latest: model, changedAtMs: hasChanged ? atMs : (answers?.changedAtMs ?? -Infinity) };
+    }
+    this.byName.delete(name);
+    this.byName.set(name, answers);
+    if (this.byName.size > MAX_NAMES) this.byName.delete(this.byName.keys().next().value as string);
+  }
+
+  listMixedNames(nowMs: number): string[] {
+    return [...this.byName].filter(([, { changedAtMs }]) => nowMs - changedAtMs < DAY_MS).map(([name]) => name);
+  }
+}
