@@ -33,7 +33,7 @@ async function makeCall({ model, fallback, retries, tool, prompt, stream, stop, 
     errorProcessorDefaults,
   });
   mastra.addAgent(agent);
-  const caller = new AbortController();
+  const caller = new globalThis.AbortController();
   if (cancelAfterMs) setTimeout(() => caller.abort(), cancelAfterMs);
   const options = { abortSignal: caller.signal, modelSettings: { timeout: { stepMs: Number(TIMEOUT_MS) } } };
   if (!stream) return void (await agent.generate(prompt, options));
