@@ -38,7 +38,9 @@ afterAll(async () => {
 it('computes the verdict from the account, without the forecast', async () => {
   const forecast = jest.spyOn(ObservationService.prototype, 'forecast');
   const describeAccount = jest.spyOn(ObservationService.prototype, 'describeAccount');
+  const storeStatus = jest.spyOn(ObservationService.prototype, 'status');
   expect(await (await fetch(`${node.url}/metrics`)).text()).toMatch(/^router_node_well [01]$/m);
+  expect(storeStatus).toHaveBeenCalledTimes(1);
   expect(describeAccount).toHaveBeenCalledTimes(1);
   expect(forecast).not.toHaveBeenCalled();
 
