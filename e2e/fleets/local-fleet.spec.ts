@@ -156,7 +156,8 @@ it('restarts a node that dies', async () => {
 });
 
 it('fails if the round aborts', async () => {
-  const { result } = run('round start --wait --duration-ms 5000 --min-participants 4 --max-participants 4');
+  // The round closes before any node's send slot.
+  const { result } = run('round start --wait --send-delay-ms 1 --duration-ms 500');
   expect(await result).toMatchObject({ ...failure(1, 'round 3 is aborted ('), out: '' });
 });
 

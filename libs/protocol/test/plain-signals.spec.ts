@@ -90,12 +90,14 @@ describe('without signalMeasures', () => {
     expect(listWarnings()).toEqual([expect.stringMatching(/substitute.*signalMeasures.*60 s.*unweighted.*epsilon/)]);
   });
 
-  it.each([
-    ['the unit router', { unsafeNoNoise: true }, {}],
-    ['rounded rates', EXACT, { signalRateDecimals: 3 }],
-  ])('does not warn with %s', (_, options, declarations) => {
-    runRound(options, declarations);
+  it('does not warn with the unit router', () => {
+    runRound({ unsafeNoNoise: true }, {});
     expect(listWarnings()).toEqual([]);
+  });
+
+  it('warns that rounded signals supply no latency', () => {
+    runRound(EXACT, { signalRateDecimals: 3 });
+    expect(listWarnings()).toEqual([expect.stringMatching(/substitute.*unrounded values/)]);
   });
 
   it('still rejects a signal that contradicts its own bound', () =>

@@ -110,6 +110,37 @@ describe('when a node receives the same keys again', () => {
   });
 });
 
+describe('when a node first receives outdated keys', () => {
+  it('adds the later costs of the same keys', () => {
+    const old = start();
+    old.run();
+    const { routers, createNode, exhaust } = start({}, old.routers);
+    old.run();
+    createNode(routers[0], restore(old.routers[0]));
+    expect(exhaust()).toBe(2);
+  });
+
+  it('adds only the new costs of their successor', () => {
+    const first = start();
+    first.run();
+    const second = start({}, first.routers);
+    second.run();
+    const { routers, createNode, exhaust } = start({}, first.routers);
+    createNode(routers[0], second.routers[0]);
+    expect(exhaust()).toBe(2);
+  });
+});
+
+it('exports the inherited spending before the first round', () => {
+  const old = start();
+  old.run();
+  const privacyBudget = jest.fn();
+  const metrics = { messageRefused: jest.fn(), roundFailed: jest.fn(), roundImplausible: jest.fn(), privacyBudget };
+  const options = { metrics, previousKeys: old.routers[0] };
+  new SecureRewardAggregatorNode(start().routers[0], { openRound: jest.fn() }, options);
+  expect([...privacyBudget.mock.calls[0][0].values()]).toMatchObject([{ spent: expect.closeTo(1) }]);
+});
+
 it('adds to the costs of keys that are already in use', () => {
   const [old, current] = [start(), start()];
   old.run();

@@ -202,16 +202,34 @@ export function endOpenCharges(state: LedgerState, longestDays: number): LedgerS
  * open charge counts in full on its last day, because no outcome can settle it any longer. Round numbers are not copied,
  * so the new ledger accepts a new sequence of rounds.
  * @param earlier a ledger in which every open charge has an end day (see {@link endOpenCharges})
+ * @param inherited the costs that `state` has already inherited from an older or equal version of `earlier`, by day
+ * @returns the new state, and the value of `inherited` for the next call
  */
-export function inheritCosts(state: LedgerState, earlier: LedgerState): LedgerState {
-  let { settled } = state;
-  for (const [day, total] of earlier.settled)
-    settled = addSettled(settled, day, { ...total, requestUnits: getRequestUnits(total) });
+export function inheritCosts(
+  state: LedgerState,
+  earlier: LedgerState,
+  inherited: LedgerState['settled'],
+): { readonly ledger: LedgerState; readonly inherited: LedgerState['settled'] } {
+  let costs = earlier.settled;
   for (const charge of earlier.open.values()) {
     const { units, carriedUnits = 0 } = charge;
-    settled = addSettled(settled, getEndDay(charge), { units, rounds: 1, requestUnits: carriedUnits + units });
+    costs = addSettled(costs, getEndDay(charge), { units, rounds: 1, requestUnits: carriedUnits + units });
   }
-  return withJson({ ...state, settled, latestDay: Math.max(state.latestDay, earlier.latestDay) });
+  let { settled } = state;
+  const counted = new Map(inherited);
+  for (const [day, cost] of costs) {
+    const known = inherited.get(day) ?? { units: 0, rounds: 0 };
+    if (cost.units <= known.units) continue;
+    const rounds = Math.max(0, cost.rounds - known.rounds);
+    settled = addSettled(settled, day, {
+      units: cost.units - known.units,
+      rounds,
+      requestUnits: getRequestUnits(cost),
+    });
+    counted.set(day, cost);
+  }
+  const latestDay = Math.max(state.latestDay, earlier.latestDay);
+  return { ledger: withJson({ ...state, settled, latestDay }), inherited: counted };
 }
 
 /**

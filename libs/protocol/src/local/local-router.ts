@@ -1,10 +1,12 @@
 /** A router that runs in memory, without network or disk. */
+import { type DayTotal } from '@secagg/dp-noise';
 import {
   attestedOutcomeMessage,
   type Bytes,
   inclusionProofMessage,
   openRoundMessage,
   type RandomBytes,
+  roundConfigMessage,
   type Signed,
   type Transcript,
   voteBodyMessage,
@@ -42,14 +44,21 @@ export interface LastSignal {
   readonly previousSequence?: number;
 }
 
+/** Records the costs that a ledger has inherited from one sequence of earlier keys, so that none is added twice. */
+export interface Inheritance {
+  readonly publicKeys: readonly Bytes[];
+  readonly costs: readonly (readonly [day: number, total: DayTotal])[];
+  /** The delta at which the earlier keys reported epsilon. */
+  readonly deltaInverse?: number | undefined;
+}
+
 export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   lastSignal: LastSignal | undefined;
   /** The sorted pairs that the high-level API sends. For a round's other pairs, it sends only noise. */
   catalogue: readonly string[] | undefined;
   /** Set if the coordinator derives each round's cost from its own record of the remaining budget. */
   hasDecay: true | undefined;
-  /** The public keys of this router's earlier identities, whose costs the ledger already contains. */
-  inheritedKeys: readonly Bytes[] | undefined;
+  inheritances: readonly Inheritance[] | undefined;
 
   constructor(
     view: FleetView,
@@ -67,6 +76,13 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
     if (outcome !== 'aborted' && outcome !== 'left_out') return lastSignal;
     const { previousEndMs: endMs, previousSequence: sequence } = lastSignal ?? {};
     return endMs === undefined ? undefined : { endMs, sequence };
+  }
+
+  /** Returns the inverse of the delta in this router's latest round, or undefined if it has never contributed. */
+  findDeltaInverse(): number | undefined {
+    const latest = [...this.state.participations.values()].at(-1);
+    if (!latest) return this.inheritances?.at(-1)?.deltaInverse;
+    return roundConfigMessage.decode(latest.announcement.body).privacy.delta_inverse;
   }
 
   /** Checks the open round and builds a contribution from a vector of clipped integers. */

@@ -1,6 +1,6 @@
 /** The metrics of the high-level API. The types are structural, so this library does not depend on prom-client. */
 import { ledgerBalance, rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
-import { type AbortReason, type ProblemCode, roundConfigMessage, SecaggError } from '@secagg/schema';
+import { type AbortReason, type ProblemCode, SecaggError } from '@secagg/schema';
 import { breaksPromise, effectiveBudget } from '../core/round/budget';
 import { type LocalRouter } from './local-router';
 
@@ -53,10 +53,11 @@ export const getAbortCode = (reason: AbortReason | 'committee_unavailable'): Pro
   reason === 'insufficient_participants' || reason === 'policy' ? reason : 'committee_unavailable';
 
 /** Returns a router's budget by cluster. It is empty before the first contribution, whose round supplies the delta. */
-export function describeBudget({ state, limits }: LocalRouter, nowMs: number): Map<string, BudgetGauges> {
-  const latest = [...state.participations.values()].at(-1);
-  if (!latest) return new Map();
-  const delta = 1 / roundConfigMessage.decode(latest.announcement.body).privacy.delta_inverse;
+export function describeBudget(router: LocalRouter, nowMs: number): Map<string, BudgetGauges> {
+  const { state, limits } = router;
+  const deltaInverse = router.findDeltaInverse();
+  if (deltaInverse === undefined) return new Map();
+  const delta = 1 / deltaInverse;
   const [policy] = state.view.policy.clusters;
   const budget = effectiveBudget(limits, policy);
   const { spentUnits, remainingUnits, requestUnits, protects } = ledgerBalance(state.ledger, budget, nowMs);

@@ -18,7 +18,7 @@ export interface AggregatorNodeOptions extends SignalDeclarations {
   /**
    * This router's keys from before a rotation, in their latest saved version. The new keys inherit their privacy costs and
    * the end of their last signal, so a rotation does not refill the budget. Stop the old node first, because any later
-   * cost is not inherited. Passing the same keys again, as after a restart, has no further effect.
+   * cost is not inherited. Passing the same keys again, as after a restart, charges nothing twice.
    */
   readonly previousKeys?: RouterKeys | undefined;
   /** The result of `createMetrics({ app: 'router-node' })` from `@secagg/metrics`. It records failures and the budget. */

@@ -23,7 +23,7 @@ import { type Identity, sameBytes } from '../core/wire/documents';
 import { parseJson, readBytes, toBase64 } from './json';
 import { LocalCoordinator } from './local-coordinator';
 import { LocalMember } from './local-member';
-import { type LastSignal, LocalRouter } from './local-router';
+import { type Inheritance, type LastSignal, LocalRouter } from './local-router';
 import { systemClock, systemRandom } from './system';
 
 /**
@@ -76,7 +76,7 @@ interface StoredRouter {
   readonly lastSignal?: LastSignal;
   readonly catalogue?: readonly string[];
   readonly hasDecay?: true;
-  readonly inheritedKeys?: readonly Bytes[];
+  readonly inheritances?: readonly Inheritance[];
   readonly member?: { readonly snapshot: unknown; readonly secrets: [number, EpochSecrets | null][] };
 }
 
@@ -93,7 +93,9 @@ type CoordinatorSettings = Pick<CoordinatorKeys, 'clusterHash' | 'plan' | 'decay
 export function checkExpiry({ party, clock }: RouterKeys | CoordinatorKeys): void {
   const { not_after_ms: endMs } = party.state.view.roster;
   if (clock() <= endMs) return;
-  const remedy = 'call createSecureAggregationKeys again, and give every party its new keys';
+  const remedy =
+    'call createSecureAggregationKeys again, give every party its new keys, and pass the latest saved keys of each ' +
+    'stopped node to its successor as previousKeys, or the privacy budgets refill';
   throw new SecaggError('policy', `the keys expired at ${new Date(endMs).toISOString()}; ${remedy}`);
 }
 
@@ -174,7 +176,7 @@ export function createRouterKeys(party: LocalRouter, member: LocalMember | undef
       lastSignal: party.lastSignal,
       catalogue: party.catalogue,
       hasDecay: party.hasDecay,
-      inheritedKeys: party.inheritedKeys,
+      inheritances: party.inheritances,
       member: member && {
         snapshot: memberRole(view.authorityKey).snapshot(member.state),
         secrets: [...member.state.seats].map(([epoch, { secrets }]) => [epoch, secrets ?? null]),
@@ -208,7 +210,7 @@ export function parseRouterKeys(json: unknown, options: ParseKeysOptions = {}): 
   router.lastSignal = state.lastSignal;
   router.catalogue = state.catalogue;
   router.hasDecay = state.hasDecay;
-  router.inheritedKeys = state.inheritedKeys;
+  router.inheritances = state.inheritances;
   if (!state.member) return createRouterKeys(router, undefined, clock);
 
   const member = new LocalMember(view, identity, random);

@@ -13,6 +13,7 @@ const invalid = (problem: string): SecaggError =>
   new SecaggError('invalid', `invalid previousKeys: ${problem}`, { path: 'previousKeys' });
 
 const getPublicKey = ({ identity }: LocalRouter): Bytes => identityPublicKey(identity.secretKey);
+const includesKey = (keys: readonly Bytes[], key: Bytes): boolean => keys.some((other) => sameBytes(other, key));
 
 /**
  * Adds the costs and the last signal of `previous` to `keys`, unless they already contain them. The record of that is
@@ -24,15 +25,26 @@ export function inheritFromKeys({ party: router }: RouterKeys, previous: RouterK
   if (!earlier?.state?.ledger || !earlier.limits)
     throw invalid("expected one of the old keys.routers, or the result of parseRouterKeys for the old keys' JSON");
   checkCompatible(router, earlier);
-  const earlierKey = getPublicKey(earlier);
-  const { inheritedKeys = [], state } = router;
-  if (inheritedKeys.some((key) => sameBytes(key, earlierKey))) return;
-
-  state.ledger = inheritCosts(state.ledger, earlier.state.ledger);
+  inheritLedger(router, earlier);
   const { exact } = earlier.state;
-  if (exact && exact.atMs > (state.exact?.atMs ?? 0)) state.exact = exact;
+  if (exact && exact.atMs > (router.state.exact?.atMs ?? 0)) router.state.exact = exact;
   inheritLastSignal(router, earlier);
-  router.inheritedKeys = [...inheritedKeys, ...(earlier.inheritedKeys ?? []), earlierKey];
+}
+
+/** Adds only the costs that the ledger lacks, because the earlier keys may be the same as before, or a later version. */
+function inheritLedger(router: LocalRouter, earlier: LocalRouter): void {
+  const { inheritances = [], state } = router;
+  const sequence = [...(earlier.inheritances ?? []).flatMap(({ publicKeys }) => publicKeys), getPublicKey(earlier)];
+  const known = inheritances.find(({ publicKeys }) => sequence.some((key) => includesKey(publicKeys, key)));
+  const { ledger, inherited } = inheritCosts(state.ledger, earlier.state.ledger, new Map(known?.costs));
+  const knownKeys = known?.publicKeys ?? [];
+  const publicKeys = [...knownKeys, ...sequence.filter((key) => !includesKey(knownKeys, key))];
+  const deltaInverse = earlier.findDeltaInverse() ?? known?.deltaInverse;
+  state.ledger = ledger;
+  router.inheritances = [
+    ...inheritances.filter((other) => other !== known),
+    { publicKeys, costs: [...inherited], deltaInverse },
+  ];
 }
 
 function checkCompatible(router: LocalRouter, earlier: LocalRouter): void {

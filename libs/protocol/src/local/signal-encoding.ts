@@ -70,7 +70,7 @@ export function encodeLocalSignal(
   const sent = allowed ? { keys: config.layout.keys.filter((key) => allowed.has(key)) } : config.layout;
   const { vector, report } = encodeAndReport(config, totals, systemRandom, sent);
   if (falseBounds.length > 0) report.warnings.push(describeFalseBounds(falseBounds));
-  if (!rounding) warnAboutLostMeasures(report, totals, declared);
+  warnAboutLostMeasures(report, totals, declared);
   return { vector, report, missing: Object.keys(selectPairs(totals, sent, false).pairs) };
 }
 
@@ -99,8 +99,10 @@ function warnAboutLostMeasures(
   totals: SignalTotals,
   declared: Declarations,
 ): void {
+  const isRounded = declared.signalRateDecimals !== undefined;
   const undeclared = CONTINUOUS_MEASURES.filter(
-    ({ name, mean }) => withheld.some(({ field }) => field === mean) && sumPairs(totals, `${name}_withheld`) > 0,
+    ({ name, mean }) =>
+      !isRounded && withheld.some(({ field }) => field === mean) && sumPairs(totals, `${name}_withheld`) > 0,
   );
   if (undeclared.length > 0) {
     const names = new Set([...(declared.signalMeasures ?? []), ...undeclared.map(({ policyName }) => policyName)]);
@@ -113,9 +115,11 @@ function warnAboutLostMeasures(
       'secagg_undeclared_measures',
     );
   }
-  // The remaining cause of a withheld measure is a declared bound above the fleet's.
-  const hasHighBound = withheld.length > undeclared.length;
-  for (const { code, detail, action } of warnings)
-    if (code === 'signal_bound_exceeded' || (code === 'signal_fields_withheld' && hasHighBound))
-      emitWarningOnce(`${detail}; ${action}`, `secagg_${code}`);
+  // No declaration helps if the signal is rounded, or if its bound exceeds the fleet's.
+  const hasOtherCause = withheld.length > undeclared.length;
+  for (const { code, detail, action } of warnings) {
+    if (code === 'signal_bound_exceeded') emitWarningOnce(`${detail}; ${action}`, `secagg_${code}`);
+    if (code === 'signal_fields_withheld' && hasOtherCause)
+      emitWarningOnce(`${detail}; a result's avg_latency can be a substitute; ${action}`, `secagg_${code}`);
+  }
 }
