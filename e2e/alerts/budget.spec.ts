@@ -10,11 +10,10 @@ import {
   rhoToBudgetUnits,
   rhoToEpsilon,
 } from '@secagg/dp-noise';
-import { clusterBudget } from '@secagg/protocol';
+import { computeBudgetOutlook } from '@secagg/dp-noise/internal';
 import { needsProgram } from '@secagg/test-support/platform';
 import { eventually } from '@secagg/test-support/wait';
 import { readJson } from '../../apps/cli/src/files';
-import { checkBudgetEnd } from '../../apps/router-node/src/rounds/budget-forecast';
 import { MonitoredFleet } from './support/monitored-fleet';
 
 jest.setTimeout(600_000);
@@ -81,26 +80,18 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
     expect(await findWarning('router-0')).toBeUndefined();
   });
 
-  it.each(['spread', 'none'])('never warns in two windows of the recommended fleet (pacing: %s)', async (pacing) => {
+  it('predicts no end in two windows of the recommended fleet, even without spreading', async () => {
+    expect(await readGauge('router-2')).toBeUndefined();
     const { charge_rho: rho, every_ms: everyMs } = await readForecast();
     const { budgetRho, budgetWindowDays: days } = readSettings('router-2');
     const budget: Budget = { units: rhoToBudgetUnits(budgetRho), window: { days } };
-    const signedBudget = clusterBudget(fleet.directory.policy().clusters[0]);
     // In the worst case, no round costs less than its charge.
     const units = rhoToBudgetUnits(rho);
-    const plan = {
-      chargeUnits: units,
-      costUnits: units,
-      everyMs,
-      pacing,
-      clusterRemainingUnits: 0,
-      hasExtraCharges: false,
-    };
     let ledger = emptyLedger();
     for (let round = 1; round * everyMs <= 2 * (days + 1) * DAY_MS; round++) {
       const atMs = fleet.clock.nowMs + round * everyMs;
-      const facts = { ledger, budget, signedBudget, nextRoundAtMs: atMs, nowMs: atMs - everyMs / 2 };
-      expect(checkBudgetEnd(plan, facts)).toEqual([]);
+      const schedule = { everyMs, costUnits: units, nextAtMs: atMs, spreadBudget: false };
+      expect(computeBudgetOutlook(ledger, budget, units, atMs - everyMs / 2, undefined, schedule)?.runs_out).toBeNull();
       const key = { cluster: 'a', configHash: 'b', round };
       const charge = decideCharge(ledger, budget, { ...key, units }, atMs);
       if (charge.outcome !== 'charged') throw new Error(`the budget blocks round ${round}`);

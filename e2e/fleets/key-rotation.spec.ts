@@ -1,12 +1,12 @@
 /** Rotates every key in docs/reference/fleet.md ("Changing keys") twice, in one fleet whose tests build on each other. */
+import { execFile } from 'node:child_process';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { readSettings } from '@secagg/host';
+import { promisify } from 'node:util';
 import { hex, verifyFleet } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
+import { findShippedProgram } from '@secagg/fixtures/programs';
 import { waitUntilPrepared } from '@secagg/testbed/held-round';
 import { secagg } from '../../apps/cli/test/support/secagg';
-import { configSchema } from '../../apps/coordinator/src/config';
-import { checkStart } from '../../apps/coordinator/src/key-files';
 import { Fleet } from '../support/fleet';
 
 jest.setTimeout(600_000);
@@ -134,8 +134,9 @@ describe('after both rotations', () => {
   });
 
   it("accepts the coordinator's configuration, whose roster names the first key", async () => {
-    const environment = { SECAGG_CONFIG: fleet.coordinatorFile };
-    await expect(checkStart(readSettings(configSchema, environment).config, environment)).resolves.toBeUndefined();
+    const env = { ...process.env, SECAGG_CONFIG: fleet.coordinatorFile };
+    const args = [findShippedProgram('coordinator'), '--check-config'];
+    expect((await promisify(execFile)(process.execPath, args, { env })).stdout).toContain('ok');
   });
 });
 

@@ -1,4 +1,5 @@
 /** The dependencies of the router role. See participant.ts for how they are used. */
+import { type Condition } from '@secagg/conditions';
 import { type Names } from '@secagg/gateway-formats/names';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { type RouterState } from '@secagg/protocol';
@@ -10,12 +11,18 @@ import { type SignalService } from '../ingest/signal-service';
 import { type ClaimSettler } from '../store/router/claim-outcomes';
 import { type RouterStore } from '../store/router/router-store';
 import { type ResultSchedule } from './result-schedule';
-import { type BudgetForecast } from './budget-forecast';
 import { type Exposure } from './exposure';
 import { type PeriodService } from './period-service';
 import { type RoundFeed } from './round-feed';
 import { type TrialService } from './trial-service';
 import { type VectorService } from './vector-service';
+
+/** Describes the class in budget-forecast.ts, which imports this file. */
+interface BudgetForecast {
+  poll(signal: AbortSignal): Promise<void>;
+  listConditions(): Condition[];
+  getSecondsLeft(): number | undefined;
+}
 
 export interface RouterParts extends Node, IngestParts {
   readonly store: RouterStore;
