@@ -7,5 +7,5 @@ export {
   type Sampling,
   unamplifiedRho,
 } from './accountant/sampling';
-export { inheritCosts } from './ledger/state';
 export { computeBudgetOutlook, getSecondsUntilDay, type Schedule, sumDays } from './ledger/outlook';
+export { addPastRound, inheritCosts } from './ledger/state';

@@ -56,6 +56,7 @@ export {
   HEADER_BYTES,
   MAX_CONTRIBUTIONS_BYTES,
 } from './core/verified-inputs/capacity';
+export { chargeForgottenRound, getForgottenChargeDate } from './core/router/forgotten-rounds';
 export { listAbsent } from './core/coordinator/past-rounds';
 export { listEligibleRouters } from './core/fleet/fleet-view';
 export { getHighestMinimum } from './core/router/round-bounds';

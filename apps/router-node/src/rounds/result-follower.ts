@@ -17,6 +17,7 @@ import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
+import { chargeIfForgotten, isProvenAbsent } from './forgotten-rounds';
 import { readScheduleFacts } from './result-schedule';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
 import { RollbackReminder } from './rollback-reminder';
@@ -257,6 +258,8 @@ async function observeRound(
     const result = buildResult(router, opened, false);
     if (needsRecord(result)) return false;
     const { documents } = getRouterState(router).view;
+    if (!(await isProvenAbsent(router, opened, signal))) return false;
+    await store.unlocked();
     storeObserved(router, key, result, proofOfRound(documents, opened.round, opened.decision));
     return true;
   });
@@ -264,10 +267,11 @@ async function observeRound(
   const transcript = await contact.ask('transcript', () => client.transcript(cluster, round, { signal }));
   await refreshFor(router, transcript.announcement, signal);
   const shown = await audit(getRouterState(router).view, transcript, { cluster, round }, signal);
+  const isForgotten = shown.kind === 'opened' && (await chargeIfForgotten(router, shown));
   if (precedesAdmission(router, transcript.roster)) return 'before-admission';
   const audited = verifyObserved(getRouterState(router), transcript, { cluster, round }, newest(), now(), shown);
   if (audited.kind === 'opened')
-    storeObserved(router, key, buildResult(router, audited, false), decisionProofOf(transcript));
+    storeObserved(router, key, buildResult(router, audited, false, isForgotten), decisionProofOf(transcript));
   return 'verified';
 }
 

@@ -21,8 +21,11 @@ export interface Result {
   readonly vector: StoredVectorResult | undefined;
 }
 
-/** @param isOurs whether the sums include this node's contribution */
-export function buildResult(router: RouterParts, opened: OpenedSums, isOurs: boolean): Result {
+/**
+ * @param isOurs whether the sums include the contribution that this node has recorded
+ * @param isForgotten whether they include another contribution with this node's signature
+ */
+export function buildResult(router: RouterParts, opened: OpenedSums, isOurs: boolean, isForgotten = false): Result {
   const { withheld, participants, left_out, ...rest } = publishedResult(opened);
   const published = {
     ...rest,
@@ -36,7 +39,8 @@ export function buildResult(router: RouterParts, opened: OpenedSums, isOurs: boo
   const vector = buildVectorResult(router, opened, rest, isOurs);
   const { start_ms: startMs, round_time_ms: endMs } = opened.round.config;
   const period = startMs === undefined ? undefined : { startMs, endMs };
-  return { opened, published, known: evidence && { ...evidence, isOurs, period }, vector };
+  const absence = isForgotten ? 'other_copy' : left_out?.find((entry) => entry.router === router.config.id)?.reason;
+  return { opened, published, known: evidence && { ...evidence, isOurs, period, ...(absence && { absence }) }, vector };
 }
 
 /** Stores a result. Call this inside the transaction that settles the round. */

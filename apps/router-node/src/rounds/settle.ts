@@ -22,7 +22,7 @@ import {
   verifyDecision,
   verifyReceiptEvidence,
 } from '@secagg/protocol';
-import { isSameDecision } from '@secagg/protocol/internal';
+import { chargeForgottenRound, isSameDecision } from '@secagg/protocol/internal';
 import {
   type Decision,
   type DecisionProof,
@@ -35,6 +35,7 @@ import {
 } from '@secagg/schema';
 import { audit } from '../fleet/audit';
 import { updateBudgetGauges } from './budget';
+import { logForgottenRound } from './forgotten-rounds';
 import { announceResult, storeResult, needsRecord, buildResult, tryAttested } from './results';
 import { type RouterParts, getRouterState } from './router-parts';
 
@@ -77,10 +78,11 @@ export async function settleFromTranscript(router: RouterParts, key: string, sig
   if (audited.kind !== 'opened') throw new SecaggError('no_decision', 'the published round was aborted', { round });
   checkOneDecision(router, key, transcript.decision.body);
   const isOurs = outcome === 'included';
-  const result = buildResult(router, audited, isOurs);
+  const forgotten = chargeForgottenRound(getRouterState(router), router.context.identity, audited, router.now());
+  const result = buildResult(router, audited, isOurs, forgotten.length > 0);
   const evidence = reply.receiptNotHonoured ? extractEvidence(router, key, transcript) : undefined;
   let isNew = false;
-  store.journal.append(events, () => {
+  store.journal.append([...events, ...forgotten], () => {
     router.claims.settle(key, isOurs ? 'published' : 'unused');
     storeResult(router, result);
     store.decided.put(key, decisionProofOf(transcript), router.now());
@@ -88,6 +90,7 @@ export async function settleFromTranscript(router: RouterParts, key: string, sig
   });
   announceResult(router, result);
   log.info({ round, outcome, participants: result.published.signal.participant_count }, 'round verified');
+  if (forgotten.length > 0) logForgottenRound(router, round);
   if (isNew) raiseAlarm(router, cluster, round);
 }
 

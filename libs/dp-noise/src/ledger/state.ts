@@ -246,3 +246,12 @@ export function assumeSpent(state: LedgerState, units: number, atMs: number): Le
   const settled = addSettled(state.settled, day, { units, rounds: 0, requestUnits: units });
   return withJson({ ...state, settled, latestDay: day });
 }
+
+/**
+ * Adds the final cost of a round that the ledger never charged, on the day of `atMs`. The budget does not limit it, and
+ * the caller must add each round only once.
+ */
+export function addPastRound(state: LedgerState, units: number, atMs: number): LedgerState {
+  const settled = addSettled(state.settled, Math.floor(atMs / DAY_MS), { units, rounds: 1, requestUnits: units });
+  return withJson({ ...state, settled });
+}

@@ -1,6 +1,8 @@
 /** Records changes to the privacy ledger for display to the operator. No decision depends on this history. */
 import { type Budget, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
 import { roundKey, type RouterEvent } from '@secagg/protocol';
+import { getForgottenChargeDate } from '@secagg/protocol/internal';
+import { roundConfigMessage } from '@secagg/schema';
 import { type Database } from '@secagg/journal/sqlite';
 import { DAY_MS } from '../retention-limits';
 
@@ -28,12 +30,22 @@ export class BudgetHistory {
   /** Records the ledger changes of these events, in the transaction that makes them durable. */
   record(events: readonly RouterEvent[]): void {
     for (const event of events) {
+      if (event.type === 'forgotten-round-charged') this.recordForgottenRound(event);
       const change = getLedgerEvent(event);
       if (!change) continue;
       const { cluster, round, kind, atMs } = change;
       const units = change.kind === 'released' ? null : change.units;
       this.database.insert('ledger_entry', { cluster, round, kind, units, at_ms: atMs });
     }
+  }
+
+  private recordForgottenRound(event: Parameters<typeof getForgottenChargeDate>[0]): void {
+    if (event.units === 0) return;
+    const { cluster, round } = roundConfigMessage.decode(event.announcement.body);
+    // The charge replaces the refund for this node's own contribution, if the round used another one.
+    this.database.run("DELETE FROM ledger_entry WHERE cluster = ? AND round = ? AND kind = 'released'", cluster, round);
+    const entry = { cluster, round, kind: 'corrected', units: event.units, at_ms: getForgottenChargeDate(event) };
+    this.database.insert('ledger_entry', entry);
   }
 
   /**

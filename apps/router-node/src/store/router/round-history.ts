@@ -17,6 +17,7 @@ const RETENTION_DAYS = 30;
 interface Stored {
   readonly participants: number;
   readonly isOurs: boolean;
+  readonly absence?: KnownRound['absence'];
   readonly period?: KnownRound['period'];
   readonly epsilon?: number;
   readonly drawnEpsilon?: number;
@@ -31,10 +32,11 @@ export class RoundHistory {
 
   /** Stores a round, in the transaction that records its result. */
   put(round: KnownRound, nowMs: number): void {
-    const { cluster, source, layout, participants, isOurs, period, epsilon, drawnEpsilon } = round;
+    const { cluster, source, layout, participants, isOurs, absence, period, epsilon, drawnEpsilon } = round;
     const stored: Stored = {
       participants,
       isOurs,
+      absence,
       period,
       layout,
       epsilon,

@@ -8,18 +8,17 @@ import { type ExactRound, type SampledRounds, restoredLedger, storedLedger, type
 import { chargeEndMs, withNoise } from '../round/privacy';
 import { addSampledRound } from '../round/sampling';
 import { checkTransition, type Role, type Transitions } from '../role';
+import { applyForgottenRound } from './forgotten-rounds';
 import { getConsumedUntil } from './mark';
 import {
   emptyRouter,
+  MAX_SETTLED_ROUNDS,
   type Participation,
   type RoundOutcome,
   type RouterEvent,
   type RouterState,
   type ToldQuarantine,
 } from './state';
-
-/** The number of settled rounds retained for the operator to inspect. */
-const MAX_SETTLED_ROUNDS = 20;
 
 interface RouterSnapshot {
   documents: FleetDocuments[];
@@ -36,6 +35,7 @@ interface RouterSnapshot {
   sampled?: SampledRounds;
   restoredAtMs?: number;
   consumedUntilMs?: number;
+  forgotten?: RouterState['forgotten'];
 }
 
 /**
@@ -62,6 +62,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         ...(state.sampled && { sampled: state.sampled }),
         restoredAtMs: state.restoredAtMs,
         ...(state.consumedUntilMs !== undefined && { consumedUntilMs: state.consumedUntilMs }),
+        ...(state.forgotten && { forgotten: state.forgotten }),
       };
     },
     restore: (value) => {
@@ -78,6 +79,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         quarantines: new Map(snapshot.quarantines),
         restoredAtMs: snapshot.restoredAtMs,
         ...(snapshot.consumedUntilMs !== undefined && { consumedUntilMs: snapshot.consumedUntilMs }),
+        ...(snapshot.forgotten && { forgotten: snapshot.forgotten }),
       };
     },
   };
@@ -125,6 +127,9 @@ export function evolveRouter(state: RouterState, event: RouterEvent): void {
       state.quarantines.delete(event.cluster);
       return;
     }
+    case 'forgotten-round-charged':
+      applyForgottenRound(state, event);
+      return;
     case 'receipt-received':
       updateParticipation(state, event.key, { receipt: event.receipt });
       return;

@@ -13,6 +13,9 @@ import { type FleetUpdated } from '../fleet/update-fleet';
 import { type Identity } from '../wire/documents';
 import { type ExactRound, type SampledRounds, type RouterLimits } from '../round/budget';
 
+/** The number of settled rounds retained for the operator to inspect. */
+export const MAX_SETTLED_ROUNDS = 20;
+
 export interface RouterContext {
   readonly identity: Identity;
   readonly limits: RouterLimits;
@@ -69,6 +72,8 @@ export interface RouterState {
   restoredAtMs?: number;
   /** The time of the latest round that has left `participations` and may have published this router's data. */
   consumedUntilMs?: number;
+  /** The published rounds that included this router without a charge in its ledger, lowest first. */
+  forgotten?: readonly { readonly cluster: string; readonly round: number; readonly foundAtMs: number }[];
 }
 
 export type RouterEvent =
@@ -94,6 +99,16 @@ export type RouterEvent =
       readonly bytes: Bytes;
       readonly observations?: number;
       readonly charge?: LedgerEvent;
+    }
+  /** A published round includes a contribution from this router that this state did not record. */
+  | {
+      readonly type: 'forgotten-round-charged';
+      readonly announcement: Signed;
+      /** The round's actual cost. */
+      readonly units: number;
+      /** The time after which the round could no longer be opened. */
+      readonly endMs: number;
+      readonly atMs: number;
     }
   | { readonly type: 'receipt-received'; readonly key: string; readonly receipt: Signed }
   | { readonly type: 'opening-shown'; readonly key: string }

@@ -3,10 +3,12 @@ import { type MemberEvent, type RouterEvent } from '@secagg/protocol';
 import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**
- * Two events are excluded, because `quarantine-told` needs several malicious rounds and `restored` needs a backup. Both
- * are persisted in the same way as the events listed here.
+ * These events need several malicious rounds, a backup or a rollback. They are persisted in the same way as the events
+ * that have crash points.
  */
-const routerEvents: Readonly<Record<Exclude<RouterEvent['type'], 'quarantine-told' | 'restored'>, Need>> = {
+type ExcludedEvent = 'quarantine-told' | 'restored' | 'forgotten-round-charged';
+
+const routerEvents: Readonly<Record<Exclude<RouterEvent['type'], ExcludedEvent>, Need>> = {
   'fleet-updated': 'fleet',
   'freshness-taken': 'fleet',
   'epoch-seen': 'round',

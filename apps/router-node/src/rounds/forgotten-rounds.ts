@@ -1,0 +1,54 @@
+/**
+ * Notices published rounds that include this node although it has no record of them, after a rollback or because a copy
+ * of it is running (docs/design/protocol.md, "Forgotten rounds").
+ */
+import { failureFields } from '@secagg/host';
+import { type OpenedRound, type OpenedSums, verifyInclusionProof } from '@secagg/protocol';
+import { chargeForgottenRound } from '@secagg/protocol/internal';
+import { assertSecaggError } from '../connection/coordinator-contact';
+import { updateBudgetGauges } from './budget';
+import { getRouterState, type RouterParts } from './router-parts';
+
+/** Returns true if a valid proof shows that the round lacks this node. An attested outcome does not list its routers. */
+export async function isProvenAbsent(
+  { client, contact, context, log }: RouterParts,
+  { round: verified, decision }: OpenedSums,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { cluster, round } = verified.config;
+  const { id } = context.identity;
+  try {
+    const proof = await contact.ask('inclusion', () => client.inclusion(cluster, round, id, { signal, attempts: 2 }));
+    return verifyInclusionProof(verified, id, { ...proof, decision: decision.decision }).standing.kind !== 'included';
+  } catch (error) {
+    assertSecaggError(error, signal);
+    log.debug({ round, ...failureFields(error) }, 'no valid proof that the round lacks this node');
+    return false;
+  }
+}
+
+/**
+ * Charges an audited round if the node has forgotten it. The charge does not wait for the result to be stored, because
+ * the node rejects a result under outdated fleet documents.
+ * @returns true if the round is forgotten, even if an earlier call charged it
+ */
+export async function chargeIfForgotten(router: RouterParts, audited: OpenedRound): Promise<boolean> {
+  const { cluster, round } = audited.round.config;
+  await router.store.unlocked();
+  const events = chargeForgottenRound(getRouterState(router), router.context.identity, audited, router.now());
+  if (events.length > 0) {
+    router.store.journal.append(events);
+    updateBudgetGauges(router);
+    logForgottenRound(router, round);
+  }
+  const { forgotten = [] } = getRouterState(router);
+  return forgotten.some((entry) => entry.cluster === cluster && entry.round === round);
+}
+
+export function logForgottenRound({ log }: RouterParts, round: number): void {
+  log.warn(
+    { round },
+    'the round includes a contribution that this node has no record of, so the node was rolled back or a copy of it ' +
+      'is running; the round is now charged',
+  );
+}
