@@ -17,6 +17,7 @@ export class NetworkWarnings {
   private readonly proxyErrors = new Map<string, ProxyError>();
   private readonly loggedAtMs = new Map<number, number>();
   private latestDelivery: { readonly round: number; readonly error?: SecaggError } = { round: 0 };
+  private latestFailure: { readonly round: number; readonly error: SecaggError } | undefined;
 
   constructor(
     private readonly now: () => number,
@@ -41,6 +42,16 @@ export class NetworkWarnings {
   /** Records that a contribution was acknowledged, or the error with which it missed its deadline. */
   recordDelivery(round: number, error?: SecaggError): void {
     if (round >= this.latestDelivery.round) this.latestDelivery = { round, error };
+  }
+
+  /** Records a failed attempt to deliver a contribution, which may explain why its round lacks the node. */
+  recordFailedAttempt(round: number, error: SecaggError): void {
+    // A late retry is rejected because of the earlier failure, which is the better explanation.
+    if (this.latestFailure?.round !== round || error.code !== 'stale_round') this.latestFailure = { round, error };
+  }
+
+  findFailedAttempt(round: number): SecaggError | undefined {
+    return this.latestFailure?.round === round ? this.latestFailure.error : undefined;
   }
 
   list(): Condition[] {

@@ -2,6 +2,7 @@ import { Reports } from '@secagg/gateway-formats/report-counts';
 import { serializeError } from '@secagg/host';
 import { createMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
+import { RejectedBatches } from '../monitoring/rejected-batches';
 import { type IngestProgress, type IngestStep } from '../worker/observations/messages';
 import { ingestBody } from './ingest-body';
 import { ValueLog } from './values';
@@ -23,7 +24,13 @@ function sending(body: AsyncIterable<Uint8Array>, ...answers: readonly (IngestPr
     const answer = answers[steps.push(step) - 1];
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
   };
-  const parts = { observations: { ingest }, values, reports: new Reports(metrics, () => 0), onIngested: jest.fn() };
+  const parts = {
+    observations: { ingest },
+    values,
+    reports: new Reports(metrics, () => 0),
+    rejectedBatches: new RejectedBatches(() => 0),
+    onIngested: jest.fn(),
+  };
   const answer = ingestBody({ source: 'litellm', format: 'json' }, body, parts);
   return { answer, steps, metrics, onIngested: parts.onIngested, reports: parts.reports };
 }

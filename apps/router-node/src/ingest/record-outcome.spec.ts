@@ -1,5 +1,6 @@
 import { Reports } from '@secagg/gateway-formats/report-counts';
 import { createMetrics } from '@secagg/metrics';
+import { RejectedBatches } from '../monitoring/rejected-batches';
 import { recordOutcome } from './record-outcome';
 import { ValueLog } from './values';
 
@@ -7,7 +8,7 @@ it('counts the rows of a replayed batch as duplicates', () => {
   const metrics = createMetrics({ app: 'router-node', processMetrics: false });
   const reports = new Reports(metrics, () => 0);
   const values = new ValueLog(metrics, { warn: jest.fn(), info: jest.fn() });
-  const recorders = { reports, values, onIngested: jest.fn() };
+  const recorders = { reports, values, rejectedBatches: new RejectedBatches(() => 0), onIngested: jest.fn() };
   const state = { isFullOfUnlisted: false, stale: 0 };
   const answer = { accepted: 10, skipped: { unlisted: 2 }, rejected: [] };
   recordOutcome(recorders, { source: 'observations', state, notes: [], answer });

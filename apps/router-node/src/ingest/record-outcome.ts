@@ -2,12 +2,14 @@
 import { type IngestAnswer } from '@secagg/client';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { type ValueNotes } from '@secagg/gateway-formats/value-counts';
+import { type RejectedBatches } from '../monitoring/rejected-batches';
 import { type IngestState } from '../worker/observations/messages';
 import { type ValueLog } from './values';
 
 export interface OutcomeRecorders {
   readonly values: ValueLog;
   readonly reports: Pick<Reports, 'add'>;
+  readonly rejectedBatches: RejectedBatches;
   /** Updates the gauges, and passes the summaries of the new rows to the features. */
   readonly onIngested: (state: IngestState) => void;
 }
@@ -29,7 +31,7 @@ interface Outcome {
  * @returns the latest warnings about the values, for that response
  */
 export function recordOutcome(
-  { values, reports, onIngested }: OutcomeRecorders,
+  { values, reports, rejectedBatches, onIngested }: OutcomeRecorders,
   { source, state, notes, answer, isReplay }: Outcome,
 ): string[] {
   onIngested(state);
@@ -40,6 +42,8 @@ export function recordOutcome(
   }
   if (answer) {
     reports.add(source, isReplay ? countAsDuplicates(answer) : answer);
+    const [rejection] = answer.rejected;
+    if (rejection && answer.accepted === 0 && source !== 'scores') rejectedBatches.record(rejection.code);
     values.addDroppedScores(answer.skipped.no_scale ?? 0);
   }
   return latestWarnings;

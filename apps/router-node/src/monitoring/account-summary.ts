@@ -15,17 +15,28 @@ export interface Outlook {
   readonly obstacle: string | undefined;
 }
 
-export function renderAccount({ current, finished }: AccountReport, { nextRoundMs, obstacle }: Outlook): Account {
+/** @param isRejecting whether the node has rejected a batch, and has accepted no request since */
+export function renderAccount(
+  { current, finished }: AccountReport,
+  { nextRoundMs, obstacle }: Outlook,
+  isRejecting = false,
+): Account {
   const round = nextRoundMs === undefined ? undefined : `the round at ${formatMinute(nextRoundMs)}`;
   const warning = obstacle && current.outcomes.waiting ? ` However, ${obstacle}.` : '';
+  const rejection = isRejecting ? " The node rejected the gateway's latest batch." : '';
+  const empty = isRejecting ? 'No accepted requests.' : 'No requests.';
   return {
-    current: { ...renderPeriod(current), until: null, summary: summarise(current, round) + warning },
-    periods: finished.map(renderPeriod),
+    current: {
+      ...renderPeriod(current, empty),
+      until: null,
+      summary: summarise(current, round, empty) + warning + rejection,
+    },
+    periods: finished.map((period) => renderPeriod(period, empty)),
     is_approximate: [current, ...finished].some(({ isApproximate }) => isApproximate),
   };
 }
 
-function renderPeriod(period: ReportedPeriod): Account['current'] {
+function renderPeriod(period: ReportedPeriod, empty: string): Account['current'] {
   const { round, sinceMs, untilMs, outcomes } = period;
   return {
     round,
@@ -34,13 +45,13 @@ function renderPeriod(period: ReportedPeriod): Account['current'] {
     requests: countOutcomes(outcomes),
     outcomes,
     lost: countOutcomes(outcomes, LOSSES),
-    summary: summarise(period, round === null ? undefined : `round ${round}`),
+    summary: summarise(period, round === null ? undefined : `round ${round}`, empty),
   };
 }
 
-function summarise({ outcomes, isApproximate }: ReportedPeriod, round: string | undefined): string {
+function summarise({ outcomes, isApproximate }: ReportedPeriod, round: string | undefined, empty: string): string {
   const requests = countOutcomes(outcomes);
-  if (requests === 0) return 'No requests.';
+  if (requests === 0) return empty;
   const total = `${isApproximate ? 'About ' : ''}${formatRequests(requests)}`;
   const [first, ...others] = Object.keys(outcomes) as Outcome[];
   if (others.length === 0) return `${total} ${getPredicate(first, requests, round)}.`;

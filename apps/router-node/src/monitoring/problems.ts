@@ -6,6 +6,7 @@ import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { checkNames } from './name-problems';
 import { listSymptoms } from './symptoms';
 import { type AccountReport } from '../worker/account/account';
+import { checkForgottenRounds } from '../rounds/forgotten-rounds';
 import { type Participant } from '../rounds/participant';
 import { checkResults, readScheduleFacts } from '../rounds/result-schedule';
 import { getRouterState, type RouterParts } from '../rounds/router-parts';
@@ -68,7 +69,11 @@ export function listConditions({ router, participant, features }: Sources, findi
     ...(losses ? [reportsLost(losses)] : []),
     ...checkLastRejection(status, participant, findings.account),
     ...checkMembership(status),
-    ...listSymptoms(findings.account, status, readScheduleFacts(router), held.mixedNames),
+    ...(state ? checkForgottenRounds(state, config.cluster, router.now()) : []),
+    ...listSymptoms(findings.account, status, readScheduleFacts(router), held.mixedNames, {
+      batch: router.rejectedBatches.findSince(findings.account?.lastArrivalMs ?? null),
+      findDeliveryError: (round) => router.network.findFailedAttempt(round),
+    }),
     ...checkPeriods(status),
     ...checkReports(status),
     ...findings.warnings.map(annotateWarning),

@@ -7,7 +7,7 @@ import { type RowCounts } from '../worker/observations/row-adder';
 type ReportOutcomes = NonNullable<NonNullable<Status['reports']>['outcomes']>;
 
 /** The reasons for omitting a listed request that entered the sample. */
-const LATER_REASONS: readonly Outcome[] = ['before_first_period', ...LOSSES];
+const LATER_REASONS: readonly Outcome[] = ['before_first_period', 'other_copy', ...LOSSES];
 
 const sumCounts = (counts: Readonly<Record<string, number>>): number =>
   Object.values(counts).reduce((sum, count) => sum + count, 0);

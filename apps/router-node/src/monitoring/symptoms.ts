@@ -1,20 +1,23 @@
 /** Detects the symptoms that follow from the account and from the outcomes of the node's rounds. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
+import { ofRoundKey } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/schema/internal';
 import { formatMinute, type ScheduleFacts } from '../rounds/result-schedule';
 import { OBSERVATIONS_FILE } from '../store/observations/observation-migrations';
 import { addOutcomes, countOutcomes, LOSSES } from '../store/observations/outcomes';
+import { type MissedRound } from '../warnings/missed-round-advice';
 import {
+  batchesRejected,
   beforeFirstPeriod,
   gatewaySilent,
-  type MissedRound,
   namesStoppedMatching,
   requestsLost,
   roundsFailing,
   storeLost,
 } from '../warnings/symptom-conditions';
 import { type AccountReport } from '../worker/account/account';
+import { type RejectedBatch } from './rejected-batches';
 
 const MIN_LOST = 20;
 /** The smallest share of the lost and contributed requests that is a problem. */
@@ -22,40 +25,59 @@ const MIN_LOST_SHARE = 0.25;
 /** After this time, the owner has presumably changed the model on purpose. */
 const RENAMING_DUE_MS = 7 * DAY_MS;
 
-type Rounds = Pick<Status, 'participations' | 'last_refusal' | 'periods'>;
+type Rounds = Pick<Status, 'participations' | 'last_refusal' | 'periods'> &
+  Partial<Pick<Status, 'receipts_not_honoured'>>;
 type Schedule = Pick<ScheduleFacts, 'periodMs' | 'verifiedRound' | 'nowMs'>;
+
+/** The failures that the node remembers only until it restarts. */
+interface Failures {
+  /** The latest rejected batch, if no request has been accepted since. */
+  readonly batch?: RejectedBatch | undefined;
+  readonly findDeliveryError?: (round: number) => MissedRound['deliveryError'];
+}
 
 export function listSymptoms(
   account: AccountReport | undefined,
   rounds: Rounds,
   schedule: Schedule,
   mixedNames?: readonly string[],
+  failures: Failures = {},
 ): Condition[] {
   const { periodMs = DAY_MS, verifiedRound = 0, nowMs } = schedule;
   const symptoms = checkRounds(rounds, verifiedRound);
   if (!account) return symptoms;
   const { recent, renamed, lastArrivalMs } = account;
   if (account.wasStoreLost) symptoms.push(storeLost({ file: OBSERVATIONS_FILE }));
-  symptoms.push(...checkLosses(account, rounds));
+  symptoms.push(...checkLosses(account, rounds, failures));
   if (renamed)
     symptoms.push(namesStoppedMatching({ ...renamed, mixedNames, isOld: nowMs - renamed.sinceMs > RENAMING_DUE_MS }));
   if (recent.before_first_period) symptoms.push(beforeFirstPeriod({ requests: recent.before_first_period }));
   if (lastArrivalMs !== null && nowMs - lastArrivalMs >= periodMs)
     symptoms.push(gatewaySilent({ since: formatMinute(lastArrivalMs) }));
+  const { batch } = failures;
+  const sinceMs = lastArrivalMs ?? account.openedAtMs;
+  if (batch && nowMs - batch.atMs < periodMs && nowMs - sinceMs >= periodMs)
+    symptoms.push(batchesRejected({ since: formatMinute(sinceMs), code: batch.code }));
   return symptoms;
 }
 
-function checkLosses({ recent, finished }: AccountReport, rounds: Rounds): Condition[] {
+function checkLosses({ recent, finished, absences }: AccountReport, rounds: Rounds, failures: Failures): Condition[] {
   const losses = addOutcomes(...LOSSES.map((loss) => ({ [loss]: recent[loss] })));
   const lost = countOutcomes(losses);
   const contributed = countOutcomes(recent, ['published', 'encrypted']);
   if (lost < MIN_LOST || lost < MIN_LOST_SHARE * (lost + contributed)) return [];
   const round = finished.find(({ outcomes }) => outcomes.missed_round)?.round;
-  const missed = round ? { round, cause: findCause(round, rounds) } : undefined;
+  const missed = round
+    ? { round, cause: findCause(round, rounds, absences), deliveryError: failures.findDeliveryError?.(round) }
+    : undefined;
   return [requestsLost({ losses, missed, isRetentionTooShort: rounds.periods?.is_retention_too_short === true })];
 }
 
-function findCause(missedRound: number, { participations, last_refusal: rejection }: Rounds): MissedRound['cause'] {
+function findCause(missedRound: number, rounds: Rounds, absences: AccountReport['absences']): MissedRound['cause'] {
+  const { participations, last_refusal: rejection, receipts_not_honoured: receipts = [] } = rounds;
+  const absence = absences.get(missedRound);
+  if (absence && absence !== 'other_copy') return absence;
+  if (receipts.some(({ round }) => ofRoundKey(round).round === missedRound)) return 'receipt_not_honoured';
   if (participations.some(({ round }) => round === missedRound)) return 'left_out';
   return rejection?.round === missedRound ? 'rejected' : 'absent';
 }

@@ -52,6 +52,7 @@ export async function deliverContribution(
       return await sendOnce(router, contribution, firstSentAtMs, signal);
     } catch (error) {
       assertSecaggError(error, signal);
+      router.network.recordFailedAttempt(round, error);
       if (isTransient(error)) {
         // The coordinator may not have received the contribution. Once the deadline has passed on the coordinator's
         // clock, record the error, which the status shows as a warning until a delivery succeeds.

@@ -2,12 +2,17 @@
  * Notices published rounds that include this node although it has no record of them, after a rollback or because a copy
  * of it is running (docs/design/protocol.md, "Forgotten rounds").
  */
+import { type Condition } from '@secagg/conditions';
 import { failureFields } from '@secagg/host';
-import { type OpenedRound, type OpenedSums, verifyInclusionProof } from '@secagg/protocol';
+import { type OpenedRound, type OpenedSums, type RouterState, verifyInclusionProof } from '@secagg/protocol';
 import { chargeForgottenRound } from '@secagg/protocol/internal';
+import { DAY_MS } from '@secagg/schema/internal';
 import { assertSecaggError } from '../connection/coordinator-contact';
+import { roundForgotten } from '../warnings/round-conditions';
 import { updateBudgetGauges } from './budget';
 import { getRouterState, type RouterParts } from './router-parts';
+
+const REPORTED_FOR_MS = 7 * DAY_MS;
 
 /** Returns true if a valid proof shows that the round lacks this node. An attested outcome does not list its routers. */
 export async function isProvenAbsent(
@@ -51,4 +56,16 @@ export function logForgottenRound({ log }: RouterParts, round: number): void {
     'the round includes a contribution that this node has no record of, so the node was rolled back or a copy of it ' +
       'is running; the round is now charged',
   );
+}
+
+export function checkForgottenRounds(state: RouterState, cluster: string, nowMs: number): Condition[] {
+  const recent = (state.forgotten ?? []).filter(
+    (entry) => entry.cluster === cluster && Math.abs(nowMs - entry.foundAtMs) < REPORTED_FOR_MS,
+  );
+  const latest = recent.at(-1)?.round;
+  if (latest === undefined) return [];
+  const hasRecovered = [...state.participations.values()].some(
+    (joined) => joined.cluster === cluster && joined.round > latest && joined.outcome === 'included',
+  );
+  return [roundForgotten({ count: recent.length, latest, hasRecovered })];
 }

@@ -116,7 +116,8 @@ export async function buildStatus(
   const requests = forecast?.requests;
   const account = hasAccount ? await router.observations.describeAccount() : undefined;
   if (account && forecast) {
-    status.account = renderAccount(account, forecast.outlook);
+    const isRejecting = router.rejectedBatches.findSince(account.lastArrivalMs) !== undefined;
+    status.account = renderAccount(account, forecast.outlook, isRejecting);
     if (status.reports) status.reports.outcomes = describeOutcomes({ ...status, requests }, held.rowCounts, account);
   }
   const conditions = listConditions(sources, {

@@ -6,6 +6,7 @@ import { authorityKeysOf } from '@secagg/protocol';
 import { MisbehaviourTracker } from '../fleet/misbehaviour-tracker';
 import { SignalService } from '../ingest/signal-service';
 import { ValueLog } from '../ingest/values';
+import { RejectedBatches } from '../monitoring/rejected-batches';
 import { checkExposure, checkValues } from '../monitoring/setup-warnings';
 import { type Node } from '../node';
 import { type Stores } from '../recovery/open-stores';
@@ -49,6 +50,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
     values,
     observations,
     reports,
+    rejectedBatches: new RejectedBatches(node.now),
     periods,
     trial,
     roundFeed,

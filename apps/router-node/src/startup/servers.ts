@@ -1,19 +1,25 @@
 /** Creates the node's HTTP servers, with their logins and operations. */
-import { type HttpServers, httpServers, Logins } from '@secagg/http';
+import { type IncomingHttpHeaders } from 'node:http';
+import { type HttpServers, httpServers, Logins, readBearerToken } from '@secagg/http';
 import { fleetDocumentsMessage, SecaggError } from '@secagg/schema';
 import { checkRejection, INGEST_SOURCES } from '../monitoring/setup-warnings';
 import { type RouterParts } from '../rounds/router-parts';
 import { createOperations } from '../routes';
 import { MAX_PAYLOADS_BYTES } from '../routes/ingest';
 import { type StartFiles } from '../secrets/key-files';
+import { KnownTokens } from '../secrets/known-tokens';
 import { type Monitoring } from './monitoring';
 
 /** How long a shutdown waits for requests in progress. */
 export const STOP_GRACE_MS = 5000;
 
+/** The operations with which a gateway reports its requests. */
+const REQUEST_OPERATIONS = new Set(['post-litellm', 'post-observations', 'post-traces', 'post-logs', 'put-signal']);
+
 export function createServers(router: RouterParts, monitoring: Monitoring, { listLogins }: StartFiles): HttpServers {
   const { config, context, log, metrics, now } = router;
-  const logins = listLogins && new Logins(listLogins, context.identity.secretKey, now);
+  const tokens = listLogins && new KnownTokens(router, router.store.acceptedTokens, listLogins);
+  const logins = tokens && new Logins(tokens.listLogins, context.identity.secretKey, now);
   const page = new URL('./dashboard/', import.meta.url);
   const operations = createOperations(monitoring.statusSources, { logins, page }, monitoring.refreshGauges);
   return httpServers(operations, config, {
@@ -24,8 +30,18 @@ export function createServers(router: RouterParts, monitoring: Monitoring, { lis
     log,
     metrics,
     largestBodyBytes: Math.max(MAX_PAYLOADS_BYTES, fleetDocumentsMessage.maxBytes),
-    onRejected: (cause, operation) => recordRejection(router, cause, operation),
+    onRejected: (cause, operation, headers) => {
+      recordRejection(router, cause, operation);
+      const code = cause instanceof SecaggError ? cause.code : 'internal';
+      if (REQUEST_OPERATIONS.has(operation) && isKnownSender(tokens, code, headers))
+        router.rejectedBatches.record(code);
+    },
   });
+}
+
+/** Without a token file, any client may report, except for a third-party web page. */
+function isKnownSender(tokens: KnownTokens | undefined, code: string, headers?: IncomingHttpHeaders): boolean {
+  return tokens && headers ? tokens.has(readBearerToken(headers)) : code !== 'foreign_request';
 }
 
 /** Makes a rejected request visible in the status. */

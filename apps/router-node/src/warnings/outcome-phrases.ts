@@ -14,6 +14,7 @@ const PREDICATES: Readonly<Record<Outcome, (words: Words) => string>> = {
   period_restarted: ({ were }) => `${were} dropped when the fleet restarted its period`,
   expired: () => 'expired while waiting for a round',
   abandoned: ({ were }) => `${were} sent to a round whose outcome is unknown`,
+  other_copy: ({ were, round = 'a round' }) => `${were} due in ${round}, which another copy of this node joined`,
   before_first_period: () => "arrived before this node's first full period",
   unlisted: () => 'had an unlisted model',
   unsampled: ({ were }) => `${were} outside the random sample`,

@@ -1,6 +1,7 @@
 /** Checks that the remedies of a condition with several causes fit the actual cause. */
 import { type Condition } from '@secagg/conditions';
 import { dominatesMeasure } from '../worker/observations/contribution-conditions';
+import { adviseOnMissedRound, type MissedRound } from './missed-round-advice';
 import { requestsExpired } from './period-conditions';
 import { roundSkipped } from './round-conditions';
 
@@ -34,4 +35,16 @@ it('advises a new node to wait after it skips a round', () => {
   const condition = roundSkipped({ round: 3, problem: 'it is new', code: 'policy', isExpected: true });
   expect(condition.detail).toContain('it is new');
   expect(listTexts(condition)).toEqual([expect.stringMatching(/^wait /)]);
+});
+
+it.each<[string, Omit<MissedRound, 'round'>]>([
+  ['fewer groups', { cause: 'group_too_small' }],
+  ['too few members', { cause: 'unusable' }],
+  ['had acknowledged', { cause: 'receipt_not_honoured' }],
+  ['maxParticipants', { cause: 'left_out', deliveryError: { code: 'round_full', details: {} } }],
+  ['error code revoked', { cause: 'left_out', deliveryError: { code: 'revoked', details: {} } }],
+  ['status 413', { cause: 'left_out', deliveryError: { code: 'malformed', details: { foreign: true, status: 413 } } }],
+  ['connection, load and clock', { cause: 'left_out', deliveryError: { code: 'stale_round', details: {} } }],
+])('mentions "%s" for a round that left out the node', (advice, missed) => {
+  expect(adviseOnMissedRound({ round: 3, ...missed }).text).toContain(advice);
 });

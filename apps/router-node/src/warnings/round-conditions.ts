@@ -120,6 +120,25 @@ export const receiptNotHonoured = defineCondition<{ count: number }>({
   ],
 });
 
+export const roundForgotten = defineCondition<{ count: number; latest: number; hasRecovered: boolean }>({
+  reason: 'round_forgotten',
+  summary:
+    'A round includes the node without its knowledge, after [a rollback](storage.md#rollbacks-without-a-marker) or ' +
+    'because it runs twice. This becomes a note when a later round includes the node, and clears after seven days.',
+  severity: ({ hasRecovered }) => (hasRecovered ? 'note' : 'due'),
+  detail: ({ count, latest }) =>
+    (count > 1 ? `${count} rounds, most recently round ${latest}, include` : `round ${latest} includes`) +
+    ' a contribution that this node has no record of, so the node was rolled back to a snapshot or a second copy of ' +
+    'it is running; the node has added the cost to its ledger',
+  remedies: () => [
+    { actor: 'node_owner', text: 'stop any second copy, because each node needs its own identity and directory' },
+    {
+      actor: 'node_owner',
+      text: `if the node was rolled back, set ${named('budgetRho')} to what certainly remains, because it may lack other charges`,
+    },
+  ],
+});
+
 export const certificateEnds = defineCondition<{ id: string; ends: string }>({
   reason: 'certificate_ends',
   summary: 'The certificate is due for renewal.',

@@ -4,16 +4,11 @@
  */
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { formatNames } from '@secagg/schema/internal';
+import { named } from '../config';
 import { countOutcomes, type Loss, type Outcomes } from '../store/observations/outcomes';
+import { adviseOnMissedRound, type MissedRound } from './missed-round-advice';
 import { adviseAliases, REPORT_BEHIND_ROUTER } from './name-conditions';
-import { formatOutcomes, formatRequests } from './outcome-phrases';
-
-/** The latest published round without this node. */
-export interface MissedRound {
-  readonly round: number;
-  /** `absent` means that the node has no record of the round's announcement. */
-  readonly cause: 'rejected' | 'left_out' | 'absent';
-}
+import { formatOutcomes, formatRequests, getPredicate } from './outcome-phrases';
 
 interface LostRequests {
   readonly losses: Outcomes;
@@ -21,18 +16,10 @@ interface LostRequests {
   readonly isRetentionTooShort: boolean;
 }
 
-const MISSED_ROUND_ADVICE: Readonly<Record<MissedRound['cause'], (round: string) => string>> = {
-  rejected: (round) => `see the reason for which the node did not join ${round}, in this status`,
-  left_out: (round) => `check the node's connection, load and clock, because ${round} did not use its contribution`,
-  absent: (round) => `check in its log whether the node was stopped, disconnected or failing during ${round}`,
-};
-
 function adviseOnLoss(loss: Loss, { missed, isRetentionTooShort }: LostRequests): Remedy | Remedy[] {
   switch (loss) {
-    case 'missed_round': {
-      const round = missed ? `round ${missed.round}` : 'the round';
-      return { actor: 'node_owner', text: MISSED_ROUND_ADVICE[missed?.cause ?? 'absent'](round) };
-    }
+    case 'missed_round':
+      return adviseOnMissedRound(missed);
     case 'period_restarted':
       return {
         actor: 'operator',
@@ -56,13 +43,18 @@ function adviseOnLoss(loss: Loss, { missed, isRetentionTooShort }: LostRequests)
   }
 }
 
+function formatLosses(losses: Outcomes): string {
+  const requests = countOutcomes(losses);
+  const [first, ...others] = Object.keys(losses) as Loss[];
+  const causes = others.length > 0 ? ` (${formatOutcomes(losses)})` : ` that ${getPredicate(first, requests)}`;
+  return formatRequests(requests) + causes;
+}
+
 export const requestsLost = defineCondition<LostRequests>({
   reason: 'requests_lost',
   summary: 'Many recent requests [were lost](#symptoms). This clears when a later round includes the node.',
   severity: 'due',
-  detail: ({ losses }) =>
-    `this node lost ${formatRequests(countOutcomes(losses))} (${formatOutcomes(losses)}); ` +
-    'this clears when a later round includes the node',
+  detail: ({ losses }) => `this node lost ${formatLosses(losses)}; this clears when a later round includes the node`,
   remedies: (facts) => (Object.keys(facts.losses) as Loss[]).flatMap((loss) => adviseOnLoss(loss, facts)),
 });
 
@@ -126,6 +118,25 @@ export const gatewaySilent = defineCondition<{ since: string }>({
   detail: ({ since }) => `this node has received no request since ${since}`,
   remedies: () => [
     { actor: 'gateway_owner', text: 'if the gateway has traffic, check that its reports reach this node' },
+  ],
+});
+
+export const batchesRejected = defineCondition<{ since: string; code: string }>({
+  reason: 'batches_rejected',
+  summary: "The node has [rejected the gateway's batches](#symptoms), and has accepted no request for a whole period.",
+  severity: 'due',
+  supersedes: ['gateway_silent', 'reports_unauthorized'],
+  detail: ({ since, code }) =>
+    `this node has accepted no request since ${since}, and rejects the gateway's batches ` +
+    (code === 'bad_token' ? 'because their token is no longer valid' : `with the error code ${code}`),
+  remedies: ({ code }) => [
+    {
+      actor: 'gateway_owner',
+      text:
+        code === 'bad_token'
+          ? `give the gateway the current token, which is in ${named('tokenFile')}`
+          : "fix the error that the node's responses to the gateway explain",
+    },
   ],
 });
 

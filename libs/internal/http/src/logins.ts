@@ -28,6 +28,9 @@ const ATTEMPTS = { perSecond: 0.2, burst: 10, callers: 10_000 };
 /** The lifetime of a session, long enough for a working day. */
 const SESSION_MS = 12 * HOUR_MS;
 
+export const readBearerToken = ({ authorization }: Headers): string | undefined =>
+  /^bearer +([^ ]+) *$/i.exec(String(authorization))?.[1];
+
 /**
  * Issues and verifies session cookies. A cookie contains the login name and expiry time, protected by a MAC. No session
  * state is stored, so sessions survive restarts and work on every replica.
@@ -59,7 +62,7 @@ export class Logins {
     const { authorization, cookie } = headers;
     // Ignore Basic credentials, which browsers keep sending if a proxy in front of the service asked for them.
     if (authorization !== undefined && !/^basic /i.test(String(authorization)))
-      return this.byToken(/^bearer +([^ ]+) *$/i.exec(String(authorization))?.[1]);
+      return this.byToken(readBearerToken(headers));
     const operator = this.byCookie(cookie as string | undefined);
     if (!operator) throw new SecaggError('bad_token', 'the request has no bearer token or valid session cookie');
     return operator;

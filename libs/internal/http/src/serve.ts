@@ -26,9 +26,15 @@ export interface ServeOptions {
   reading?(): () => Promise<void>;
   /**
    * Called for every error that becomes a problem, with the original error as `cause`. `counts` is false for a read
-   * that found nothing.
+   * that found nothing. `headers` is undefined for a call from within the process.
    */
-  onProblem(problem: SecaggError, cause: unknown, operation: string, counts: boolean): void;
+  onProblem(
+    problem: SecaggError,
+    cause: unknown,
+    operation: string,
+    counts: boolean,
+    headers?: Request['headers'],
+  ): void;
   /** Called with the status and duration of every response, except long polls. */
   onAnswered?(operation: string, status: number, seconds: number): void;
   /** The clock for the `Date` header of responses. Defaults to the system's clock. */
@@ -309,7 +315,7 @@ function rejectRequest(
   request?: Request,
 ): Reply {
   const problem = asSecaggError(error);
-  shared.onProblem(problem, error, id, !isAnswer(method, problem));
+  shared.onProblem(problem, error, id, !isAnswer(method, problem), request?.headers ?? {});
   return { ...problemReply(problem), ...errorBody?.(problem, request?.headers['content-type'] ?? '') };
 }
 

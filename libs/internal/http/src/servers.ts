@@ -1,4 +1,5 @@
 /** Creates a service's HTTP servers, as parts that start and stop with it. */
+import { type IncomingHttpHeaders } from 'node:http';
 import { setMaxListeners } from 'node:events';
 import { chmodSync, lstatSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -42,7 +43,7 @@ interface ServerSetOptions
     requestAnswered(operation: string, status: number, seconds: number): void;
   };
   /** Called with the original error for every rejection, in addition to the log and metrics. */
-  onRejected?(cause: unknown, operation: string): void;
+  onRejected?(cause: unknown, operation: string, headers: IncomingHttpHeaders | undefined): void;
 }
 
 interface ServerPart extends Part {
@@ -71,8 +72,14 @@ export function httpServers(
     limits: config.limits,
     closing: closing.signal,
     onAnswered: metrics.requestAnswered,
-    onProblem: (problem: SecaggError, cause: unknown, operation: string, counts: boolean) => {
-      onRejected?.(cause, operation);
+    onProblem: (
+      problem: SecaggError,
+      cause: unknown,
+      operation: string,
+      counts: boolean,
+      headers?: IncomingHttpHeaders,
+    ) => {
+      onRejected?.(cause, operation, headers);
       if (counts) metrics.messageRefused(problem.code);
       logRejection(log, problem, cause, operation);
     },

@@ -10,6 +10,7 @@ export type Outcome =
   | 'in_round'
   | 'published'
   | 'encrypted'
+  | 'other_copy'
   | 'before_first_period'
   | 'unlisted'
   | 'unsampled'

@@ -188,4 +188,8 @@ export const routerMigrations: readonly Migration[] = [
       ALTER TABLE rebuilt RENAME TO misbehaviour;
       CREATE INDEX misbehaviour_by_age ON misbehaviour (at_ms DESC, kind, party, public_key);
     `,
+  `
+      -- Keyed digests of the tokens that the node has accepted.
+      CREATE TABLE accepted_token (id INTEGER PRIMARY KEY, digest BLOB NOT NULL);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

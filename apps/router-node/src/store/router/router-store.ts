@@ -4,6 +4,7 @@ import { Database, StoredJournal } from '@secagg/journal/sqlite';
 import { type RouterEvent, routerRole, type RouterState } from '@secagg/protocol';
 import { type AssumedCharge } from '@secagg/protocol/internal';
 import { type Config } from '../../config';
+import { AcceptedTokenTable } from './accepted-tokens';
 import { BudgetHistory } from './budget-history';
 import { ClaimOutcomeTable } from './claim-outcomes';
 import { DecidedRoundTable } from './decided-rounds';
@@ -42,6 +43,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   evidence: new EvidenceTable(database),
   misbehaviour: new MisbehaviourTable(database),
   decided: new DecidedRoundTable(database),
+  acceptedTokens: new AcceptedTokenTable(database),
   budgetHistory: journal.history,
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
   restoreFlag: readRestoreFlag(database),

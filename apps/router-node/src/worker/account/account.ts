@@ -3,6 +3,7 @@
  * or a span, or influence a mark, a poll or a contribution.
  */
 import { type Aliases } from '@secagg/gateway-formats/aliases';
+import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey as getRoundKey } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
 import { type AccountPeriod, type OpenClaim, type StoredSettlement } from '../../store/observations/account-table';
@@ -14,7 +15,7 @@ import { type VerifiedRounds } from '../observations/verified-rounds';
 import { type WaitingNames } from '../observations/waiting-names';
 import { OpenPeriods, type PeriodGroup } from './open-periods';
 import { findRenamedModel, type RenamedModel } from './renamed-model';
-import { listMissedRounds } from './skipped-spans';
+import { getMissedOutcome, listMissedRounds } from './skipped-spans';
 import { StoredRequests } from './stored-requests';
 
 export type ReportedPeriod = Omit<AccountPeriod, 'models'>;
@@ -27,6 +28,10 @@ export interface AccountReport {
   readonly recent: Outcomes;
   readonly renamed: RenamedModel | undefined;
   readonly lastArrivalMs: number | null;
+  /** When the store was created or restored. */
+  readonly openedAtMs: number;
+  /** The reason in the transcript for each recent round that left out this node's contribution. */
+  readonly absences: ReadonlyMap<number, KnownRound['absence']>;
   /** True if the node has joined no round since its store was created or restored. */
   readonly isNew: boolean;
   /** True if the previous store was lost, and no round has included the node since. */
@@ -120,6 +125,10 @@ export class Account {
       // A span without a round can last only seconds, so its rates mean nothing.
       renamed: this.findRenamedModel([...finished.filter(({ round }) => round !== null), current]),
       lastArrivalMs: account.state.lastArrivalMs,
+      openedAtMs: account.state.openedAtMs,
+      absences: new Map(
+        this.sources.verified.rounds.flatMap(({ round, absence }) => (absence ? [[round, absence]] : [])),
+      ),
       isNew: account.state.firstPeriodMs === null && account.listOpenClaims().length === 0,
       wasStoreLost: account.wasStoreLost,
       sinceStartup: [...sinceStartup, { outcomes: account.deletedSinceStartup, hasSignals: false }],
@@ -142,7 +151,9 @@ export class Account {
     const encrypted = settlement.encrypted ?? this.countEncrypted(settlement.roundKey) ?? 0;
     const skipped = settlement.skipped.map((period) => {
       const [missed] = period.outcomes.period_restarted ? listMissedRounds(this.sources.verified.rounds, period) : [];
-      return missed ? { ...relabel(period, 'period_restarted', 'missed_round'), round: missed.round } : period;
+      return missed
+        ? { ...relabel(period, 'period_restarted', getMissedOutcome(missed)), round: missed.round }
+        : period;
     });
     return { ...settlement, skipped, own: relabel(settlement.own, 'published', 'encrypted', encrypted) };
   }

@@ -12,11 +12,15 @@ export interface Span {
 
 export interface SkippedSpan extends Span {
   /** The outcome of the listed requests that arrived in the span. */
-  readonly outcome: 'before_first_period' | 'missed_round' | 'period_restarted';
+  readonly outcome: 'before_first_period' | 'missed_round' | 'other_copy' | 'period_restarted';
 }
 
 /** Earlier releases stored only a round's deadline, which is slightly later than the end of its period. */
 export const getPeriodEnd = ({ period, timeMs }: KnownRound): number => period?.endMs ?? timeMs;
+
+/** The node cannot know which of its stored requests another copy, or its state before a rollback, has contributed. */
+export const getMissedOutcome = ({ absence }: KnownRound): 'missed_round' | 'other_copy' =>
+  absence === 'other_copy' ? absence : 'missed_round';
 
 /** Lists the published rounds without this node whose periods ended within a span, latest first. */
 export const listMissedRounds = (rounds: readonly KnownRound[], span: Omit<Span, 'round'>): KnownRound[] =>
@@ -41,7 +45,7 @@ export function listSkippedSpans(
   };
   if (firstPeriodMs >= gap.sinceMs) append('before_first_period', Math.min(firstPeriodMs, gap.untilMs));
   const missed = listMissedRounds(rounds, { ...gap, sinceMs }).slice(0, MAX_MISSED_ROUNDS);
-  for (const round of missed.reverse()) append('missed_round', getPeriodEnd(round), round.round);
+  for (const round of missed.reverse()) append(getMissedOutcome(round), getPeriodEnd(round), round.round);
   append('period_restarted', gap.untilMs);
   return spans;
 }
