@@ -64,22 +64,39 @@ const JOINING: readonly AdviceCase[] = [
   },
 ];
 
-/** Admits a router, and sends an invalid proof with its key. The round then aborts. */
-async function forgeProof(fleet: Fleet): Promise<void> {
-  await fleet.operate('fleet issue forger --roles router');
+/** Admits a router, and returns a round with a function that sends a contribution with that router's key. */
+async function startRoundWithForger(fleet: Fleet, id: string) {
+  await fleet.operate(`fleet issue ${id} --roles router`);
   await fleet.operate('fleet roster');
   await fleet.operate('fleet publish');
   const round = await fleet.startRound();
   const { client, cluster, directory } = fleet;
-  const secretKey = readFileSync(directory.at('parties', 'forger', 'identity.key'));
-  const identity = { id: partyId.parse('forger'), secretKey };
+  const secretKey = readFileSync(directory.at('parties', id, 'identity.key'));
+  const identity = { id: partyId.parse(id), secretKey };
   const view = verifyFleet(directory.publicKey(), directory.documents());
   const open = (await client.openRound(cluster, { after: 0, router: 'held-round', waitMs: 0 })) as OpenRound;
   const epoch = verifyEpoch(view, open.epoch_certificate, round.config.round_time_ms);
   const verified = verifyAnnouncement(view, epoch, open.announcement);
-  const vector = new Float64Array(verified.dimension).fill(1e6);
-  const { bytes } = buildContribution(verified, identity, vector, random, Date.now(), 'invalid-proof');
-  await expect(client.contribute(cluster, round.number, bytes)).rejects.toMatchObject({ code: 'bad_proof' });
+  const send = (value: number, forgery?: 'invalid-proof'): Promise<unknown> => {
+    const vector = new Float64Array(verified.dimension).fill(value);
+    const { bytes } = buildContribution(verified, identity, vector, random, Date.now(), forgery);
+    return client.contribute(cluster, round.number, bytes);
+  };
+  return { round, send };
+}
+
+/** Sends an invalid proof. The round then aborts. */
+async function forgeProof(fleet: Fleet): Promise<void> {
+  const { round, send } = await startRoundWithForger(fleet, 'forger');
+  await expect(send(1e6, 'invalid-proof')).rejects.toMatchObject({ code: 'bad_proof' });
+  await abortRound(fleet, round);
+}
+
+/** Sends two contributions with one key. The round then aborts. */
+async function contributeTwice(fleet: Fleet): Promise<void> {
+  const { round, send } = await startRoundWithForger(fleet, 'twin');
+  await send(0);
+  await expect(send(0)).rejects.toMatchObject({ code: 'duplicate' });
   await abortRound(fleet, round);
 }
 
@@ -170,6 +187,15 @@ const ROUNDS: readonly AdviceCase[] = [
 ];
 
 const UPKEEP: readonly AdviceCase[] = [
+  {
+    reason: 'misbehaviour_proven',
+    commands: ['evidence list', 'routers revoke'],
+    cause: async (fleet) => {
+      await changePlan(fleet, { trigger: { kind: 'manual' } });
+      await contributeTwice(fleet);
+    },
+    isFix: true,
+  },
   {
     reason: 'seat_empty',
     commands: ['fleet policy'],

@@ -5,16 +5,17 @@ export const formatTime = (ms: number | undefined): string | null =>
 
 export const formatDate = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 
-/** Formats a list of names, truncated after the first three. */
-export const formatNames = (all: readonly string[]): string =>
-  all.length > 3 ? `${all.slice(0, 3).join(', ')} and ${all.length - 3} more` : all.join(', ');
+/** Formats a list of names, truncated after the first `limit`. */
+export const formatNames = (all: readonly string[], limit = 3): string =>
+  all.length > limit ? `${all.slice(0, limit).join(', ')} and ${all.length - limit} more` : all.join(', ');
 
 /** Returns a suffix that names the missing parties. The list is empty if the caller may not see them. */
 export const formatMissing = (names: readonly string[]): string =>
   names.length > 0 ? ` (missing: ${formatNames(names)})` : '';
 
 /** Returns a suffix that names the parties, unless the list is empty. */
-export const formatList = (names: readonly string[]): string => (names.length > 0 ? `: ${formatNames(names)}` : '');
+export const formatList = (names: readonly string[], limit?: number): string =>
+  names.length > 0 ? `: ${formatNames(names, limit)}` : '';
 
 /** Formats a duration in the largest of hours, minutes and seconds that fits, with at most one decimal. */
 export function formatLength(ms: number): string {

@@ -66,6 +66,38 @@ export const routersMissing = defineCondition({
   ],
 });
 
+interface Absence {
+  readonly round: number;
+  readonly count: number;
+  readonly names: readonly string[];
+}
+
+/** The page shows the other names. */
+const MAX_ABSENT_NAMES = 10;
+
+export const roundLacksRouters = defineCondition({
+  reason: 'round_lacks_routers',
+  summary: 'The last published round [lacks some routers](monitoring.md#missing-routers).',
+  severity: 'note',
+  detail: ({ round, count, names }: Absence) =>
+    `round ${round} lacks ${count === 1 ? '1 router' : `${count} routers`}${formatList(names, MAX_ABSENT_NAMES)}`,
+  remedies: () => [CHECK_NODE_STATUS],
+});
+
+export const routersMissRounds = defineCondition({
+  reason: 'routers_miss_rounds',
+  summary:
+    'A connected router that has contributed before [missed the last two rounds](monitoring.md#missing-routers).',
+  severity: 'due',
+  detail: ({ round, count, names }: Absence) =>
+    `${count === 1 ? '1 router is' : `${count} routers are`} connected, but missed round ${round} and the published ` +
+    `round before it${formatList(names, MAX_ABSENT_NAMES)}`,
+  remedies: () => [
+    { actor: 'operator', text: 'check that each proxy in front of the coordinator accepts large uploads' },
+    CHECK_NODE_STATUS,
+  ],
+});
+
 export const nodesRetainTooLittle = defineCondition({
   reason: 'nodes_retain_too_little',
   summary: 'No round becomes due, because some nodes retain their data for less than [a period](rounds.md#periods).',
@@ -111,6 +143,43 @@ export const invalidInputs = defineCondition({
       command: ['routers', 'revoke', ...names],
     },
   ],
+});
+
+interface ProvenMisbehaviour {
+  readonly count: number;
+  readonly kinds: readonly string[];
+  readonly names: readonly string[];
+  /** The named parties that are routers. */
+  readonly routers: readonly string[];
+}
+
+export const misbehaviourProven = defineCondition({
+  reason: 'misbehaviour_proven',
+  summary:
+    'The coordinator has evidence against a party, which a copied or restored node also causes. This clears after ' +
+    'seven days, or when the party is revoked.',
+  severity: 'due',
+  detail: ({ count, kinds, names }: ProvenMisbehaviour) =>
+    `the coordinator has evidence of misbehaviour (${kinds.join(', ')}) against ` +
+    `${count === 1 ? '1 party' : `${count} parties`}${formatList(names)}`,
+  remedies: ({ routers }) => {
+    const review: Remedy = {
+      actor: 'operator',
+      text:
+        'review the evidence with the owner, because a copied or restored node also causes it; this clears after ' +
+        'seven days',
+      command: ['evidence', 'list'],
+    };
+    if (routers.length === 0) return [review];
+    return [
+      review,
+      {
+        actor: 'authority',
+        text: 'revoke a node that you no longer trust',
+        command: ['routers', 'revoke', ...routers],
+      },
+    ];
+  },
 });
 
 export const suspects = defineCondition({

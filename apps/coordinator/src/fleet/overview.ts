@@ -19,6 +19,8 @@ import { listNodes } from './contacts';
 import { checkFirstSteps } from './first-steps';
 import { assessHealth, type ClusterHealth } from './health';
 import { listInvalidSenders } from './invalid-inputs';
+import { checkEvidence } from './recent-evidence';
+import { checkRoundAttendance } from './round-attendance';
 import { eligibleRouters, listRosterRouters } from './routers';
 import { quarantineRounds, suspicionReport } from './scores';
 
@@ -46,7 +48,11 @@ export async function buildOverview(
   );
   const routers = listRosterRouters(view).length;
   const needed = Math.max(1, ...health.clusters.map((cluster) => cluster.needed));
-  const conditions = [...health.conditions, ...clusters.flatMap((cluster) => cluster.conditions)];
+  const conditions = [
+    ...health.conditions,
+    ...checkEvidence(state, withParties, nowMs),
+    ...clusters.flatMap((cluster) => cluster.conditions),
+  ];
   if (!sources.config.localFleet) conditions.push(...checkCommitteeSize(view));
   const contacts = listNodes(view).map((party) => {
     const { lastMs, isConnected } = sources.contacts.get(party, nowMs);
@@ -127,7 +133,8 @@ async function describeCluster(
   const hasPromise = budget !== undefined && typeof budget.without_noise !== 'number';
   const declined = sources.routerActivity.declined(cluster, nowMs);
   const { suspects } = suspicionReport(cluster, sources.scores.of(cluster), quarantineRounds(state.view, cluster));
-  const routers = eligibleRouters(state.view, cluster).length;
+  const eligible = eligibleRouters(state.view, cluster);
+  const routers = eligible.length;
   // A fleet with a signed layout may not route at all. A node that does route warns its own operator.
   const isTooNoisy =
     published !== undefined &&
@@ -145,6 +152,12 @@ async function describeCluster(
     failingRound: failing?.round,
     absent: withParties ? absent : undefined,
   };
+  const absences = checkRoundAttendance(await sources.rounds.readAttendance(cluster), {
+    eligible,
+    explained: [...findings.invalidSenders, ...suspects],
+    isConnected: (router) => sources.contacts.get(router, nowMs).isConnected === true,
+    withNames: withParties,
+  });
   return {
     shown: {
       cluster,
@@ -163,6 +176,7 @@ async function describeCluster(
     conditions: inCluster(cluster, [
       ...listClusterFindings({ cluster, rounds, budget, ...findings }),
       ...conditions,
+      ...absences,
       ...regressions.conditions,
       ...(sources.config.localFleet ? [] : checkPeriods(policy)),
     ]),

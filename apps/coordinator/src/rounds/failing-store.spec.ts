@@ -5,6 +5,7 @@ import { LocalFleet } from '@secagg/protocol';
 import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { memoryJournal } from '../../test/support/memory-journal';
+import { RouterActivity } from '../fleet/router-activity';
 import { type RuntimeState } from '../runtime-state';
 import { type StoredContribution } from '../store/journal-log';
 import { type FinishedRound } from '../store/round-store';
@@ -82,7 +83,8 @@ function answeredRound() {
   const errors: string[] = [];
   const onError = (error: unknown) => void errors.push((error as Error).message);
   const driver = new RoundDriver(runtime, onError);
-  const finisher = new RoundFinisher(runtime, async () => undefined, onError);
+  const polls = { contacts: { get: () => ({ lastMs: 0, isConnected: true }) }, routerActivity: new RouterActivity() };
+  const finisher = new RoundFinisher(runtime, polls, async () => undefined, onError);
   const phase = () => coordinator.state.rounds.get(key)?.phase;
   return { key, left, driver, finisher, errors, records, phase };
 }

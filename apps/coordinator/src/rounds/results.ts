@@ -10,6 +10,7 @@ import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type CoordinatorState, roundKey } from '@secagg/protocol';
 import { decisionMessage, voteBodyMessage } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
+import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
 import { isFinal, getRoundStatus } from './live-rounds';
 import { roundAdvice } from './round-advice';
@@ -33,6 +34,10 @@ export class RoundLister {
     const records = finished.filter(({ round }) => !running.some((live) => live.round === round));
     const rounds = [...running, ...(await this.listRecords(records))];
     return rounds.sort((a, b) => b.round - a.round).slice(0, limit);
+  }
+
+  readAttendance(cluster: string): Promise<AttendanceHistory> {
+    return this.runtime.store.attendance(cluster);
   }
 
   private async running({ rounds }: CoordinatorState, cluster: string, before: number): Promise<ListedRound[]> {

@@ -23,9 +23,11 @@ import {
 } from '@secagg/protocol';
 import { decisionMessage, SecaggError } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
+import { addRound, type PollRecords } from '../fleet/round-attendance';
 import { countRound } from '../fleet/scores';
 import { encodeSummary } from '../regressions/round-summaries';
 import { type RuntimeState } from '../runtime-state';
+import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundOutput } from '../store/round-store';
 import { encodeOutline } from '../store/transcript-parts';
 import { isFinal } from './live-rounds';
@@ -44,6 +46,7 @@ export class RoundFinisher {
 
   constructor(
     private readonly runtime: RuntimeState,
+    private readonly polls: PollRecords,
     private readonly onFinished: (round: FinishedRound, state: RoundState, result?: PublishedResult) => Promise<void>,
     private readonly onError: (error: unknown, key: string) => void,
   ) {}
@@ -129,7 +132,8 @@ export class RoundFinisher {
     const record = createRecord(key, round, now());
     const { output, suspicion, result } = deriveOutcome(journal.state, key, round);
     const updateScores = suspicion && countRound(journal.state.view, record.cluster, suspicion);
-    await store.finishRound(record, output, updateScores);
+    const addAttendance = result && ((before: AttendanceHistory) => addRound(before, round, this.polls, now()));
+    await store.finishRound(record, output && { ...output, addAttendance }, updateScores);
     await this.onFinished(record, round, result);
   }
 }

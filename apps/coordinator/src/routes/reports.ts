@@ -137,6 +137,8 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
         requireCluster(view, cluster);
         const invalidSenders = new Set(listInvalidSenders(journal.state, cluster));
         const isExcluded = quarantineRounds(view, cluster) > 0 || view.policy.misbehaviour === 'exclude';
+        const history = await rounds.readAttendance(cluster);
+        const attendance = new Map(history.routers.map((entry) => [entry.router, [...entry.attendance]]));
         const routers = eligibleRouters(view, cluster).flatMap((router): ClusterRouters['routers'] => {
           const certificate = view.certificates.get(router);
           if (!certificate) return [];
@@ -155,11 +157,12 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
               last_refusal: lastRejection
                 ? { code: lastRejection.code, detail: lastRejection.detail, at: iso(lastRejection.atMs) }
                 : null,
+              attendance: attendance.get(router),
               ...(invalidSenders.has(router) && { invalid_input: { is_excluded: isExcluded } }),
             },
           ];
         });
-        return jsonReply({ cluster, routers } satisfies ClusterRouters);
+        return jsonReply({ cluster, rounds: [...history.rounds], routers } satisfies ClusterRouters);
       },
     }),
     defineOperation({

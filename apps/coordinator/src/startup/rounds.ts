@@ -17,7 +17,7 @@ export interface RoundParts extends Pick<
   readonly driver: RoundDriver;
 }
 
-export function createRoundParts({ runtime, scores, logger, metrics, observer }: SharedParts): RoundParts {
+export function createRoundParts({ runtime, presence, scores, logger, metrics, observer }: SharedParts): RoundParts {
   const misbehaviour = new EvidenceRecorder(runtime, logger, metrics.misbehaviourProven);
   const driver = new RoundDriver(runtime, observer.roundFailed);
   const regressions = new RegressionReports(runtime, logger);
@@ -27,6 +27,7 @@ export function createRoundParts({ runtime, scores, logger, metrics, observer }:
   };
   const finisher = new RoundFinisher(
     runtime,
+    presence,
     async (record, round, result) => {
       regressions.refresh([record.cluster]);
       if (record.phase === 'published') await refreshScores(record.cluster);

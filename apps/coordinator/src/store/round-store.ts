@@ -10,6 +10,7 @@ import { type ClusterRecord, type KeptRecord } from '@secagg/protocol';
 import { type Bytes, type PartyId, type RoundPhase } from '@secagg/schema';
 import { type Kysely, sql } from 'kysely';
 import { failpoint } from '../failpoint';
+import { type AttendanceHistory, readAttendance, type UpdateAttendance, updateAttendance } from './attendance-store';
 import { ContactStore } from './contact-store';
 import { type StoredContribution, yieldAfterLargePage } from './journal-log';
 import { SummaryStore } from './summary-store';
@@ -36,6 +37,8 @@ export interface RoundOutput extends TranscriptOutline {
   readonly isEmpty?: boolean;
   /** The round's input to the regression report. */
   readonly summary?: string;
+  /** Adds a published round to its cluster's attendance. */
+  readonly addAttendance?: UpdateAttendance;
 }
 
 /** Adds a finished round to its cluster's suspicion scores. */
@@ -136,6 +139,7 @@ export class RoundStore {
         const parts = fillOutline(output, (routers) => this.contributions(key, routers, transaction));
         await insertTranscript(transaction, key, finishedAtMs, parts);
       }
+      if (output?.addAttendance) await updateAttendance(transaction, cluster, output.addAttendance);
       if (count && before.phase !== 'published') await countSuspicion(transaction, cluster, count);
     });
   }
@@ -143,6 +147,10 @@ export class RoundStore {
   /** Returns the suspicion scores by cluster, for one cluster or for all that have scores. */
   clusterRecords(cluster?: string): Promise<Map<string, ClusterRecord>> {
     return this.ask(() => readSuspicion(this.db, cluster));
+  }
+
+  attendance(cluster: string): Promise<AttendanceHistory> {
+    return this.ask(() => readAttendance(this.db, cluster));
   }
 
   async finishedRound(roundKey: string): Promise<FinishedRound | undefined> {

@@ -73,6 +73,14 @@ export function testOutcomes(store: Store): void {
       expect((await round(4)).status?.phase).toBe('published');
     });
 
+    it('notes that a published round lacks a router', async () => {
+      const { number } = await round(3);
+      const findNote = async () =>
+        (await running.client.overview()).due.find(({ reason }) => reason === 'round_lacks_routers');
+      await until(async () => (await findNote()) !== undefined);
+      expect((await findNote())?.detail).toMatch(new RegExp(`^round ${number} lacks 1 router`));
+    });
+
     it('aborts with a verifiable decision if there are too few participants', async () => {
       const { number, status, parties } = await round(2);
       expect(status).toMatchObject({ phase: 'aborted', contributions: 2 });

@@ -19,6 +19,7 @@ export {
   type ListedRound,
   type Overview,
   overviewSchema,
+  type RoundAttendance,
   type RoundList,
   roundListSchema,
   type RoundProgress,

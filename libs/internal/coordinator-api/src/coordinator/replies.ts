@@ -239,6 +239,7 @@ export type ClusterBudget = z.infer<typeof clusterBudgetSchema>;
 /** The routers in a cluster, with their connectivity and any problems that need an operator's attention. */
 export const clusterRoutersSchema = z.looseObject({
   cluster: z.string(),
+  rounds: z.array(z.int().min(1)).optional().describe('the latest 12 published rounds, oldest first'),
   routers: z.array(
     z.looseObject({
       router: z.string(),
@@ -253,6 +254,13 @@ export const clusterRoutersSchema = z.looseObject({
       version: z.string().nullable(),
       refusals: z.int().min(0).describe('number of rejected contributions submitted under this router id'),
       last_refusal: z.looseObject({ code: z.string(), detail: z.string(), at: time }).nullable(),
+      attendance: z
+        .array(z.string().nullable())
+        .optional()
+        .describe(
+          'for each of `rounds`: included, missed, offline, declined, round_full, group_too_small, joined_late, or ' +
+            'null if the round did not expect the router',
+        ),
       invalid_input: z
         .looseObject({ is_excluded: z.boolean().describe('whether the policy excludes the router from later rounds') })
         .optional()
@@ -260,6 +268,16 @@ export const clusterRoutersSchema = z.looseObject({
     }),
   ),
 });
+
+/** Whether a published round includes a router, or why it does not. `missed` means that the cause is unknown. */
+export type RoundAttendance =
+  | 'included'
+  | 'missed'
+  | 'offline'
+  | 'declined'
+  | 'round_full'
+  | 'group_too_small'
+  | 'joined_late';
 
 export type ClusterRouters = z.infer<typeof clusterRoutersSchema>;
 
