@@ -5,7 +5,7 @@
 import { type Browser, type BrowserContext, type Page } from 'playwright-core';
 import { DAY_MS } from '@secagg/schema/internal';
 import { eventually } from '@secagg/test-support/wait';
-import { stubResponses, troubledCoordinator } from './support/responses';
+import { makeLargeAttendance, stubResponses, troubledCoordinator } from './support/responses';
 import {
   findPageProblems,
   findChromium,
@@ -114,7 +114,7 @@ withBrowser('the dashboard', () => {
     expect(await router.page.getByText(/routing/i).count()).toBe(0);
     await expectText(
       router.page,
-      'This router has not participated in a round yet.',
+      'This node has not participated in a round yet.',
       'No charges yet',
       'Your gateway has not reported any requests yet',
     );
@@ -205,6 +205,21 @@ withBrowser('the dashboard', () => {
     });
   });
 
+  it('lists only the absent ones of 300 routers, without a click', async () => {
+    const routers = makeLargeAttendance();
+    const responses = { ...troubledCoordinator, [`/v1/clusters/${routers.cluster}/routers`]: routers };
+    const { page } = await openElsewhere(coordinator.page.url(), responses);
+    const panel = page.getByRole('region', { name: 'Routers in recent rounds' });
+    await panel.getByText('285 of 300').waitFor();
+    expect(await panel.locator('tbody tr').count()).toBe(10);
+    expect(await panel.locator('tbody tr').first().getByText('Missed').count()).toBe(2);
+    expect(await page.getByRole('region', { name: 'Privacy budget' }).isVisible()).toBe(true);
+    expect(await findPageProblems(page, 'attendance')).toEqual([]);
+    await panel.getByRole('button', { name: 'Show all 30' }).click();
+    expect(await panel.locator('tbody tr').count()).toBe(30);
+    await page.close();
+  });
+
   describe('with twelve models and thirty rounds', () => {
     let page: Page;
     const listModels = (): Promise<string[]> => page.locator('.models [aria-expanded]').allTextContents();
@@ -272,7 +287,14 @@ withBrowser('the dashboard', () => {
     const { page } = coordinator;
     await toggleDetails(page);
     await expectText(page, 'The fleet is', 'was published', 'not projected to run out', 'open-70b');
-    await expectText(page, 'Collecting a baseline', '4 of 4', 'Members recompute the result', 'Connected');
+    await expectText(
+      page,
+      'Collecting a baseline',
+      '4 of 4',
+      `routers are in round ${PUBLISHED}`,
+      'Members recompute the result',
+      'Connected',
+    );
     await page
       .getByRole('region', { name: 'Models across the fleet' })
       .getByText(`${PUBLISHED} rounds combined`)
@@ -282,7 +304,7 @@ withBrowser('the dashboard', () => {
     await router.page.getByText('Fleet, rounds and privacy').click();
     await expectText(
       router.page,
-      'This router is participating in rounds',
+      'This node is participating in rounds',
       'Included',
       'Corrected to',
       'open-70b',
@@ -383,7 +405,7 @@ withBrowser('the dashboard', () => {
     await fleet.coordinator?.stop();
     await expectText(page, 'Not responding: showing the last known state');
     await logInAgain(router);
-    await expectText(router.page, 'This router cannot participate in rounds');
+    await expectText(router.page, 'This node cannot participate in rounds');
     expect(await findPageProblems(router.page, 'router-failing')).toEqual([]);
   });
 

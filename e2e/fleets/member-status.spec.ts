@@ -165,7 +165,7 @@ it('points a new member to round result', async () => {
     expect(text).toContain('`secagg round result`');
   expect((await readStatus()).results).toMatchObject({ last: null, is_overdue: false });
   await report('berlin', 'm', 10);
-  await expectPage(`${urls.berlin}/dashboard/`, 'This router', 'member-new', 'Your own values');
+  await expectPage(`${urls.berlin}/dashboard/`, 'This node', 'member-new', 'Your own values');
 });
 
 // The Date header, which doctor checks, does not follow the test's clock, so this test precedes the first skip.
@@ -192,7 +192,7 @@ it('is well after the first result, even with a model of its own', async () => {
   await report('berlin', 'acme-finetune', 1);
   await expectStopped(false);
   expect(await readNode('/metrics')).toMatch(/^router_names_mismatched 0$/m);
-  await expectPage(`${urls.berlin}/dashboard/`, 'This router is participating', 'member-healthy');
+  await expectPage(`${urls.berlin}/dashboard/`, 'This node is participating', 'member-healthy');
 });
 
 it.each([

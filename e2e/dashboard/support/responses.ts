@@ -227,3 +227,22 @@ export const troubledCoordinator = {
   [`/v1/clusters/${south}/suspicion`]: { ...suspicion, cluster: south, suspects: [], routers: [] },
   '/budget': makeBudget(south),
 };
+
+/** Every 20th router misses the last two rounds, and some others have earlier absences. */
+export function makeLargeAttendance(): ClusterRouters {
+  const rounds = Array.from({ length: 12 }, (_, index) => 1201 + index);
+  const earlier = ['offline', 'declined', 'joined_late'];
+  const getAttendance = (router: number, column: number): string => {
+    if (router % 20 === 19) return column >= 10 ? 'missed' : 'included';
+    return router % 20 === 0 && column === router % 7 ? earlier[router % 3] : 'included';
+  };
+  const { routers } = makeRouters(north, 'frankfurt-am-main-gateway', 300);
+  return {
+    cluster: north,
+    rounds,
+    routers: routers.map((router, i) => ({
+      ...router,
+      attendance: rounds.map((_, column) => getAttendance(i, column)),
+    })),
+  };
+}

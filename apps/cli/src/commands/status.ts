@@ -6,7 +6,7 @@ import { fetchStatus } from '../status/service-status';
 export const statusCommand = () =>
   command(
     'status',
-    'summarise a fleet, a parent of cohorts or a node; exits with status 0 if it is healthy, 2 ' +
+    'summarise a fleet, a parent of cohorts or a node; exits with status 0 if it is well, 2 ' +
       'if it needs attention, and 1 if it is unreachable',
   )
     .argument('[url]', "URL of the service (default: the fleet's coordinator, or else the local node)", serviceUrl)

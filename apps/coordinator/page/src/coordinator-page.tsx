@@ -16,6 +16,7 @@ import { formatDate, formatNumber, formatRelativeTime, truncateId } from '@secag
 import { type SuspicionReport } from '@secagg/schema';
 import { type RegressionReport } from '@secagg/schema/internal';
 import { useEffect, useState } from 'preact/hooks';
+import { AttendancePanel } from './attendance-panel';
 import { BudgetPanel } from './budget-panel';
 import { EstimatesPanel } from './estimates-panel';
 import { isRunning, renderOutcome, RoundPanel } from './round-panel';
@@ -99,6 +100,12 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
       <main id="content">
         <Headline glance={overviewPoll} {...problems} cluster={cluster} published={published} now={now} />
         {path ? <ModelsPanel report={report} signalPath={published && `${path}/signal`} round={ended} /> : null}
+        {path ? (
+          <div class="grid">
+            <AttendancePanel routers={routers} />
+            <BudgetPanel budget={budget} isPlanned={cluster?.planned ?? false} />
+          </div>
+        ) : null}
         <OtherNotes notes={problems.notes} />
         <Details title="Results by task">
           {path && published && pooled.data ? (
@@ -107,10 +114,9 @@ export function CoordinatorPage({ session, onLogOut, onExpired }: PageProps) {
           <Aggregate signal={signal} isEmpty={rounds.data !== undefined && !published} />
           <TrendsPanel path={path} latest={published && (ended ?? published.round)} signal={signal.data} />
         </Details>
-        <Details title="Rounds, routers and privacy">
+        <Details title="Rounds, routers and committee">
           <RoundPanel progress={progress} newest={latestRound} cluster={cluster} now={now} />
           <History rounds={rounds} now={now} />
-          <BudgetPanel budget={budget} isPlanned={cluster?.planned ?? false} />
           <RoutersPanel routers={routers} suspicion={suspicion} enrolments={enrolments} now={now} />
           <CommitteePanel overview={overview} now={now} />
         </Details>
@@ -212,7 +218,7 @@ interface HeadlineProps {
 const SOON_MS = 2000;
 
 const summaries = {
-  good: 'The fleet is healthy',
+  good: 'The fleet is well',
   due: 'The fleet is running but needs attention',
   bad: 'Rounds cannot run',
 };

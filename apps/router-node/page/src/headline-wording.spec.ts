@@ -5,8 +5,8 @@ const included = { round: 1, state: 'included' } as const;
 it.each(['aborted', 'undecided', 'left_out'] as const)('claims no participation in a round that is %s', (state) => {
   const failed = { round: 2, state };
   expect(describeHealthyMember([{ round: 3, state: 'sent' }, failed, included])).toContain('ready, but round 2');
-  expect(describeInclusion([failed, included], 3)).toBe('This router was last included in round 1.');
-  expect(describeInclusion([failed], undefined)).toBe('No recent result includes this router.');
+  expect(describeInclusion([failed, included], 3)).toBe('This node was last included in round 1.');
+  expect(describeInclusion([failed], undefined)).toBe('No recent result includes this node.');
 });
 
 it('claims participation only after the first result', () => {

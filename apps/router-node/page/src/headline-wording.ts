@@ -6,9 +6,9 @@ import { formatDuration } from '@secagg/dashboard/parts/format';
 type Participations = readonly Pick<RouterNodeStatus['participations'][number], 'round' | 'state'>[];
 
 const STANDALONE_SUMMARIES = {
-  good: 'This router is running',
-  due: 'This router is running but needs attention',
-  bad: 'This router is not ready',
+  good: 'This node is running',
+  due: 'This node is running but needs attention',
+  bad: 'This node is not ready',
 };
 
 const FAILURES = { aborted: 'was aborted', undecided: 'had no result', left_out: 'excluded it' };
@@ -16,12 +16,12 @@ const FAILURES = { aborted: 'was aborted', undecided: 'had no result', left_out:
 /** Claims participation only if the node's latest finished round included it. */
 export function describeHealthyMember(participations: Participations): string {
   for (const { round, state } of participations) {
-    if (state === 'included') return 'This router is participating in rounds';
-    if (state !== 'prepared' && state !== 'sent') return `This router is ready, but round ${round} ${FAILURES[state]}`;
+    if (state === 'included') return 'This node is participating in rounds';
+    if (state !== 'prepared' && state !== 'sent') return `This node is ready, but round ${round} ${FAILURES[state]}`;
   }
   return participations.length > 0
-    ? "This router is waiting for a round's result"
-    : 'This router is ready for its first round';
+    ? "This node is waiting for a round's result"
+    : 'This node is ready for its first round';
 }
 
 export function chooseSummaries({
@@ -33,17 +33,17 @@ export function chooseSummaries({
   const isAtFault = getVerdict(due.filter(({ reason }) => reason !== 'result_overdue')) === 'broken';
   return {
     good: describeHealthyMember(participations),
-    due: 'This router needs attention',
-    bad: isAtFault ? 'This router cannot participate in rounds' : "The fleet's result is overdue",
+    due: 'This node needs attention',
+    bad: isAtFault ? 'This node cannot participate in rounds' : "The fleet's result is overdue",
   };
 }
 
 /** Returns an empty string in the usual case, in which the fleet's latest result includes the node. */
 export function describeInclusion(participations: Participations, latestResult: number | undefined): string {
-  if (participations.length === 0) return 'This router has not participated in a round yet.';
+  if (participations.length === 0) return 'This node has not participated in a round yet.';
   const included = participations.find(({ state }) => state === 'included');
-  if (!included) return 'No recent result includes this router.';
-  return included.round === latestResult ? '' : `This router was last included in round ${included.round}.`;
+  if (!included) return 'No recent result includes this node.';
+  return included.round === latestResult ? '' : `This node was last included in round ${included.round}.`;
 }
 
 /** Returns an empty string if the table already dates the last result, and the account names the next round. */

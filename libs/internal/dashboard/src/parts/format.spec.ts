@@ -16,10 +16,10 @@ it('replaces imprecise estimates with an upper bound or a placeholder', () => {
 });
 
 it('formats plain dates unchanged and timestamps as local dates', () => {
-  expect(formatDate('2031-01-15')).toBe('15 Jan 2031');
-  expect(formatDate('2031-01-15', 'short')).toBe('15 Jan');
+  expect(formatDate('2031-01-15')).toBe('15\u00a0Jan\u00a02031');
+  expect(formatDate('2031-01-15', 'short')).toBe('15\u00a0Jan');
   const noon = new Date(2031, 0, 15, 12);
-  expect(formatDate(noon.toISOString())).toBe('15 Jan 2031');
+  expect(formatDate(noon.toISOString())).toBe('15\u00a0Jan\u00a02031');
 });
 
 it('never shows an interval above the largest possible value', () => {

@@ -97,7 +97,7 @@ const timeFormat = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '
 export const formatDate = (at: string | number, length?: 'short'): string => {
   const zone = typeof at === 'string' && at.length === 10 ? { timeZone: 'UTC' } : {};
   const format = length === 'short' ? shortDateFormat : dateFormat;
-  return new Date(at).toLocaleDateString('en-GB', { ...format, ...zone });
+  return new Date(at).toLocaleDateString('en-GB', { ...format, ...zone }).replaceAll(' ', '\u00a0');
 };
 export const formatTime = (at: string | number): string => timeFormat.format(new Date(at));
 export const formatHour = (at: string | number): string => formatTime(at).slice(0, 5);
