@@ -189,11 +189,12 @@ const ROUNDS: readonly AdviceCase[] = [
 const UPKEEP: readonly AdviceCase[] = [
   {
     reason: 'misbehaviour_proven',
-    commands: ['evidence list', 'routers revoke'],
+    commands: ['evidence list'],
     cause: async (fleet) => {
       await changePlan(fleet, { trigger: { kind: 'manual' } });
       await contributeTwice(fleet);
     },
+    finish: (fleet) => fleet.operate('routers revoke twin'),
     isFix: true,
   },
   {

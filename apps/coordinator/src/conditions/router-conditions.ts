@@ -149,8 +149,6 @@ interface ProvenMisbehaviour {
   readonly count: number;
   readonly kinds: readonly string[];
   readonly names: readonly string[];
-  /** The named parties that are routers. */
-  readonly routers: readonly string[];
 }
 
 export const misbehaviourProven = defineCondition({
@@ -162,24 +160,14 @@ export const misbehaviourProven = defineCondition({
   detail: ({ count, kinds, names }: ProvenMisbehaviour) =>
     `the coordinator has evidence of misbehaviour (${kinds.join(', ')}) against ` +
     `${count === 1 ? '1 party' : `${count} parties`}${formatList(names)}`,
-  remedies: ({ routers }) => {
-    const review: Remedy = {
+  remedies: () => [
+    { actor: 'authority', text: 'revoke a party that you no longer trust, or wait seven days for this to clear' },
+    {
       actor: 'operator',
-      text:
-        'review the evidence with the owner, because a copied or restored node also causes it; this clears after ' +
-        'seven days',
+      text: 'review the evidence with its owner first, because a copied or restored node also causes evidence',
       command: ['evidence', 'list'],
-    };
-    if (routers.length === 0) return [review];
-    return [
-      review,
-      {
-        actor: 'authority',
-        text: 'revoke a node that you no longer trust',
-        command: ['routers', 'revoke', ...routers],
-      },
-    ];
-  },
+    },
+  ],
 });
 
 export const suspects = defineCondition({

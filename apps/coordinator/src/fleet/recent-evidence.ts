@@ -21,7 +21,5 @@ export function checkEvidence({ misbehaviour, view }: Evidence, withNames: boole
   if (recent.length === 0) return [];
   const parties = [...new Set(recent.map(({ party }) => party))].sort();
   const kinds = [...new Set(recent.map(({ kind }) => kind))].sort();
-  const names = withNames ? parties : [];
-  const routers = names.filter((party) => view.certificates.get(party as PartyId)?.roles.includes('router'));
-  return [misbehaviourProven({ count: parties.length, kinds, names, routers })];
+  return [misbehaviourProven({ count: parties.length, kinds, names: withNames ? parties : [] })];
 }
