@@ -2,9 +2,9 @@ import { Reports } from '@secagg/gateway-formats/report-counts';
 import { serializeError } from '@secagg/host';
 import { createMetrics } from '@secagg/metrics';
 import { SecaggError } from '@secagg/schema';
-import { RejectedBatches } from '../monitoring/rejected-batches';
 import { type IngestProgress, type IngestStep } from '../worker/observations/messages';
 import { ingestBody } from './ingest-body';
+import { RejectedBatches } from './rejected-batches';
 import { ValueLog } from './values';
 
 const progress = (change: Partial<IngestProgress>): IngestProgress => ({

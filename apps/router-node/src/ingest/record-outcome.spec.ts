@@ -1,7 +1,7 @@
 import { Reports } from '@secagg/gateway-formats/report-counts';
 import { createMetrics } from '@secagg/metrics';
-import { RejectedBatches } from '../monitoring/rejected-batches';
 import { recordOutcome } from './record-outcome';
+import { RejectedBatches } from './rejected-batches';
 import { ValueLog } from './values';
 
 it('counts the rows of a replayed batch as duplicates', () => {

@@ -3,6 +3,7 @@ import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { ofRoundKey } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/schema/internal';
+import { type RejectedBatch } from '../ingest/rejected-batches';
 import { formatMinute, type ScheduleFacts } from '../rounds/result-schedule';
 import { OBSERVATIONS_FILE } from '../store/observations/observation-migrations';
 import { addOutcomes, countOutcomes, LOSSES } from '../store/observations/outcomes';
@@ -17,7 +18,6 @@ import {
   storeLost,
 } from '../warnings/symptom-conditions';
 import { type AccountReport } from '../worker/account/account';
-import { type RejectedBatch } from './rejected-batches';
 
 const MIN_LOST = 20;
 /** The smallest share of the lost and contributed requests that is a problem. */

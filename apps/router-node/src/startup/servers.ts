@@ -7,7 +7,7 @@ import { type RouterParts } from '../rounds/router-parts';
 import { createOperations } from '../routes';
 import { MAX_PAYLOADS_BYTES } from '../routes/ingest';
 import { type StartFiles } from '../secrets/key-files';
-import { KnownTokens } from '../secrets/known-tokens';
+import { KnownTokens } from './known-tokens';
 import { type Monitoring } from './monitoring';
 
 /** How long a shutdown waits for requests in progress. */
