@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { type PublishedSignal } from '@secagg/client';
 import { createMetrics } from '@secagg/metrics';
 import { type RouterParts } from '../rounds/router-parts';
@@ -48,4 +49,24 @@ it('reports the current age of the result in seconds', async () => {
   nowMs += 30_000;
   await gauges.refresh(status);
   expect(setAge).toHaveBeenLastCalledWith(CLUSTER, 120);
+});
+
+describe('when both databases fail during a scrape', () => {
+  it('leaves no rejection unhandled', async () => {
+    const gauges = new Gauges({
+      config: { cluster: CLUSTER, standalone: true },
+      fleet: {},
+      store: {
+        aggregates: {
+          latestRound: () => {
+            throw new Error('disk I/O error');
+          },
+        },
+      },
+    } as unknown as RouterParts);
+
+    await expect(gauges.refresh(Promise.reject(new Error('disk I/O error')))).rejects.toThrow('disk I/O error');
+    // Node.js reports an unhandled rejection before the next turn of the event loop, and Jest then fails this test.
+    await setImmediate();
+  });
 });

@@ -18,6 +18,11 @@ export class Gauges {
 
   /** @param held the status of the store, which the verdict of the same scrape also uses */
   async refresh(held: Promise<StoreStatus>): Promise<void> {
+    // Handle `held` first. If it rejected after another step had thrown, the unhandled rejection would stop the node.
+    await Promise.all([held.then((status) => this.showObservations(status)), this.showRouter()]);
+  }
+
+  private async showRouter(): Promise<void> {
     const { config, fleet, contact, metrics, context, now } = this.router;
     const { known } = fleet;
     if (known) metrics.expiresIn(secondsLeft(known, context.identity.id, now()));
@@ -26,7 +31,7 @@ export class Gauges {
     if (results) metrics.resultOverdue(config.cluster, results.is_overdue);
     if (!config.standalone && this.router.store.journal.hasBegun) updateBudgetGauges(this.router);
     this.showSignal();
-    await Promise.all([held.then((status) => this.showObservations(status)), this.router.signals.refresh()]);
+    await this.router.signals.refresh();
   }
 
   private showSignal(): void {
