@@ -130,3 +130,21 @@ describe('when costs decay', () => {
     expect(views[0].date).toBe(formatDay(blockedAtMs));
   });
 });
+
+describe('when the node has joined a round, but still has its start as the next time', () => {
+  const plan = { ...PLAN, everyMs: 2 * DAY_MS };
+
+  function check(budget: Budget) {
+    const request = { cluster: 'a', configHash: 'b', round: 1, units: CHARGE, endMs: START_MS + HOUR_MS };
+    const charge = decideCharge(emptyLedger(), budget, request, START_MS);
+    const ledger = charge.outcome === 'charged' ? applyLedgerEvent(emptyLedger(), charge.event) : emptyLedger();
+    const facts = { ledger, budget, signedBudget: budget, nextRoundAtMs: START_MS, nowMs: START_MS + 1000 };
+    return checkBudgetEnd(plan, facts).map(({ severity }) => severity);
+  }
+
+  it('does not warn if the budget refills before the following round', () =>
+    expect(check({ units: CHARGE, window: { days: 1 } })).toEqual([]));
+
+  it('reports a problem if the following round is blocked', () =>
+    expect(check({ units: CHARGE, window: MONTH })).toEqual(['due']));
+});

@@ -17,6 +17,8 @@ import { getRouterState, type RouterParts } from './router-parts';
 
 /** The status warns this long before a blocked round. `SecaggBudgetEndsSoon` has the same threshold. */
 const NOTICE_MS = 7 * DAY_MS;
+/** The interval is unverified, and an extreme value would yield an invalid date. */
+const MAX_INTERVAL_MS = 400 * DAY_MS;
 const CHECK_EVERY_MS = 10_000;
 const REFRESH_MS = HOUR_MS;
 const RETRY_MS = 5 * MINUTE_MS;
@@ -69,9 +71,13 @@ export function predictBudgetEnd(plan: SpendingPlan, facts: BudgetFacts): Budget
   const hasLess = isSmaller(facts) || isLonger(facts) || plan.hasExtraCharges || signedBudget.protects === 'event';
   if (pacing !== 'none' && !hasLess) return undefined;
 
-  const nextAtMs = Math.max(nowMs, facts.nextRoundAtMs ?? nowMs);
+  const { openUnits } = ledgerBalance(ledger, budget, nowMs);
+  const dueAtMs = facts.nextRoundAtMs ?? nowMs;
+  // Until the node polls for the schedule again, the due round is the one that it has just been charged for.
+  const isCharged = openUnits > 0 && dueAtMs <= nowMs;
+  const nextAtMs = Math.max(nowMs, isCharged ? dueAtMs + Math.min(everyMs ?? 0, MAX_INTERVAL_MS) : dueAtMs);
   // A round in progress is charged at its worst case, and the difference returns before the next round.
-  const refundUnits = ledgerBalance(ledger, budget, nowMs).openUnits * (1 - costUnits / chargeUnits);
+  const refundUnits = openUnits * (1 - costUnits / chargeUnits);
   const fitsAtMs = availableAt(ledger, budget, chargeUnits - refundUnits, nowMs);
   if (fitsAtMs === null || fitsAtMs > nextAtMs)
     return { date: new Date(nextAtMs).toISOString().slice(0, 10), blockedUntilMs: fitsAtMs };
