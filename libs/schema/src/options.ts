@@ -31,6 +31,8 @@ interface KnownKey extends Key {
   readonly isSensitive: boolean;
 }
 
+/** At another level, a shorter name must match exactly, because `host` is not a misplaced and misspelt `fields.cost`. */
+const MIN_DISTINCTIVE_LENGTH = 6;
 const MAX_WARNINGS = 1000;
 const warnings = new Set<string>();
 
@@ -75,7 +77,11 @@ function findMeant(key: Key, known: readonly KnownKey[], aliases: OptionRules['a
   const similar = known.filter((option) => {
     const path = getPath(option);
     const names = [option.name, path, ...Object.keys(aliases).filter((alias) => aliases[alias] === path)];
-    return names.some((name) => resembles(key.name, name));
+    return names.some((name) =>
+      option.parent === key.parent || name.length >= MIN_DISTINCTIVE_LENGTH
+        ? resembles(key.name, name)
+        : normalise(key.name) === normalise(name),
+    );
   });
   if (similar.some(({ isGiven }) => isGiven)) return undefined;
   return (

@@ -92,8 +92,9 @@ export class PrivacyBudget {
     const [unknownField] = Object.keys(unknown);
     if (unknownField !== undefined) throw invalid('field', 'epsilon, delta or windowDays', unknownField);
     const given = { epsilon, delta: limit.delta, windowDays } satisfies Record<keyof PrivacyLimit, unknown>;
-    // `texts.map(PrivacyBudget.fromJSON)` passes an index as the options.
-    if (typeof options !== 'number') checkOptions('PrivacyBudget', options, BUDGET_OPTIONS, given);
+    // `texts.map(PrivacyBudget.fromJSON)` passes an index as the options, and `condition && { ... }` gives false.
+    if (typeof options !== 'number' && (options as unknown) !== false)
+      checkOptions('PrivacyBudget', options, BUDGET_OPTIONS, given);
     const { clock = systemClock, random = systemRandom } = options;
     assertFunction('clock', clock);
     assertFunction('random', random);

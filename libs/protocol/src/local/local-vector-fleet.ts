@@ -174,8 +174,11 @@ export class LocalVectorFleet {
 
 /** Delta is not an option, and ignoring a request for a smaller one would weaken privacy. */
 function checkDelta(options: object | undefined): void {
-  const { delta = 1, deltaInverse = 1 } = (options ?? {}) as { delta?: number; deltaInverse?: number };
-  if (delta < 1 / DELTA_INVERSE || deltaInverse > DELTA_INVERSE)
+  const isSmaller = ([key, value]: [string, unknown]): boolean =>
+    value !== null &&
+    ((/^delta$/i.test(key) && Number(value) < 1 / DELTA_INVERSE) ||
+      (/^delta_?inverse$/i.test(key) && Number(value) > DELTA_INVERSE));
+  if (Object.entries(options ?? {}).some(isSmaller))
     throw new SecaggError('invalid', 'LocalVectorFleet supports only a delta of 1e-6; remove the option', {
       path: 'delta',
     });

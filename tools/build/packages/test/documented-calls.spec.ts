@@ -177,6 +177,8 @@ describe('with an unknown option', () => {
     ['privacy.deltaInverse', createKeys, { privacy: { epsilon: 0.5, delta: 1e-9 } }],
     ['privacy.deltaInverse', createKeys, { owners: 'one', delta: 1e-9 }],
     ['privacy.decay', createKeys, { decay: 0.1 }],
+    ['privacy.decay', createKeys, { privacy: { decai: 0.1 } }],
+    ['privacy.epsilon', createKeys, { epsilom: 0.1 }],
     ['owners', createKeys, { owner: 'several' }],
     ['unit', createKeys, { privacy: { unit: 'request' } }],
     ['minParticipants', createKeys, { min_participants: 3 }],
@@ -209,8 +211,20 @@ describe('with an unknown option', () => {
     expect(await catchError(() => run(options as never))).toMatchObject({ code: 'invalid', message });
   });
 
-  it('LocalVectorFleet rejects a smaller delta', () => {
-    expect(() => new protocol.LocalVectorFleet({ ...vectorFleet, delta: 1e-9 } as never)).toThrow('delta of 1e-6');
+  it.each([{ delta: 1e-9 }, { Delta: 1e-9 }, { deltaInverse: 1e9 }, { delta_inverse: 1e9 }])(
+    'LocalVectorFleet rejects the smaller delta in %j',
+    (option) => {
+      expect(() => new protocol.LocalVectorFleet({ ...vectorFleet, ...option })).toThrow('delta of 1e-6');
+    },
+  );
+
+  it.each([{ delta: null }, { delta: 1e-6 }])('LocalVectorFleet accepts %j', (option) => {
+    expect(() => new protocol.LocalVectorFleet({ ...vectorFleet, ...option })).not.toThrow();
+  });
+
+  it.each(['host', 'site', 'delay'])('the harmless key %s causes only a warning', (key) => {
+    createKeys({ [key]: 'value' });
+    expect(warn.mock.calls).toEqual([[expect.stringContaining(key), { code: 'secagg_unknown_option' }]]);
   });
 
   it('a misspelt weight causes a warning that names the weight', () => {
@@ -223,6 +237,20 @@ describe('with an unknown option', () => {
     expect([signal, signal].map(schema.parseSignal as never)).toEqual([signal, signal]);
     expect([stored, stored].map(noise.PrivacyBudget.fromJSON as never)).toHaveLength(2);
     expect(warn).not.toHaveBeenCalled();
+  });
+});
+
+describe('with options that earlier releases accepted', () => {
+  it('PrivacyBudget treats false as no options', () => {
+    expect(new noise.PrivacyBudget({ epsilon: 1 }, false as never).remaining().epsilon).toBe(1);
+  });
+
+  it.each(['fleet', 'signal'])('CoordinatorClient.%s obeys an inherited abort signal', async (method) => {
+    const coordinator = new client.CoordinatorClient(connection);
+    const controller = new AbortController();
+    controller.abort('cancelled');
+    const reply = method === 'fleet' ? coordinator.fleet(controller) : coordinator.signal('name', controller);
+    await expect(reply).rejects.toBe('cancelled');
   });
 });
 

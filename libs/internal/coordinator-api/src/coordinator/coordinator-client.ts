@@ -48,7 +48,7 @@ import {
   workMessage,
 } from '@secagg/schema';
 import { checkBytes } from '@secagg/schema/internal';
-import { CALL_OPTIONS, checkCall } from '../http/options';
+import { CALL_OPTIONS, checkCall, pickCallOptions } from '../http/options';
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
 import { type CallOptions, type Request, type TransportOptions } from '../http/transport';
 import { type PublishedSignal, publishedSignalSchema } from '../published-signal';
@@ -143,7 +143,8 @@ export class CoordinatorClient extends PartyClient {
    */
   async fleet(options: CallOptions & { readonly known?: FleetDocuments } = {}): Promise<FleetDocuments> {
     checkCall(options, { ...CALL_OPTIONS, known: 'plain' });
-    const { known, ...call } = options;
+    const { known } = options;
+    const call = pickCallOptions(options);
     const headers = known && { 'if-none-match': computeFleetEtag(known) };
     const { status, body } = await this.transport.send(
       { method: 'GET', path: '/v1/fleet', headers, maxBytes: fleetDocumentsMessage.maxBytes, idempotent: true },
@@ -320,7 +321,8 @@ export class CoordinatorClient extends PartyClient {
     options: CallOptions & { readonly rounds?: number } = {},
   ): Promise<PublishedSignal | undefined> {
     checkCall(options, { ...CALL_OPTIONS, rounds: 'plain' });
-    const { rounds, ...call } = options;
+    const { rounds } = options;
+    const call = pickCallOptions(options);
     return ifFound(this.getJson(publishedSignalSchema, `${clusterPath(cluster)}/signal`, call, { rounds }));
   }
 

@@ -89,6 +89,10 @@ export const CALL_OPTIONS: OptionList<CallOptions> = {
   maxBytes: 'plain',
 };
 
+/** Returns only the call options. Unlike a rest pattern, it includes inherited ones, such as an AbortController's signal. */
+export const pickCallOptions = (options: CallOptions): CallOptions =>
+  Object.fromEntries(Object.keys(CALL_OPTIONS).map((name) => [name, options[name as keyof CallOptions]]));
+
 /** @throws SecaggError `invalid` if the URL is missing */
 export function checkTransportOptions(options: TransportOptions): void {
   if (typeof options.url !== 'string')
