@@ -62,3 +62,21 @@ it('follows the served mean latency, which limits slow requests', async () => {
   expect(keys['m:t'][0]?.[0]).toBeCloseTo(2.15, 1);
   expect(limited).toEqual(['m:t']);
 });
+
+it('states the number of scores behind each value of quality', async () => {
+  const layout = createSignedRoundLayout(['m:t'], createSignedLayout());
+  const request = { model: 'm', task: 't', success: true, latency_s: 1 };
+  const rows = [
+    [request, 900],
+    [{ ...request, quality: 1 }, 100],
+  ] as const;
+  const source = sumRows(layout, rows, 0, unsafeSeededRandom('none'));
+  const header = { aggregation_round: 1, cluster_hash: '', timestamp: '', participant_count: 6 };
+  const store = {
+    finishedRounds: async () => [{ key: '1', round: 1, finishedAtMs: 1 }],
+    signal: async () =>
+      JSON.stringify({ ...decodeSums(layout, source.sums, { noiseVariance: 0, header }), privacy: {} }),
+  } as unknown as Parameters<typeof buildTrends>[0];
+  const trends = await buildTrends(store, 'c', 'quality_score', 1, async (round) => ({ round, layout, source }));
+  expect(trends).toMatchObject({ keys: { 'm:t': [[1, 0]] }, requests: { 'm:t': [100] } });
+});

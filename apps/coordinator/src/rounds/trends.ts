@@ -9,13 +9,13 @@ import { type RoundStore } from '../store/round-store';
 /** One pair's measure in one round. */
 interface Point {
   readonly estimate: [value: number, standardError: number];
-  /** The number of requests behind the value, or null if the standard error already includes the sampling error. */
+  /** The number of requests or scores behind the value, or null if the standard error already includes the sampling error. */
   readonly requests: number | null;
   /** Whether the value is a mean of latencies that were each cut off at a limit. */
   readonly isLimited: boolean;
 }
 
-/** @param findRound returns a round's sums, from which the served mean latency follows */
+/** @param findRound returns a round's sums, from which the served mean latency and the number of scores follow */
 export async function buildTrends(
   store: Pick<RoundStore, 'finishedRounds' | 'signal'>,
   cluster: string,
@@ -36,7 +36,8 @@ export async function buildTrends(
     const text = await store.signal(roundKey);
     if (text === undefined) continue;
     const stored = JSON.parse(text) as PublishedSignal;
-    const sums = isLatency && stored.latency_of ? await findRound?.(round) : undefined;
+    const needsSums = measure === 'quality_score' || (isLatency && stored.latency_of);
+    const sums = needsSums ? await findRound?.(round) : undefined;
     const served = sums && serveSignal(stored, undefined, sums);
     if (isLatency && stored.latency_of !== latencyOf) {
       // Restart the series, because a new definition would look like a change in the models.
@@ -74,7 +75,7 @@ export async function buildTrends(
 
 /**
  * Returns undefined if the round did not measure the pair.
- * @param served The signal as clients receive it. Present only for latency, whose served mean can differ.
+ * @param served The signal as clients receive it. Present only for latency and quality.
  */
 function readPoint(
   stored: PublishedSignal,
@@ -91,10 +92,11 @@ function readPoint(
   const requests = countsOnlySuccesses
     ? Math.max(1, Math.round(entry.total_samples * entry.success_rate))
     : entry.total_samples;
-  const limitedMean = readLimitedMean(served, key);
+  const scores = measure === 'quality_score' ? served?.details[key]?.quality_samples : undefined;
+  const limitedMean = measure === 'avg_latency' ? readLimitedMean(served, key) : undefined;
   return {
     estimate: limitedMean ?? [value, stored.details[key]?.standard_errors[measure] ?? 0],
-    requests: stored.robust ? null : requests,
+    requests: stored.robust ? null : (scores ?? requests),
     isLimited: limitedMean !== undefined,
   };
 }

@@ -27,6 +27,7 @@ const keyDetails = z.looseObject({
   unclamped: statistics.describe('The estimates before counts are rounded and means are clamped.'),
   clamped: z.array(mean).describe('The means that were clamped.'),
   latency_withheld: z.literal(true).optional().describe('Present if avg_latency is a substitute, not a measurement.'),
+  quality_samples: z.number().optional().describe('The noisy number of scores behind quality_score.'),
   latency_p50,
   latency_p95,
   latency_intervals,

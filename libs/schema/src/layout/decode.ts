@@ -35,6 +35,11 @@ export interface KeyDetails {
    * served signal contains a rough estimate.
    */
   readonly latency_withheld?: true;
+  /**
+   * The noisy number of scores behind `quality_score`. It is added when a result is served, and is not part of
+   * `signal.json`.
+   */
+  readonly quality_samples?: number;
   /** The estimated median latency in seconds. Present if the latency was decoded from a histogram. */
   readonly latency_p50?: number;
   /** The estimated 95th percentile of the latency in seconds. Present together with `latency_p50`. */

@@ -37,7 +37,7 @@ export const SPEED_NOTE =
 /**
  * Returns the standard error of a success rate, combining noise and sampling error. The sampling error is computed
  * after adding two successes and two failures (Agresti and Coull, 1998), because it would otherwise be 0 for a rate of
- * 0 or 1.
+ * 0 or 1. It also applies to a mean score q, because a value between 0 and 1 has a variance of at most q(1 − q).
  */
 export function rateError(rate: number, noiseError: number, requests: number): number {
   const count = Math.max(1, requests);
@@ -65,11 +65,13 @@ function readMeasure(result: PresentedResult, key: string, measure: Measure): Di
   const estimate = published ?? decoded.unclamped[measure];
   if (estimate === undefined) return undefined;
 
-  const max = measure === 'success_rate' || measure === 'quality_score' ? 1 : Infinity;
+  const isRate = measure === 'success_rate' || measure === 'quality_score';
+  const max = isRate ? 1 : Infinity;
   const value = clamp(estimate, 0, max);
   const noise = decoded.standard_errors[measure] ?? 0;
+  const samples = measure === 'quality_score' ? decoded.quality_samples : entry.total_samples;
   // With robust aggregation, the variation between groups already includes both noise and sampling error.
-  const error = measure === 'success_rate' && !result.robust ? rateError(value, noise, entry.total_samples) : noise;
+  const error = isRate && samples !== undefined && !result.robust ? rateError(value, noise, samples) : noise;
   const low = clamp(value - 2 * error, 0, max);
   const high = clamp(value + 2 * error, 0, max);
   const symmetric = { value, error, low, high, isWithheld: published === undefined };

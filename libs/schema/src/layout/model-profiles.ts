@@ -6,6 +6,7 @@ import { readDisplayedValue } from './displayed-values';
 import { decodeHistogram, KNOTS } from './histogram';
 import { withholdNoisyValues } from './noisy-values';
 import { addRounds, decodeTotals, type KnotTotals, type PoolableRound, readKnotTotals } from './pool-rounds';
+import { addScoreCounts } from './score-counts';
 import { serveHistograms } from './serve-histograms';
 
 const interval = z.object({ low: z.number(), high: z.number().nullable() });
@@ -61,7 +62,8 @@ export function profileModels(rounds: readonly PoolableRound[], header: DecodeOp
   // With this unit, a noisy latency does not also remove the model's cost.
   const privacy = { unit: 'request' };
   const histograms = readKnotTotals(layout, totals, 'latency');
-  const decoded = serveHistograms(decodeTotals(layout, totals, header), layout, totals);
+  const counted = addScoreCounts(decodeTotals(layout, totals, header), layout, totals);
+  const decoded = serveHistograms(counted, layout, totals);
   const result = withholdNoisyValues({ ...decoded, privacy });
   const { signal, details } = result;
   const profiles = Object.keys(details).map((key): ModelProfile => {

@@ -8,12 +8,13 @@ import { type DecodedSums } from './decode';
 import { type ScreenedResult, withholdNoisyValues } from './noisy-values';
 import { addRounds, readKnotTotals, selectCompatible, type StoredRound } from './pool-rounds';
 import { fillRoughLatencies } from './rough-latency';
+import { addScoreCounts } from './score-counts';
 import { serveHistograms } from './serve-histograms';
 
 /**
- * Applies {@link serveHistograms}, withholds the values that are mostly noise, and gives withheld latencies a rough
- * estimate.
- * @param sources the rounds from which the result was decoded. Without their sums, the first step is skipped.
+ * Applies {@link addScoreCounts} and {@link serveHistograms}, withholds the values that are mostly noise, and gives
+ * withheld latencies a rough estimate.
+ * @param sources the rounds from which the result was decoded. Without their sums, the first two steps are skipped.
  */
 export function presentResult<Result extends DecodedSums & { readonly privacy: { readonly unit: string } }>(
   result: Result,
@@ -23,6 +24,6 @@ export function presentResult<Result extends DecodedSums & { readonly privacy: {
   if (rounds.length === 0) return fillRoughLatencies(withholdNoisyValues(result), new Map());
   const [{ layout }] = rounds;
   const totals = addRounds(rounds);
-  const screened = withholdNoisyValues(serveHistograms(result, layout, totals));
+  const screened = withholdNoisyValues(serveHistograms(addScoreCounts(result, layout, totals), layout, totals));
   return fillRoughLatencies(screened, readKnotTotals(layout, totals, 'latency'));
 }

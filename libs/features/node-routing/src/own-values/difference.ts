@@ -1,6 +1,6 @@
 /**
- * Measures the difference between two profiles of a model. A profile describes the requests that took place, so its
- * intervals mostly omit sampling error. Two equal workloads differ by chance, so this module adds that error.
+ * Measures the difference between two profiles of a model. A profile's intervals of latency, cost and speed omit
+ * sampling error. Two equal workloads differ by chance, so this module adds that error.
  */
 import { type FieldSpec } from '@secagg/schema';
 import {
@@ -9,7 +9,6 @@ import {
   findHistogram,
   getDenominator,
   type ModelProfile,
-  rateError,
   readKnotCounts,
   readPercentile,
 } from '@secagg/schema/internal';
@@ -111,9 +110,8 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
   const { value, error: known = 0 } = estimate;
   const { count, variation } = readSpread(side, quantity);
   const withError = (error: number): Reading => ({ value, below: 2 * error, above: 2 * error, count });
-  // A success rate already includes its sampling error. A score varies at most as much as a rate with the same mean.
-  if (quantity === 'success_rate') return withError(known);
-  if (quantity === 'quality_score') return withError(rateError(value, known, count));
+  // The errors of success and quality already include their sampling error.
+  if (quantity === 'success_rate' || quantity === 'quality_score') return withError(known);
   if (count < MIN_SKEWED_VALUES) return undefined;
   const otherDeviation = (other.profile.estimates?.[quantity]?.value ?? 0) * readSpread(other, quantity).variation;
   return withError(Math.hypot(known, Math.max(value * variation, otherDeviation) / Math.sqrt(count)));

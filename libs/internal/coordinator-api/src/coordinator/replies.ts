@@ -304,8 +304,8 @@ export const trendsSchema = z.looseObject({
     z.array(z.tuple([z.number().describe('the value'), z.number().describe('standard error due to noise')]).nullable()),
   ),
   /**
-   * Request count for each entry of `keys`, or null if its error already includes sampling error. Earlier releases omit
-   * this field.
+   * Request count for each entry of `keys`, or null if its error already includes sampling error. For quality, it is
+   * the number of scores, if the coordinator still has the round's sums. Earlier releases omit this field.
    */
   requests: z.record(z.string(), z.array(z.number().nullable())).optional(),
   /** The pairs whose mean latency limits slow requests in any of the rounds. Absent if there are none. */

@@ -110,7 +110,7 @@ function Models({ signal }: { signal: PublishedSignal }) {
       <Footnotes>
         {signal.robust
           ? 'Errors include the noise and the variation between groups.'
-          : 'Success rate errors include noise and sampling error. All other errors include only noise.'}
+          : 'Success rate and quality errors include noise and sampling error. All other errors include only noise.'}
         {` ${LIMIT_NOTE}`}
         {rows.some(({ read }) => read('cost_efficiency')) ? ` ${COST_NOTE}` : ''}
         {rows.some(({ read }) => read('avg_latency')?.atLeast !== undefined) ? ` ${LOWER_BOUND_NOTE}` : ''}

@@ -45,15 +45,15 @@ export const listSeries = ({ measure, keys, requests, limited }: Trends) =>
     return { ...splitPair(key), series };
   });
 
-/** Converts a value and its error to the displayed unit. With `requests`, a success rate includes sampling error. */
+/** Converts a value and its error to the displayed unit. With `requests`, a rate includes sampling error. */
 export function toEstimate(
   measure: Quantity,
   [value, error]: readonly [number, number],
   requests: number | null = null,
 ): Estimate {
-  if (measure === 'success_rate')
-    return { value: 100 * value, error: 100 * (requests === null ? error : rateError(value, error, requests)) };
-  return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * error } : { value, error };
+  const total = isRate(measure) && requests !== null ? rateError(value, error, requests) : error;
+  if (measure === 'success_rate') return { value: 100 * value, error: 100 * total };
+  return measure === 'cost_efficiency' ? { value: 1e6 * value, error: 1e6 * total } : { value, error: total };
 }
 
 const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimited'> =>
@@ -61,7 +61,7 @@ const getLimitFlag = (shown: DisplayedValue | undefined): Pick<Estimate, 'isLimi
 
 /**
  * Reads a published pair's estimate, which is never a placeholder. The pages show margins, so they can also use a value
- * that the signal withholds as mostly noise. Only the error of a success rate includes sampling error.
+ * that the signal withholds as mostly noise. Only the errors of success and quality include sampling error.
  */
 export function readEstimate(published: PublishedSignal, key: string, measure: Quantity): Estimate | undefined {
   const shown = readDisplayedValue(published, key, measure);
