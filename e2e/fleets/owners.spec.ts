@@ -1,10 +1,10 @@
 /** The commands of a fleet with `--owners`, against a coordinator that reads its own copy of the configuration. */
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { CoordinatorClient } from '@secagg/client';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type ClusterPolicy, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
 import { readInvitationFile } from '../../apps/cli/src/invitation-format/invitation-file';
-import { readNodeSettings } from '../../apps/cli/src/node/node-directory';
+import { getConfigPath, readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { readJson } from '../../apps/cli/src/files';
 import { Fleet } from '../support/fleet';
 import {
@@ -181,6 +181,32 @@ describe('with several owners', () => {
       await fleet.json('routers revoke f');
       await fleet.json('routers invite f --preapprove');
     }
+  });
+
+  describe('the setting scoresPerPair', () => {
+    const TERMS = /dominate quality, and its number of scores reveals its volume/;
+    const joinAs = async (directory: string) => {
+      const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
+      return [readNodeSettings(fleet.at(directory))?.scoresPerPair, TERMS.test(String(privacy))];
+    };
+
+    it('is written for a new member, whose terms describe it', async () => {
+      expect(await joinAs('node')).toEqual([250, true]);
+      expect(await joinAs('node')).toEqual([250, true]);
+    });
+
+    it('is never added for an existing member', async () => {
+      await joinAs('node');
+      const { scoresPerPair: _target, ...earlier } = readNodeSettings(fleet.at('node')) ?? {};
+      writeNodeSettings(fleet.at('node'), earlier);
+      expect(await joinAs('node')).toEqual([undefined, false]);
+      await maintain(fleet);
+      rmSync(getConfigPath(fleet.at('node')));
+      expect(await joinAs('node')).toEqual([undefined, false]);
+      await fleet.json('routers revoke f');
+      await fleet.json('routers invite f --preapprove');
+      expect(await joinAs('replacement')).toEqual([undefined, false]);
+    });
   });
 
   it('publishes changed names, and retains the period and the expiry', async () => {

@@ -195,6 +195,12 @@ const settings = z.strictObject({
       'Maximum number of requests that the node includes in a round, even if the round allows more. Each adds ' +
         '0.2 ms to the delay before the node sends. With signed pairs, `secagg join` writes 100000.',
     ),
+  scoresPerPair: count(0, 1_000_000)
+    .describe(
+      'With signed pairs, a pair with fewer scores than this also uses the scores of requests beyond its limit. If ' +
+        'it is absent or 0, only the scores of counted requests enter a round. `secagg join` writes 250 for a new member.',
+    )
+    .optional(),
   prepareMs: milliseconds(0)
     .default(2_000)
     .describe('Minimum delay between an announcement and the contribution. Larger rounds add to it.'),

@@ -32,7 +32,13 @@ import {
   STANDALONE_DIRECTORY,
   writeNodeSettings,
 } from '../node/node-directory';
-import { describeGuarantee, recordConsent, summariseGuarantee, chooseRowLimit } from './privacy-consent';
+import {
+  describeGuarantee,
+  recordConsent,
+  summariseGuarantee,
+  chooseRowLimit,
+  chooseScoreTarget,
+} from './privacy-consent';
 import { checkNameIsFree, chooseEnrolmentKey, isSuperseded } from './rejoin';
 import { describeSignalTerms, pickDeclarations, declareMeasures, warnAboutSignals } from './signal-declarations';
 import { isOutcomeUnknown } from '../failure';
@@ -166,6 +172,8 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
     if (!isAdmitted) checkNameIsFree(present, invitation);
     const hasPredecessor = !isAdmitted && (present.certificates.has(id) || token.predecessor !== undefined);
     const isMember = before !== undefined && !wasStandalone;
+    // A member that has lost its configuration or its whole directory is not new.
+    const isNewMember = !isMember && !hasPredecessor && !(isAdmitted && existsSync(at('enrolment.cbor')));
     // Mark the ledger first, because the roster no longer shows the predecessor once the request is approved.
     const replacement = hasPredecessor
       ? {
@@ -188,6 +196,7 @@ const join = (url: string, token: InvitationToken, options: JoinOptions) =>
       ...unit,
       ...measures,
       ...chooseRowLimit(policy, before),
+      ...(isNewMember && chooseScoreTarget(policy, before)),
       // A member's Prometheus may already rely on the open port.
       ...(!isMember && chooseMonitorToken(present, before)),
       ...options.settings,

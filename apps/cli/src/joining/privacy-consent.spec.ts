@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { LocalFleet } from '@secagg/protocol';
+import { type ClusterPolicy } from '@secagg/schema';
+import { createSignedLayout } from '@secagg/schema/internal';
 import { type NodeSettings } from '../node/node-directory';
-import { recordConsent } from './privacy-consent';
+import { chooseScoreTarget, recordConsent } from './privacy-consent';
 
 function record(roundRho: number, budgetRho: number, days: number, settings: NodeSettings = {}) {
   const cluster = {
@@ -26,4 +28,18 @@ it('does not let a policy relax the defaults', () => {
 it("retains the owner's settings", () => {
   const own = { maxRoundRho: 1, budgetRho: 2, budgetWindowDays: 7, maxDrawnEpsilon: 3 };
   expect(record(1 / 64, 1 / 4, 0, own)).toEqual(own);
+});
+
+describe('chooseScoreTarget', () => {
+  const pairs = { models: ['m'], maxRequests: 2500 };
+
+  it.each<[string, Parameters<typeof createSignedLayout>[0], NodeSettings, NodeSettings]>([
+    ['chooses 250 for signed pairs with quality', { pairs }, {}, { scoresPerPair: 250 }],
+    ["retains the owner's value", { pairs }, { scoresPerPair: 0 }, {}],
+    ['chooses nothing without signed pairs', {}, {}, {}],
+    ['chooses nothing without quality', { pairs, measures: ['success'] }, {}, {}],
+    ['chooses nothing for signals', { pairs, input: 'signals' }, {}, {}],
+  ])('%s', (_, options, settings, expected) => {
+    expect(chooseScoreTarget({ layout: createSignedLayout(options) } as ClusterPolicy, settings)).toEqual(expected);
+  });
 });

@@ -9,6 +9,7 @@ import {
   getChangedRequestFactor,
   listSignedKeys,
   ROWS_PER_NODE,
+  SCORES_PER_PAIR,
   SPEED_STATEMENT,
 } from '@secagg/schema/internal';
 import { describePairs } from '../authority/policy/owners/describe';
@@ -65,6 +66,28 @@ export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: 
 export const chooseRowLimit = (policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeSettings =>
   policy?.layout?.pairs && settings?.maxRequestsPerRound === undefined ? { maxRequestsPerRound: ROWS_PER_NODE } : {};
 
+/** Only a new member receives this setting, because an existing member accepted terms without these scores. */
+export const chooseScoreTarget = (
+  policy: ClusterPolicy | undefined,
+  settings: NodeSettings | undefined,
+): NodeSettings =>
+  policy?.layout?.input === 'requests' && hasScoredPairs(policy) && settings?.scoresPerPair === undefined
+    ? { scoresPerPair: SCORES_PER_PAIR }
+    : {};
+
+const hasScoredPairs = ({ layout }: ClusterPolicy): boolean =>
+  layout?.pairs !== undefined && layout.measures.includes('quality');
+
+function describeExtraScores(policy: ClusterPolicy, settings: NodeSettings): string[] {
+  const target = Number(process.env.SECAGG_SCORES_PER_PAIR || settings.scoresPerPair);
+  if (!hasScoredPairs(policy) || !(target > 0)) return [];
+  return [
+    `Your node also counts scores from requests beyond the limits, until a pair has ${target} (scoresPerPair). A large ` +
+      'router can therefore dominate quality, and its number of scores reveals its volume above the limit. A request at ' +
+      'a limit also has a slightly higher epsilon.',
+  ];
+}
+
 function describePairLimit(
   { layout, max_round_rho_units: round }: ClusterPolicy,
   { maxRequestsPerRound: ownLimit }: NodeSettings,
@@ -97,6 +120,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
     `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
     ...describePairLimit(policy, settings, toEpsilon),
+    ...describeExtraScores(policy, settings),
     ...describeSpeed(policy),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);
@@ -121,6 +145,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
     'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
+    ...describeExtraScores(policy, settings),
     ...describeSpeed(policy),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);

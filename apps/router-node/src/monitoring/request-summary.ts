@@ -5,7 +5,8 @@ import { type Forecast } from '../worker/observations/request-forecast';
 
 const CAUSES = {
   unlisted: 'a model or task that the fleet does not list (run `secagg names`)',
-  unsampled: 'a limit per pair, node or requester; rounds count a random sample',
+  unsampled:
+    'a limit per pair, node or requester; rounds count a random sample, and with scoresPerPair some further scores',
   stale: "a report that arrived more than one period late (check the sender's clock)",
   later_attempt: 'a retry or fallback of a call that already counts',
   unverified_mark: "a comparison's mark that this node cannot verify",

@@ -18,7 +18,8 @@ export const oftenExcluded = defineCondition<{ readonly excluded: number; readon
 export const dominatesSum = defineCondition<{ readonly round: number; readonly names: readonly string[] }>({
   reason: 'dominates_sum',
   summary:
-    'In its latest round since it started, the node sent most requests of a pair, or most of those without a measure.',
+    'In its latest round since it started, the node sent most requests of a pair, or most of those without a measure. ' +
+    'For quality, that is the number of requests minus the number of scores.',
   severity: 'note',
   detail: ({ round, names }) =>
     `round ${round} reveals this router's totals, because it sent most requests of ${formatList(names)}`,

@@ -18,6 +18,7 @@ export interface PairLimits {
   readonly node: number;
   readonly capacity: number;
   readonly requester?: number;
+  readonly scoresPerPair?: number;
   readonly tasks?: string[];
   /** Enables periods. */
   readonly startMs?: number;
@@ -62,7 +63,7 @@ export class PairStore {
   }
 
   /** Also returns the latencies of the selected rows, by which tests identify them. */
-  choose(): ReturnType<typeof chooseData> & { latencies: number[] } {
+  choose(scoresPerPair = this.limits.scoresPerPair): ReturnType<typeof chooseData> & { latencies: number[] } {
     const { node, requester = Number.MAX_SAFE_INTEGER } = this.limits;
     const { observations, reservoir } = this.tables;
     const read = jest.spyOn(observations, 'read');
@@ -71,6 +72,7 @@ export class PairStore {
       maxRequests: node,
       maxDraw: reservoir.findMaxDraw(this.sample),
       retainedRows: countRetainedRows(this.sample),
+      scoresPerPair,
       nowMs: 0,
     });
     const [[ids]] = read.mock.calls;

@@ -51,6 +51,7 @@ export class SharingStore {
   constructor(
     private readonly dataDir: string,
     cluster: LocalFleetOptions['cluster'] = {},
+    private readonly storeKey?: Uint8Array,
   ) {
     this.fleet = new LocalFleet({
       routers: 3,
@@ -75,7 +76,7 @@ export class SharingStore {
     });
     const config = { ...SETTINGS, dataDir: this.dataDir, ...change };
     this.service = await ObservationService.open(
-      { config, identity: this.identity, aliases },
+      { config, identity: this.identity, aliases, storeKey: this.storeKey && Uint8Array.from(this.storeKey) },
       features,
       () => this.nowMs,
     );

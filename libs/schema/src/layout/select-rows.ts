@@ -29,7 +29,7 @@ const PRIORITY_BOUNDS = [-(2 ** 32), 0, Infinity];
 
 const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
 
-function groupRows<Row, Name>(rows: readonly Row[], getName: (row: Row) => Name): [Name, Row[]][] {
+export function groupRows<Row, Name>(rows: readonly Row[], getName: (row: Row) => Name): [Name, Row[]][] {
   const groups = new Map<Name, Row[]>();
   for (const row of rows) {
     const name = getName(row);
@@ -40,7 +40,7 @@ function groupRows<Row, Name>(rows: readonly Row[], getName: (row: Row) => Name)
   return [...groups];
 }
 
-function selectLowest<Row extends DrawnRow>(rows: readonly Row[], count: number): readonly Row[] {
+export function selectLowest<Row extends DrawnRow>(rows: readonly Row[], count: number): readonly Row[] {
   if (rows.length <= count) return rows;
   // Sorting a typed array is much faster than sorting the rows with a comparator.
   const cutoff = new Float64Array(rows.map(({ draw }) => draw)).sort()[count];
@@ -63,6 +63,14 @@ function raiseShares(shares: readonly number[], demands: readonly number[], tota
   let remainder = total - sum(raised);
   return raised.map((share, i) => (share === level && demands[i] > level && remainder-- > 0 ? share + 1 : share));
 }
+
+/** Returns the number of rows that {@link trimLargest} retains in each bucket, if all rows are ordinary. */
+export const shareRows = (demands: readonly number[], total: number): number[] =>
+  raiseShares(
+    demands.map(() => 0),
+    demands,
+    total,
+  );
 
 /**
  * Returns at most `total` rows. Ordinary rows give way before trial rows, and trial rows before comparisons. Within
@@ -89,13 +97,14 @@ export function trimLargest<Row extends DrawnRow>(
  * Applies the requester's, the pair's and the node's limit. The passes must remain separate: in a single loop, a
  * displaced row would free a place under another limit, and one request could start a long chain of changes.
  * @param rows the candidates, each with the key of the listed pair under which it counts
- * @returns the selected rows in no particular order, and the number that only the node's limit excluded
+ * @returns the selected rows in no particular order, the number that only the node's limit excluded, and the rows that
+ * passed the requester's limit
  */
 export function selectRows<Row extends DrawnRow>(
   layout: Parameters<typeof getPairLimit>[0],
   rows: readonly Row[],
   { maxRequests, requestsPerRequester = Infinity }: NodeLimits,
-): { selected: readonly Row[]; overNodeLimit: number } {
+): { selected: readonly Row[]; overNodeLimit: number; withinRequesterLimit: readonly Row[] } {
   const withinRequesterLimit =
     rows.length <= requestsPerRequester
       ? rows
@@ -106,5 +115,5 @@ export function selectRows<Row extends DrawnRow>(
     selectLowest(group, getPairLimit(layout, key)),
   );
   const selected = trimLargest(withinPairLimit, maxRequests);
-  return { selected, overNodeLimit: withinPairLimit.length - selected.length };
+  return { selected, overNodeLimit: withinPairLimit.length - selected.length, withinRequesterLimit };
 }

@@ -10,6 +10,7 @@ import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
 import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
 import {
+  addExtraScores,
   addTotals,
   encodeAndReport,
   isWatchKey,
@@ -23,6 +24,7 @@ import { type ExpiredCounts } from '../../store/observations/periods';
 import { findMaxTrialDraw } from '../../store/observations/trial';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
 import { ScoreLimit } from './score-limit';
+import { readUncountedScores } from './uncounted-scores';
 import { requesterLimitInSampledRounds } from '../../warnings/limit-conditions';
 
 interface ChosenData {
@@ -53,8 +55,8 @@ type Tables = Pick<
 
 /**
  * Selects a uniform random sample of the waiting observations whose keys the round lists. The selection depends on the
- * rows' secret draws, keys and requesters, and never on their values. A sampled round takes only trial rows. A
- * waiting local signal is used instead of observations.
+ * rows' secret draws, keys and requesters, and never on their values. With `scoresPerPair`, a pair can also use the
+ * scores of rows outside that sample. A sampled round takes only trial rows. A waiting local signal is used instead of observations.
  */
 export function chooseData(
   tables: Tables,
@@ -130,8 +132,10 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
   const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
   const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
   const selected = sample(tables, config, keys, range.after, { ...rules, maxDraw });
-  const { ids, counts, warning, claimed = layout.keys, leftovers = [] } = selected;
+  const { ids, counts, warning, claimed = layout.keys, leftovers = [], uncounted } = selected;
   const { vector, warnings, rows, comparisons } = sumObservations(tables, config, selected);
+  if (uncounted)
+    addExtraScores(layout, vector, readUncountedScores(tables.observations, uncounted), rules.scoresPerPair ?? 0);
   if (warning) warnings.push(warning);
   if (rate !== undefined && rules.requestsPerRequester < rules.maxRequests)
     warnings.push(requesterLimitInSampledRounds());

@@ -95,6 +95,7 @@ const SETTINGS = [
   'privacyUnit',
   'requestsPerRequester',
   'requestWindowHours',
+  'scoresPerPair',
   'severalSenders',
   'shareDailyComparisons',
   'shareDailyRequests',

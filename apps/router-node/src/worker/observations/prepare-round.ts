@@ -29,6 +29,7 @@ export function prepareRound(
       maxRequests,
       maxDraw: tables.reservoir.findMaxDraw(limits),
       retainedRows: countRetainedRows(limits),
+      scoresPerPair: config.scoresPerPair,
       minVectorAfter: preparation.minVectorAfter,
       nowMs: now(),
     });

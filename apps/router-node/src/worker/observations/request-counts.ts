@@ -9,6 +9,9 @@
  *
  *     all requests                = samples / scale
  *     requests without a measure  = samples / scale − Σ field / scale, over the fields that count the measure
+ *
+ * With `scoresPerPair`, a pair's scores can include those of uncounted requests. The count without quality is then the
+ * number by which its requests exceed its scores. It is never negative, and a reader of the sum sees the same difference.
  */
 import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import { CONTINUOUS_MEASURE_NAMES, isWatchKey, omitsFailedLatencies } from '@secagg/schema/internal';

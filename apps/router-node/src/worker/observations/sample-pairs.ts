@@ -16,6 +16,8 @@ export interface RowLimits {
   readonly maxDraw?: number | undefined;
   /** The number of rows that the store retains even if it is full. */
   readonly retainedRows?: number;
+  /** The number of scores up to which a signed pair also uses the scores of its uncounted rows. */
+  readonly scoresPerPair?: number | undefined;
 }
 
 export interface Sample {
@@ -29,6 +31,8 @@ export interface Sample {
   readonly warning?: Condition | undefined;
   /** The rows to evict with the claim. They would otherwise carry the timing of evictions into the next round. */
   readonly leftovers?: readonly DrawnRow[];
+  /** With `scoresPerPair`, the requests that only the pair's or the node's limit excluded. The round claims them. */
+  readonly uncounted?: readonly DrawnRow[] | undefined;
 }
 
 /** A waiting row under the key of the pair that its names match. */
@@ -65,10 +69,13 @@ export function samplePairs(
   const isUsable = ({ id, key, draw }: DrawnRow): boolean =>
     draw < (drawBounds.get(key) ?? -Infinity) && !earlier.has(id);
   const candidates = retained.filter((row) => row.draw <= maxDraw && isUsable(row));
-  const { selected, overNodeLimit } = selectRows(layout, candidates, limits);
+  const { selected, overNodeLimit, withinRequesterLimit } = selectRows(layout, candidates, limits);
   const ids = selected.map(({ id }) => id);
   const pairs = new Map(keys.map((key) => [key, splitSignalKey(key)]));
   const names = new Map(selected.map(({ id, key }) => [id, pairs.get(key) as PairName]));
+  const uncounted = limits.scoresPerPair
+    ? withinRequesterLimit.filter(({ id, key }) => !names.has(id) && !isWatchKey(key))
+    : undefined;
   const warning =
     overNodeLimit > 0
       ? nodeLimitReached({ omitted: overNodeLimit, limit: limits.maxRequests, recommended: ROWS_PER_NODE })
@@ -76,12 +83,12 @@ export function samplePairs(
   const usable = waiting.filter(isUsable);
   if (startMs !== undefined) {
     const unlisted = waiting.length - earlier.size - usable.length;
-    return { ids, names, warning, counts: { earlier: earlier.size, listed: usable.length, unlisted } };
+    return { ids, names, uncounted, warning, counts: { earlier: earlier.size, listed: usable.length, unlisted } };
   }
   const retainedUnusable = new Set(retained.filter((row) => !isUsable(row)));
   const leftovers = waiting
     .filter((row) => !isUsable(row) && !retainedUnusable.has(row))
     .map(({ id, servedKey, draw }) => ({ id, key: servedKey, draw }));
   const claimed = { served: [...new Set(usable.map(({ servedKey }) => servedKey))] };
-  return { ids, names, claimed, warning, counts: undefined, leftovers };
+  return { ids, names, uncounted, claimed, warning, counts: undefined, leftovers };
 }

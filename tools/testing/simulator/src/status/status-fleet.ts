@@ -7,7 +7,7 @@ import { auditTranscript, type OpenedRound, publishedResult } from '@secagg/prot
 import { type Counts } from '@secagg/sandbox/report';
 import { sum } from '@secagg/sandbox/statistics';
 import { SecaggError } from '@secagg/schema';
-import { GENERAL_TASK, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { GENERAL_TASK, HOUR_MS, MINUTE_MS, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { retryUntil } from '@secagg/testbed/crashes/fixture';
 import { type Machine } from '../platform/machine';
 import { createRecommendedFleet } from '../recommended-fleet';
@@ -23,6 +23,8 @@ const POLL_MS = 26_000;
 const ABSENCE_MS = 10 * MINUTE_MS;
 const ROUND_LIMIT_MS = 20 * MINUTE_MS;
 const MAX_STANDARD_ERRORS = 6;
+/** A gateway scores so few requests that a node above its limit also uses the scores of uncounted requests. */
+const SCORE_INTERVAL = 15;
 /** A simulated node does not listen on a loopback address, so it is not well without a token. */
 const TOKEN = 'the-token-of-every-simulated-node';
 
@@ -114,7 +116,13 @@ export class StatusFleet {
   async report(member: Member, requestsByModel: Counts): Promise<void> {
     for (const [model, requests] of Object.entries(requestsByModel)) {
       if (member.machine.url === undefined) return;
-      const rows = Array.from({ length: requests }, () => ({ model, task: GENERAL_TASK, success: true, latency_s: 1 }));
+      const rows = Array.from({ length: requests }, (_, index) => ({
+        model,
+        task: GENERAL_TASK,
+        success: true,
+        latency_s: 1,
+        ...(index % SCORE_INTERVAL === 0 && { quality: 1 }),
+      }));
       try {
         await member.client.postObservations(rows);
         member.history.batches.push({ model, requests, atMs: this.nowMs });
@@ -149,7 +157,11 @@ export class StatusFleet {
 
   private configureNode(id: string, settings?: object): void {
     const tokenFile = this.files.write('token', TOKEN, 0o600);
-    this.files.configureRouter(id, this.stage.urlOf('coordinator'), { tokenFile, ...settings });
+    this.files.configureRouter(id, this.stage.urlOf('coordinator'), {
+      tokenFile,
+      scoresPerPair: SCORES_PER_PAIR,
+      ...settings,
+    });
   }
 
   private async skipToRound(round: number): Promise<void> {
