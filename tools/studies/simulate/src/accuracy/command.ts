@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { hashSeed, uniform } from '@secagg/test-support/random';
 import {
   OBSERVATION_COLUMNS,
@@ -32,11 +33,20 @@ function studyUnevenFleet({
   recorded,
   owners,
   traffic = 1,
+  scored = 0.02,
+  scoresPerPair = SCORES_PER_PAIR,
   seed = randomUUID(),
   ...options
 }: AccuracyOptions): ReturnType<typeof measureUnevenFleet> {
   const source = recorded === undefined ? generateTrafficSource(uniform(hashSeed(seed))) : readTrafficSource(recorded);
-  return measureUnevenFleet(source, { ...options, owners: owners === 'one' ? owners : 'several', traffic, seed });
+  return measureUnevenFleet(source, {
+    ...options,
+    owners: owners === 'one' ? owners : 'several',
+    traffic,
+    scored,
+    scoresPerPair,
+    seed,
+  });
 }
 
 function studyNewFleet({ input, seed = randomUUID(), ...options }: AccuracyOptions) {

@@ -17,6 +17,12 @@ export function parseAccuracyOptions(args: readonly string[]) {
     .option('--recorded <dir>', 'with --uneven, read clients.csv and latencies.csv (default: generated traffic)')
     .option('--owners <number>', 'with --uneven, one or several (default: several)')
     .option('--traffic <factor>', "with --uneven, multiply each router's volume (default: 1)", numberFrom(0, 1000))
+    .option('--scored <share>', 'with --uneven, share of requests with a score (default: 0.02)', numberFrom(0, 1))
+    .option(
+      '--scores-per-pair <n>',
+      "with --uneven, the nodes' scoresPerPair (default: 250)",
+      wholeNumber(0, 1_000_000),
+    )
     .option(
       '--sweep',
       'run the rows of --input through linear fields at five epsilons and both privacy units; ' +
@@ -46,8 +52,8 @@ export function parseAccuracyOptions(args: readonly string[]) {
   const isSmall = isGiven('input') && !isGiven('requests') && (options.routers ?? Infinity) < MIN_PARTICIPANTS;
   const sweep = isSmall || ['sweep', 'copies', 'expectedRequests', 'markdown', 'svg'].some(isGiven);
   const { routers = sweep ? 40 : 6, repetitions = sweep ? 10 : options.uneven ? 100 : 200 } = options;
-  if (!options.uneven && ['recorded', 'owners', 'traffic'].some(isGiven))
-    command.error('error: --recorded, --owners and --traffic require --uneven');
+  if (!options.uneven && ['recorded', 'owners', 'traffic', 'scored', 'scoresPerPair'].some(isGiven))
+    command.error('error: --recorded, --owners, --traffic, --scored and --scores-per-pair require --uneven');
   if (options.uneven && (sweep || ['input', 'requests'].some(isGiven)))
     command.error('error: --uneven does not accept --input, --requests, --sweep or the options that imply --sweep');
   if (options.uneven && routers <= MIN_PARTICIPANTS)

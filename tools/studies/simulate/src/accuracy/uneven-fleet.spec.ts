@@ -40,6 +40,23 @@ it('publishes accurate values for generated traffic', () => {
   expect(result.latency_interval_coverage).toBeGreaterThan(result.plain_latency_interval_coverage);
 });
 
+it('publishes most quality values only with scores beyond the limit', () => {
+  const [extra, plain] = ['250', '0'].map((target) =>
+    measureRecorded(200_000, '--scores-per-pair', target, '--repetitions', '3'),
+  );
+  const omitQuality = (result: object) =>
+    Object.entries(result).filter(([name]) => !/quality|scores|wall_s/.test(name));
+  expect(extra.quality_published).toBeGreaterThan(0.9);
+  expect(plain.quality_published).toBeLessThan(0.8);
+  expect(extra.published_quality_error_points).toBeLessThan(plain.published_quality_error_points / 2);
+  expect(omitQuality(extra)).toEqual(omitQuality(plain));
+});
+
+it('covers the true quality if the sampling error is as large as the noise', () => {
+  const result = measureRecorded(20_000, '--routers', '40', '--scored', '0.2', '--repetitions', '4');
+  expect(result.quality_interval_coverage).toBeGreaterThan(0.9);
+});
+
 describe('when every router reaches every limit', () => {
   it.each([
     [6, 141],

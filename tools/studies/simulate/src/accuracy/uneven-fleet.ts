@@ -16,16 +16,17 @@ import {
   type SourceErrors,
 } from './own-errors';
 import { type Display, planRound, publishPair, sumPair } from './recommended-round';
-import { createSelector, drawRequests, SUCCESS_RATE, type TrafficSource } from './uneven-traffic';
+import { addRouterScores, type ScoreOptions } from './uneven-scores';
+import { createSelector, drawRequests, GOOD_SHARE, SUCCESS_RATE, type TrafficSource } from './uneven-traffic';
 
 const MODELS = Array.from({ length: 12 }, (_, m) => `model-${m}`);
-/** A pair is dominated if one router has more than this share of its counted requests. */
+/** A pair is dominated if one router has more than this share of its counted requests or scores. */
 const DOMINANT_SHARE = 0.9;
 const NOISE_DRAWS = 20;
 /** A marked mean claims to count each latency as at most this many medians. */
 const MAX_MEDIANS = 8;
 
-interface StudyOptions {
+interface StudyOptions extends ScoreOptions {
   readonly routers: number;
   readonly owners: Owners;
   /** Multiplies every router's volume. */
@@ -46,6 +47,7 @@ interface PairSample {
 
 interface HonestPairSample extends PairSample {
   readonly isDominated: boolean;
+  readonly isQualityDominated: boolean;
   /** The values from which the requests were drawn. */
   readonly expected: Pick<Statistics, 'success_rate' | 'avg_latency'>;
 }
@@ -59,7 +61,7 @@ function findRank(tallies: readonly (readonly [number, number])[], rank: number)
 }
 
 /** @param rows in ascending order of latency */
-function computeStatistics(rows: Rows): Statistics {
+function computeStatistics(rows: Rows, extraScores: readonly number[]): Statistics {
   const average = (read: (row: RewardObservation) => number | undefined): number => {
     let total = 0;
     let requests = 0;
@@ -80,10 +82,12 @@ function computeStatistics(rows: Rows): Statistics {
     })
     .sort(([a], [b]) => a - b);
   const median = findRank(latencies, 0.5);
+  const scores = sum(rows.map(([{ quality }, count]) => (quality === undefined ? 0 : count)));
+  const points = sum(rows.map(([{ quality = 0 }, count]) => quality * count));
   return {
     total_samples: sum(rows.map(([, count]) => count)),
     success_rate: average(({ success }) => Number(success)),
-    quality_score: average(({ quality }) => quality),
+    quality_score: (points + sum(extraScores)) / (scores + extraScores.length),
     cost_efficiency: average(costPerToken),
     avg_latency: average(({ success, latency_s }) => (success ? latency_s : undefined)),
     limited_latency: average(({ success, latency_s }) =>
@@ -139,15 +143,17 @@ function summariseHonest(samples: readonly HonestPairSample[]): Figures {
       const value = truth[unlimited === undefined ? quantity : ifLimited];
       return low <= value && value <= high;
     }) / getShare(samples, quantity);
-  const countPublished = (some: readonly PairSample[]): number =>
-    sum(selectPublished(some, 'success_rate').map(({ displays }) => displays.length));
-  const dominated = samples.filter(({ isDominated }) => isDominated);
+  const countPublished = (some: readonly PairSample[], quantity: DisplayedQuantity): number =>
+    sum(selectPublished(some, quantity).map(({ displays }) => displays.length));
+  const getPublishedShare = (quantity: DisplayedQuantity, test: (sample: HonestPairSample) => boolean): number =>
+    countPublished(samples.filter(test), quantity) / Math.max(1, countPublished(samples, quantity));
+  const coveredQuality = getShare(samples, 'quality_score', ({ low, high }) => low <= GOOD_SHARE && GOOD_SHARE <= high);
   const listPublishedErrors = (quantity: DisplayedQuantity): number[] =>
     listErrors(selectPublished(samples, quantity), quantity);
   return {
     median_pair_requests: findQuantile(samples.map(({ truth }) => truth.total_samples)),
     pairs_published: getShare(samples, 'success_rate'),
-    pairs_dominated: countPublished(dominated) / Math.max(1, countPublished(samples)),
+    pairs_dominated: getPublishedShare('success_rate', ({ isDominated }) => isDominated),
     success_error_points: findQuantile(listErrors(samples, 'success_rate')),
     success_error_points_p90: findQuantile(listErrors(samples, 'success_rate'), 0.9),
     latency_error: findQuantile(listErrors(samples, 'avg_latency')),
@@ -159,6 +165,8 @@ function summariseHonest(samples: readonly HonestPairSample[]): Figures {
     published_speed_error: findQuantile(listPublishedErrors('speed_p50')),
     quality_published: getShare(samples, 'quality_score'),
     published_quality_error_points: findQuantile(listPublishedErrors('quality_score')),
+    quality_dominated: getPublishedShare('quality_score', ({ isQualityDominated }) => isQualityDominated),
+    quality_interval_coverage: findQuantile([coveredQuality / getShare(samples, 'quality_score')]),
     latency_interval_coverage: findQuantile([getCoverage('avg_latency')]),
     plain_latency_interval_coverage: findQuantile([getCoverage('avg_latency', 'avg_latency')]),
     speed_interval_coverage: findQuantile([getCoverage('speed_p50')]),
@@ -194,10 +202,14 @@ function summariseAttacks({ failures, slowness, erasure }: Record<string, readon
   };
 }
 
-/** Errors are against the counted requests. An attacker replaces one router, and the others' requests are the truth. */
+const hasDominant = (counts: readonly number[]): boolean => Math.max(...counts) > DOMINANT_SHARE * sum(counts);
+
+/** Errors are against the counted values. An attacker replaces one router, and the others' requests are the truth. */
 export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options: StudyOptions): StudyResult {
-  const { routers, owners, traffic, repetitions: fleets, seed } = options;
+  const { routers, owners, traffic, scored, scoresPerPair, repetitions: fleets, seed } = options;
   const random = uniform(hashSeed(`${seed}/fleets`));
+  // A separate stream lets every value of scoresPerPair have the same fleets.
+  const scoreRandom = uniform(hashSeed(`${seed}/scores`));
   const noise = unsafeSeededRandom(seed);
   const planned = planRound(MODELS, owners, routers, noise);
   const { layout, shareVariance } = planned;
@@ -215,12 +227,19 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
       const profile = shuffled[k % shuffled.length];
       const requests = counts.map((byPair) => byPair[k]);
       const [all, others] = [requests, requests.slice(1)].map((members) => {
-        const rows = drawRequests(key, profile, sum(members), random);
-        return { truth: computeStatistics(rows), sums: sumPair(round, rows, members) };
+        const counted = members.map((member) => member.counted);
+        const { rows, scores } = drawRequests(key, profile, counted, scored, random);
+        const sums = sumPair(round, rows, counted);
+        const extra = members.map((member, r) =>
+          addRouterScores(round.layout, sums, { ...member, scores: scores[r] }, options, scoreRandom),
+        );
+        const allScores = scores.map((count, r) => count + extra[r].length);
+        return { truth: computeStatistics(rows, extra.flat()), sums, counted, allScores };
       });
       honest.push({
         truth: all.truth,
-        isDominated: Math.max(...requests) > DOMINANT_SHARE * sum(requests),
+        isDominated: hasDominant(all.counted),
+        isQualityDominated: hasDominant(all.allScores),
         expected: { success_rate: SUCCESS_RATE, avg_latency: getMeanLatency(profile) },
         displays: Array.from({ length: NOISE_DRAWS }, () => publishPair(round, all.sums)),
       });
@@ -232,6 +251,8 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     routers,
     fleets,
     traffic,
+    scored,
+    scores_per_pair: scoresPerPair,
     requests_per_pair: layout.max_requests_per_pair,
     min_routers_per_pair: layout.pair_minimum?.routers ?? 1,
     ...summariseHonest(honest),

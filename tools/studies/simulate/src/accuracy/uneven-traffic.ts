@@ -5,14 +5,16 @@ import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
 import { sum } from '@secagg/sandbox/statistics';
 import { joinKey, type RewardObservation, type RoundLayout, splitSignalKey } from '@secagg/schema';
-import { type DrawnRow, getPairLimit, ROWS_PER_NODE, selectRows } from '@secagg/schema/internal';
+import { type DrawnRow, getPairLimit, ROWS_PER_NODE, selectRows, shareRows } from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { readClientRounds } from '../regressions/recordings';
 import { generateTraffic } from './heavy-tails';
 
 export const SUCCESS_RATE = 0.97;
-const SCORED_SHARE = 0.02;
-const GOOD_SHARE = 0.8;
+/** Every router's true mean. Scores are 0 or 1, which gives them the largest possible variance. */
+export const GOOD_SHARE = 0.8;
+/** A new node stores the rows of two full rounds, and a round uses two thirds of its store. */
+const RETAINED_ROWS = Math.ceil((4 / 3) * ROWS_PER_NODE);
 /** The standard deviation of the logarithm of a router's preference for a model. */
 const MIX_SPREAD = 1.5;
 const GENERATED_VOLUMES = { count: 3000, median: 20_000, spread: 2 };
@@ -49,11 +51,17 @@ export function generateTrafficSource(random: Uniform): TrafficSource {
   return { volumes, profiles: groupProfiles(generateTraffic(random)) };
 }
 
+/** The requests that one router stores for one pair. */
+export interface PairRequests {
+  readonly counted: number;
+  readonly uncounted: number;
+}
+
 /**
  * Returns a function that divides a router's volume among the pairs by Zipf's law, with a log-normal factor for each,
  * and returns the numbers of requests that the node selects. Selection reads no values, so those are drawn afterwards.
  */
-export function createSelector(layout: RoundLayout, random: Uniform): (volume: number) => number[] {
+export function createSelector(layout: RoundLayout, random: Uniform): (volume: number) => PairRequests[] {
   const normal = gaussianFrom(random);
   // Further requests beyond a pair's limit would not change how many are selected.
   const candidates = layout.keys.map((key, pair) =>
@@ -61,24 +69,41 @@ export function createSelector(layout: RoundLayout, random: Uniform): (volume: n
   );
   return (volume) => {
     const weights = layout.keys.map((_, pair) => Math.exp(MIX_SPREAD * normal()) / (pair + 1));
-    const offered = candidates.map((rows, k) => rows.slice(0, drawCount((volume * weights[k]) / sum(weights), random)));
+    const reported = weights.map((weight) => drawCount((volume * weight) / sum(weights), random));
+    const retained = shareRows(reported, RETAINED_ROWS);
+    const offered = candidates.map((rows, k) => rows.slice(0, retained[k]));
     const rows = new Array<DrawnRow & { pair: number }>().concat(...offered);
     const counts = layout.keys.map(() => 0);
     for (const { pair } of selectRows(layout, rows, { maxRequests: ROWS_PER_NODE }).selected) counts[pair]++;
-    return counts;
+    return counts.map((counted, k) => ({ counted, uncounted: retained[k] - counted }));
   };
 }
 
-/** Resamples a profile with new outcomes and scores. The rows retain its order. */
-export function drawRequests(key: string, profile: readonly RewardObservation[], count: number, random: Uniform): Rows {
+/**
+ * Resamples a profile with new outcomes and scores. The rows retain its order.
+ * @param counts the number of each router's requests
+ * @returns the rows of all routers, and the number of each router's scores
+ */
+export function drawRequests(
+  key: string,
+  profile: readonly RewardObservation[],
+  counts: readonly number[],
+  scoredShare: number,
+  random: Uniform,
+): { rows: Rows; scores: number[] } {
   const { model, task } = splitSignalKey(key);
   const outcomes = [false, true].flatMap((success) => [0, 1, undefined].map((quality) => ({ success, quality })));
   const tallies = new Uint32Array(profile.length * outcomes.length);
-  for (let i = 0; i < count; i++) {
-    const score = random() < SCORED_SHARE ? Number(random() < GOOD_SHARE) : 2;
-    const outcome = 3 * Number(random() < SUCCESS_RATE) + score;
-    tallies[Math.floor(random() * profile.length) * outcomes.length + outcome]++;
-  }
+  const scores = counts.map((count) => {
+    let scored = 0;
+    for (let i = 0; i < count; i++) {
+      const score = random() < scoredShare ? Number(random() < GOOD_SHARE) : 2;
+      const outcome = 3 * Number(random() < SUCCESS_RATE) + score;
+      tallies[Math.floor(random() * profile.length) * outcomes.length + outcome]++;
+      if (score < 2) scored++;
+    }
+    return scored;
+  });
   const rows: Rows[number][] = [];
   tallies.forEach((tally, i) => {
     if (tally === 0) return;
@@ -86,5 +111,5 @@ export function drawRequests(key: string, profile: readonly RewardObservation[],
     const { success, quality } = outcomes[i % outcomes.length];
     rows.push([{ model, task, success, quality, latency_s, cost_usd, tokens, output_tokens }, tally]);
   });
-  return rows;
+  return { rows, scores };
 }
