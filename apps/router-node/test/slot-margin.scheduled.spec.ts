@@ -1,6 +1,6 @@
 /**
- * Measures the CPU time for preparing a round from a full store, with and without `scoresPerPair`, and prints the table
- * in docs/reference/rounds.md, "When a router sends". The times depend on the machine, so only counts are asserted.
+ * Measures the CPU time for preparing a round from a full store, with and without `scoresPerPair`, and prints the
+ * margins for docs/reference/rounds.md, "When a router sends". The times depend on the machine, so only counts are asserted.
  */
 import { randomBytes } from 'node:crypto';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
@@ -13,7 +13,6 @@ import { useTestFolder } from './support/test-directory';
 
 const CAPACITY = 2 * ROWS_PER_NODE;
 const BATCH = 5000;
-const REPETITIONS = 3;
 const PERIOD_MS = 60_000;
 const KEY = 'm:general';
 /** A single pair has the shortest slot, and the most uncounted rows. */
@@ -86,17 +85,10 @@ it.each<[string, boolean, (row: number) => object]>([
     await fillStore(getNames);
     expect((await store.service.status()).waiting).toBe(CAPACITY);
 
-    const targets = [undefined, SCORES_PER_PAIR];
-    const runs = targets.map((): Awaited<ReturnType<typeof measureRound>>[] => []);
-    for (let repetition = 0; repetition < REPETITIONS; repetition++)
-      for (const [t, target] of targets.entries()) runs[t].push(await measureRound(startMs, target));
-    expect(runs[1].map(({ scores }) => scores)).toEqual(Array(REPETITIONS).fill(isListed ? SCORES_PER_PAIR : 0));
-
-    for (const [t, target] of targets.entries()) {
-      const cells = (['prepareMs', 'retryMs'] as const).flatMap((time) => {
-        const medianMs = runs[t].map((run) => run[time]).sort((a, b) => a - b)[Math.floor(REPETITIONS / 2)];
-        return [`${(medianMs / 1000).toFixed(1)} s`, (runs[t][0].slotMs / medianMs).toFixed(2)];
-      });
+    for (const target of [undefined, SCORES_PER_PAIR]) {
+      const { slotMs, prepareMs, retryMs, scores } = await measureRound(startMs, target);
+      expect(scores === SCORES_PER_PAIR).toBe(isListed && target !== undefined);
+      const cells = [prepareMs, retryMs].flatMap((ms) => [`${(ms / 1000).toFixed(1)} s`, (slotMs / ms).toFixed(2)]);
       table.push([name, target ?? 'absent', ...cells].join(' | '));
     }
   },

@@ -17,7 +17,10 @@ export interface Slot {
   readonly sendAtMs: number;
 }
 
-type SlotConfig = Pick<Config, 'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRound' | 'maxObservations'>;
+type SlotConfig = Pick<
+  Config,
+  'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRound' | 'maxObservations' | 'scoresPerPair'
+>;
 
 function getMsPerCoordinate({ verified_inputs, layout }: RoundConfig): number {
   if (verified_inputs) return PREPARATION_MS.perProvenCoordinate;
@@ -27,7 +30,8 @@ function getMsPerCoordinate({ verified_inputs, layout }: RoundConfig): number {
 /** Returns the time for reading a full store, and for first returning an aborted round's rows to it. */
 function getStoreMs({ layout }: RoundConfig, limits: SlotConfig): number {
   if (layout.max_requests_per_pair === undefined) return 0;
-  return Math.min(PREPARATION_MS.perStoredRow * getSampleLimits(limits).maxObservations, PREPARATION_MS.maxForStore);
+  const msPerRow = PREPARATION_MS.perStoredRow + (limits.scoresPerPair ? PREPARATION_MS.perRowForScores : 0);
+  return Math.min(msPerRow * getSampleLimits(limits).maxObservations, PREPARATION_MS.maxForStore);
 }
 
 /** Returns an upper bound on the preparation time. It depends on limits and settings, never on the node's data. */

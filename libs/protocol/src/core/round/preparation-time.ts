@@ -5,6 +5,8 @@ export const PREPARATION_MS = {
   perRequest: 0.2,
   /** With signed pairs, selection reads the whole store, so each row of its capacity counts. */
   perStoredRow: 0.05,
+  /** With `scoresPerPair`, selection also decrypts the stored rows that do not count. */
+  perRowForScores: 0.03,
   /** With this limit, a store of any size meets the default deadline of a 0.7.0 coordinator, which has 26 s to spare. */
   maxForStore: 20_000,
   perCoordinate: 0.01,
