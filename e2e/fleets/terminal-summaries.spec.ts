@@ -38,11 +38,12 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   expect(out.replace(/\s+/g, ' ')).toContain(`at most ${round} per round and ${budget} in any 30 days`);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/one or two routers.*guarantees nothing/);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/which models .* --min-participants all/);
+  for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/dominate quality.* its volume/);
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));
   expect(result).not.toHaveProperty('privacySummary');
   for (const clause of [result.periods, result.readers, result.signals].flat()) expect(whole).toContain(clause);
-  expect(out.split('\n').length).toBeLessThanOrEqual(21);
+  expect(out.split('\n').length).toBeLessThanOrEqual(22);
 });
 
 it("includes the node's own limit in the guarantee", () =>

@@ -23,6 +23,8 @@ const DEFAULT_DELTA = 1e-6;
 const MAX_CHANGED_FACTOR = 4;
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
+const EXTRA_SCORES_NOTE = 'Scores beyond the limit let a large router dominate quality, and reveal its volume.';
+
 const describeSpeed = (policy: ClusterPolicy): string[] => (hasSpeed(policy) ? [SPEED_STATEMENT] : []);
 
 export const maxDrawnEpsilonOption = [
@@ -145,7 +147,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
     'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
-    ...describeExtraScores(policy, settings),
+    ...(describeExtraScores(policy, settings).length > 0 ? [EXTRA_SCORES_NOTE] : []),
     ...describeSpeed(policy),
   ];
   if (policy.unsafe_no_noise) lines.push(NO_NOISE_NOTE);

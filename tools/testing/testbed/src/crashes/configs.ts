@@ -1,6 +1,5 @@
 /** Writes the configuration files of the processes under test. */
 import { readFileSync } from 'node:fs';
-import { SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { type CrashFleet } from './crash-fleet';
 import {
   FIRST_SLOTS,
@@ -81,7 +80,6 @@ export function writeNodeConfig(fleet: CrashFleet, id: string, coordinatorUrl: s
     prepareMs: isRecommended(fleet.kind) ? 500 : 300,
     // With signed pairs, this capacity adds another 500 ms.
     ...(isRecommended(fleet.kind) && { maxObservations: 10_000 }),
-    scoresPerPair: SCORES_PER_PAIR,
     sendSpreadMs: 100,
     epochGraceMs: 2500,
     eventsPerSnapshot: 9,
