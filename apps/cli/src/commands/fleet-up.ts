@@ -93,10 +93,13 @@ export function fleetUpCommand(): Command {
     );
     const help = OWN_HELP[option.name()];
     if (help !== undefined) option.description = help;
-    else if (option.name().startsWith('signal-')) option.description = `with --local, ${option.description}`;
     else if (!COMMON_OPTIONS.includes(option.name())) option.hideHelp();
   }
-  return up.addHelpText('after', '\nThis command also accepts every other option of `secagg fleet init --help`.');
+  return up.addHelpText(
+    'after',
+    '\nThis command also accepts every other option of `secagg fleet init --help`.\n' +
+      'With --local, it passes --signal-measures and the other --signal options of `secagg join --help` to its nodes.',
+  );
 }
 
 async function startLocalFleet(
