@@ -136,3 +136,12 @@ describe('tasks', () => {
     expect(existsSync(join(folder, 'rejected'))).toBe(false);
   });
 });
+
+it('accepts the removal of an existing name with a semicolon', async () => {
+  const config = JSON.parse(readFileSync(path(), 'utf8'));
+  config.clusters[0].models = ['a', 'b;c'];
+  writeFileSync(path(), JSON.stringify(config));
+  answer = (response) => response.writeHead(500).end();
+  await secagg('cluster', 'remove-model', 'b;c', '--dir', fleet());
+  expect(models()).toEqual(['a']);
+});

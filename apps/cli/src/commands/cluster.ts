@@ -35,7 +35,11 @@ const createNameCommands = (kind: NameKind) => [
   createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`)
     .argument(`<${kind}s...>`)
     .action((names, options, output) =>
-      changeNames(kind, options, output, (before) => removeNames(kind, before, names.flatMap(list))),
+      changeNames(kind, options, output, (before) => {
+        // An earlier release stored `a;b` as one name, which `list` rejects.
+        const removed = names.flatMap((name) => (before.includes(name) ? [name] : list(name)));
+        return removeNames(kind, before, removed);
+      }),
     ),
 ];
 
