@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
-import { HELD_ROUND_OPTIONS, sendContributions } from '@secagg/testbed/held-round';
+import { HELD_ROUND_MS, HELD_ROUND_OPTIONS, sendContributions, waitUntilPrepared } from '@secagg/testbed/held-round';
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { onTerminal } from '../../apps/cli/test/support/secagg';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
@@ -56,6 +56,7 @@ const listProcesses = (): string[][] =>
     .split('\n')
     .map((line) => line.trim().split(/\s+/))
     .filter(([, , state]) => !state.startsWith('Z'));
+const listNodeUrls = (): string[] => [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`);
 const listServices = (): string[][] => listProcesses().filter(([, parent]) => Number(parent) === fleet.child.pid);
 const isAnyRunning = (services: string[][]): boolean =>
   listProcesses().some(([pid]) => services.some(([known]) => known === pid));
@@ -110,11 +111,7 @@ it('rejects a second copy that has passed the preflight checks', async () => {
 
 it.each([1, 2])('prints only the JSON of round %i to a pipe', async (round) => {
   const { result } = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
-  await sendContributions(
-    clock,
-    [1, 2, 3].map((offset) => `http://127.0.0.1:${port + offset}`),
-    round,
-  );
+  await sendContributions(clock, listNodeUrls(), round);
   const { out, err } = await result;
   expect(err).toBe('');
   expect(JSON.parse(out)).toMatchObject({ signal: { aggregation_round: round, participant_count: 3 } });
@@ -148,17 +145,19 @@ describe('on a terminal', () => {
     expect(await onTerminal('fleet', 'up', 'trial', '--models', 'n')).toMatchObject(failure(1, 'start a new trial')));
 });
 
+it('fails if the round aborts', async () => {
+  const { result } = run(`round start --wait ${HELD_ROUND_OPTIONS}`);
+  await waitUntilPrepared(listNodeUrls(), 3);
+  // The deadline passes while the nodes still wait for their slots.
+  clock.advance(HELD_ROUND_MS + 20_000);
+  expect(await result).toMatchObject({ ...failure(1, 'round 3 is aborted ('), out: '' });
+});
+
 it('restarts a node that dies', async () => {
   const [pid] = listServices().filter((words) => words.includes('router-node'))[0];
   process.kill(Number(pid), 'SIGKILL');
   await fleet.waitFor('was killed by SIGKILL, and is restarting');
   await eventually('the node has restarted', () => listServices().length === 4, WAIT_MS);
-});
-
-it('fails if the round aborts', async () => {
-  // The round closes before any node's send slot.
-  const { result } = run('round start --wait --send-delay-ms 1 --duration-ms 500');
-  expect(await result).toMatchObject({ ...failure(1, 'round 3 is aborted ('), out: '' });
 });
 
 it('stops every service before it exits on SIGTERM', async () => {
