@@ -3,7 +3,6 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { getLedgerMarkerPath } from '@secagg/host';
 import { eventually } from '@secagg/test-support/wait';
 import { extractRelease } from '@secagg/testbed/last-release';
-import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { Fleet } from '../support/fleet';
 
 const SYMPTOMS = ['requests_lost', 'names_stopped_matching', 'rounds_failing', 'before_first_period'];
@@ -54,10 +53,7 @@ describe('in a running fleet', () => {
     await fleet.initialise({ options: '--models m,rare' });
     await fleet.startCoordinator();
     await fleet.enrol();
-    // The earlier release rejects this setting, which its own `join` never wrote.
-    const { scoresPerPair: _target, ...earlier } = readNodeSettings(fleet.at(member)) ?? {};
-    writeNodeSettings(fleet.at(member), earlier);
-    await fleet.startNode(member, {}, extractRelease(EARLIER_RELEASE));
+    await fleet.startEarlierNode(member, extractRelease(EARLIER_RELEASE));
     await fleet.startNodes();
   });
   afterAll(() => fleet.close());

@@ -27,6 +27,7 @@ import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round'
 import { ShiftedClock } from '@secagg/testbed/shifted-clock';
 import { FleetDirectory } from '../../apps/cli/src/authority/directory/fleet-directory';
 import { readJson } from '../../apps/cli/src/files';
+import { readNodeSettings, writeNodeSettings } from '../../apps/cli/src/node/node-directory';
 import { findReaderKeys } from '../../apps/cli/src/reader-keys';
 import { withCoordinator } from '../../apps/cli/src/services';
 import { json, secagg } from '../../apps/cli/test/support/secagg';
@@ -192,6 +193,13 @@ export class Fleet {
     this.clients.push(client);
     this.nodes.set(id, Object.assign(node, { client }));
     return node;
+  }
+
+  /** Starts an archived node after this release's `join`, without the setting that earlier releases reject. */
+  startEarlierNode(id: string, program: Program): Promise<Running> {
+    const { scoresPerPair: _target, ...earlier } = readNodeSettings(this.at(id)) ?? {};
+    writeNodeSettings(this.at(id), earlier);
+    return this.startNode(id, {}, program);
   }
 
   /** Starts the nodes that are not running yet, and waits until all are connected. */

@@ -24,7 +24,7 @@ async function shrinkFleet(coordinator?: typeof earlier): Promise<void> {
   await fleet.initialise({ ...SETTINGS, isExact: true, minRouters: 3 });
   await fleet.startCoordinator({}, coordinator);
   await fleet.enrol();
-  await fleet.startNode(EARLIER_NODE, {}, earlier);
+  await fleet.startEarlierNode(EARLIER_NODE, earlier);
   await fleet.startNodes();
   for (const id of ROUTERS) await fleet.observe(id, 10);
   expect(await countRequests(await fleet.finishRound(await fleet.startRound()))).toBe(60);
