@@ -12,20 +12,19 @@ import { createEntryMap, createSignalSchema, MAX_SIGNAL_KEYS, RewardSignal } fro
 const optionalIfValid = <Value>(schema: z.ZodType<Value>): z.ZodType<Value | undefined> =>
   schema.optional().catch(undefined);
 
-const entrySchema = RewardSignal.extend(
-  toRecord(OPTIONAL_MEASURES, ({ count }) => [count, optionalIfValid(wholeNumber(1))]),
-);
-const boundsSchema = z.object(toRecord(BOUNDED_MEASURES, ({ bound }) => [bound.declared, optionalIfValid(quantity())]));
-
-const createSchema = (maxKeys: number): z.ZodType<RequestSignal> =>
-  createSignalSchema(maxKeys).extend({
-    reward_signals: createEntryMap(maxKeys, entrySchema),
-    request_bounds: optionalIfValid(boundsSchema),
+function createSchema(maxKeys: number): z.ZodType<RequestSignal> {
+  const counts = toRecord(OPTIONAL_MEASURES, ({ count }) => [count, optionalIfValid(wholeNumber(1))]);
+  const bounds = toRecord(BOUNDED_MEASURES, ({ bound }) => [bound.declared, optionalIfValid(quantity())]);
+  return createSignalSchema(maxKeys).extend({
+    reward_signals: createEntryMap(maxKeys, RewardSignal.extend(counts)),
+    request_bounds: optionalIfValid(z.object(bounds)),
     period_start: optionalIfValid(isoTimestamp),
     routed_samples: optionalIfValid(wholeNumber(0)),
   });
+}
 
-const defaultSchema = createSchema(MAX_SIGNAL_KEYS);
+/** Created on first use, because the services load this module but never call it. */
+let defaultSchema: z.ZodType<RequestSignal> | undefined;
 
 /**
  * Validates an untrusted signal, and removes null and unknown fields. Set `maxKeys` for a larger catalogue.
@@ -51,7 +50,7 @@ const defaultSchema = createSchema(MAX_SIGNAL_KEYS);
 export function parseSignal(value: unknown, options: { maxKeys?: number } = {}): RequestSignal {
   checkOptions<typeof options>('parseSignal', options, { maxKeys: 'plain' });
   const { maxKeys } = options;
-  const schema = maxKeys === undefined ? defaultSchema : createSchema(maxKeys);
+  const schema = maxKeys === undefined ? (defaultSchema ??= createSchema(MAX_SIGNAL_KEYS)) : createSchema(maxKeys);
   // Strip nulls from three levels: the signal, its map and the map's entries.
   return parseOrRefuse(schema, withoutNulls(value, 3), 'signal');
 }
