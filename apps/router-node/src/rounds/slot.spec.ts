@@ -63,7 +63,7 @@ describe('the slot of a contribution', () => {
     it.each([
       [{}, 5000],
       [{ maxRequestsPerRound: 100_000 }, 10_000],
-      [{ maxRequestsPerRound: 100_000, scoresPerPair: 250 }, 16_000],
+      [{ maxRequestsPerRound: 100_000, scoresPerPair: 250 }, 18_000],
       [{ maxObservations: 40_000 }, 2000],
     ])('allows for the capacity of a store with %j', (settings, storeMs) => {
       const own = { ...limits, ...settings };

@@ -6,7 +6,7 @@ export const PREPARATION_MS = {
   /** With signed pairs, selection reads the whole store, so each row of its capacity counts. */
   perStoredRow: 0.05,
   /** With `scoresPerPair`, selection also decrypts the stored rows that do not count. */
-  perRowForScores: 0.03,
+  perRowForScores: 0.04,
   /** With this limit, a store of any size meets the default deadline of a 0.7.0 coordinator, which has 26 s to spare. */
   maxForStore: 20_000,
   perCoordinate: 0.01,
