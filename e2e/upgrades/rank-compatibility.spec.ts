@@ -36,6 +36,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   d7019ca6: { requests: routedRequests, reads: allReads },
   '6a3c4c12': { requests: routedRequests, reads: allReads },
   fa8a1713: { requests: routedRequests, reads: allReads },
+  '6ed3fe02': { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */
 const REPEATS = 100;
