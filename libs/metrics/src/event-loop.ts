@@ -66,6 +66,7 @@ export class EventLoopMonitor {
   }
 
   private record(ms: number): void {
-    this.histogram.record(Math.max(1, Math.round(ms * NS_PER_MS)));
+    // The histogram throws for more than 104 days, which a suspended machine's monotonic clock can skip.
+    this.histogram.record(Math.min(Number.MAX_SAFE_INTEGER, Math.max(1, Math.round(ms * NS_PER_MS))));
   }
 }

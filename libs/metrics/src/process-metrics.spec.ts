@@ -56,6 +56,18 @@ describe('in an idle process', () => {
   });
 });
 
+describe.each([
+  ['an idle process', '/readyz'],
+  ['a busy process', '/v1/rank'],
+])('when the monotonic clock of %s skips 200 days', (_process, url) => {
+  it('reports the longest delay that fits in the histogram', async () => {
+    receive(url);
+    jest.setSystemTime(Date.now() + 200 * 86_400_000);
+    jest.advanceTimersByTime(500);
+    expect(Math.floor((await scrapeMs()).max / 86_400_000)).toBe(104);
+  });
+});
+
 it('measures each of a burst of requests separately', async () => {
   for (let i = 0; i < 20; i++) {
     receive('/v1/rank');
