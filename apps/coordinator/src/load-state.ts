@@ -11,8 +11,8 @@ import {
 } from '@secagg/host';
 import { Changes } from '@secagg/http';
 import { whenUnlocked } from '@secagg/journal/sqlite';
-import { type FleetView, takeFreshness } from '@secagg/protocol';
-import { SecaggError } from '@secagg/schema';
+import { type FleetView, takeFreshness, type VerifiedFreshness } from '@secagg/protocol';
+import { freshnessMessage, type FreshnessProof, SecaggError, unlessRefused } from '@secagg/schema';
 import { type StorageBackend, type StorageOptions, openJournal } from './storage-backend';
 import { type Config, formatSetting } from './config';
 import { type RuntimeState, wakeOnEvents } from './runtime-state';
@@ -45,12 +45,13 @@ export async function loadState({ config, logger, onFailure, now, environment, s
   endStoreKeyChange(storeKey, config, (text) => logger.warn(text));
   wipeStoreKey(storeKey);
   await validateFleet(journal.state.view);
-  // Skip the statement if it has expired or is older than the one in the journal.
   if (freshness)
     await journal
       .record((state) => takeFreshness(state, freshness, backend.now()))
       .catch((error: unknown) => {
         if (!(error instanceof SecaggError)) throw error;
+        // The file is written once, so the maintainer's later statements normally supersede it.
+        if (isSuperseded(freshness, journal.state.freshness)) return;
         logger.warn(failureFields(error), 'ignoring the statement in freshnessFile');
       });
   wakeOnEvents(changes, journal);
@@ -62,6 +63,13 @@ export async function loadState({ config, logger, onFailure, now, environment, s
   };
   const runtime: RuntimeState = { journal, contributionStore, context, store, changes, now: backend.now };
   return { backend, runtime, scores };
+}
+
+/** Does not verify the proof, because a key that has since been replaced may have signed it. */
+function isSuperseded(proof: FreshnessProof, stored: VerifiedFreshness | undefined): boolean {
+  const statement = unlessRefused(() => freshnessMessage.decode(proof.statement.body));
+  if (!statement || !stored) return false;
+  return statement.fleet === stored.statement.fleet && statement.issued_at_ms < stored.statement.issued_at_ms;
 }
 
 /** Opens the configured backend. The replica code is loaded only if the database is PostgreSQL. */

@@ -117,6 +117,30 @@ describe('when the policy requires freshness statements', () => {
     await start({ freshnessFile: 'freshness.cbor' });
     expect(await readiness()).toMatchObject({ documents: { freshness: 'fresh', policy: 2 } });
   });
+
+  describe('when freshnessFile cannot be used', () => {
+    async function countWarningsWith(proof: FreshnessProof): Promise<number> {
+      await running.stop();
+      writeFileSync(join(fleet.folder, 'freshness.cbor'), freshnessProofMessage.encode(proof));
+      lines.length = 0;
+      await start({ freshnessFile: 'freshness.cbor' });
+      return told('ignoring the statement in freshnessFile');
+    }
+
+    it.each([
+      ['an expired', 5],
+      ['an unexpired', 1],
+    ])('silently skips %s statement that the database supersedes', async (_kind, ageHours) => {
+      const stored = await running.client.freshness();
+      expect(await countWarningsWith(statement(nowMs - ageHours * HOUR_MS))).toBe(0);
+      expect(await running.client.freshness()).toEqual(stored);
+    });
+
+    it('warns if the statement is the latest and has expired', async () => {
+      nowMs += 10 * HOUR_MS;
+      expect(await countWarningsWith(statement(nowMs - 5 * HOUR_MS))).toBe(1);
+    });
+  });
 });
 
 it('starts epochs without a statement if the policy requires none', async () => {
