@@ -23,6 +23,7 @@ import {
   type JournalTransaction,
   type UsedNonce,
 } from './store/journal-log';
+import { createUnavailableError } from './store/store-failures';
 
 /** @param elsewhere Whether the event came from another replica. */
 export type EventListener = (event: CoordinatorEvent, elsewhere: boolean) => void;
@@ -231,7 +232,7 @@ export class CoordinatorJournal {
           continue;
         }
         this.options.onStoreError(error);
-        for (const { reject } of [...steps, ...readers]) reject(unavailable());
+        for (const { reject } of [...steps, ...readers]) reject(unavailable(error));
       }
     }
   }
@@ -423,8 +424,8 @@ export async function replayJournal(
 
 class EntriesMissed extends Error {}
 
-const unavailable = (): SecaggError =>
-  new SecaggError('unavailable', 'the database is unavailable or did not confirm the request; try again');
+const unavailable = (cause?: unknown): SecaggError =>
+  createUnavailableError('the database is unavailable or did not confirm the request; try again', cause);
 
 const sameNonce = (a: UsedNonce, b: UsedNonce): boolean =>
   a.operator === b.operator && Buffer.compare(a.nonce, b.nonce) === 0;

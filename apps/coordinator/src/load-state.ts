@@ -4,6 +4,7 @@ import {
   endStoreKeyChange,
   failureFields,
   createDataDirectory,
+  isDiskFault,
   readStoredState,
   type ServiceContext,
   checkStoredAuthority,
@@ -21,6 +22,7 @@ import { checkDocuments, readStartFiles } from './key-files';
 import { JournalContributionStore } from './rounds/contributions';
 import { RoundStore } from './store/round-store';
 import { openSqlite, sqliteLog } from './store/sqlite';
+import { isUnavailable, StoreFailures } from './store/store-failures';
 
 export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
@@ -86,18 +88,27 @@ async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {
   const path = join(directory, 'coordinator.db');
   const opened = await openSqlite(path, config.groupAccess);
   const { db, close } = opened;
+  const failures = new StoreFailures();
   try {
     // A locked database recovers on its own. Any other write failure needs an operator, so the service stops.
     const onStoreError = (error: unknown): void => {
-      if (!(error instanceof SecaggError && error.code === 'unavailable')) onFailure(error);
+      if (isUnavailable(error)) failures.report('outage');
+      else onFailure(error);
     };
+    const ask = <T>(query: () => Promise<T>): Promise<T> =>
+      whenUnlocked(query).catch((error: unknown) => {
+        // Any other error reaches the caller unchanged, which counts it as internal.
+        if (isUnavailable(error) || isDiskFault(error)) failures.report('outage');
+        throw error;
+      });
     const journal = await readStoredState(path, () =>
       openJournal({ log: sqliteLog(opened, now), onStoreError }, needs),
     );
     return {
       journal,
       contributionStore: new JournalContributionStore(journal),
-      store: new RoundStore(db, { ask: whenUnlocked, byteOrder: 'BINARY' }),
+      store: new RoundStore(db, { ask, byteOrder: 'BINARY' }),
+      failures,
       now,
       async close() {
         await journal.close();

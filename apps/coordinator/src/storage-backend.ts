@@ -26,12 +26,14 @@ import { type OtherReplicas } from './rounds/clusters';
 import { type ContributionStore } from './rounds/contributions';
 import { readPages, type JournalLog } from './store/journal-log';
 import { type RoundStore } from './store/round-store';
+import { type StoreFailures } from './store/store-failures';
 import { type RouteParts } from './routes/route';
 
 export interface StorageBackend {
   readonly journal: CoordinatorJournal;
   readonly contributionStore: ContributionStore;
   readonly store: RoundStore;
+  readonly failures: StoreFailures;
   /** Creates the background tasks for a replica. Present only if other coordinators may share the same rounds. */
   readonly replica?: (needs: ReplicaOptions) => ReplicaParts;
   /** The clock used for all decisions, in milliseconds since the Unix epoch. */

@@ -8,7 +8,9 @@ import { toStartupFault } from '@secagg/host';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { pino } from 'pino';
+import { kyselyOn, openPool } from '../src/replicas/connect';
 import { startCoordinator } from '../src/service';
+import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 import { CoordinatorFleet } from './support/fleet';
 
 const server = TestPostgres.start();
@@ -21,10 +23,10 @@ const describeOnPostgres = server ? describe : describe.skip;
 const fleet = new CoordinatorFleet({ routers: 3, committee: { size: 1, threshold: 1 } });
 
 /** Returns `started`, or the exit status and the message. */
-async function start(url: string): Promise<string> {
+async function start(url: string, logger = pino({ level: 'silent' })): Promise<string> {
   const environment = { SECAGG_CONFIG: fleet.writeConfig(fleet.config()), DATABASE_URL: url };
   try {
-    const service = await startCoordinator({}, { logger: pino({ level: 'silent' }), environment });
+    const service = await startCoordinator({}, { logger, environment });
     await service.close();
     return 'started';
   } catch (error) {
@@ -66,6 +68,44 @@ describeOnPostgres('on a database that it cannot use', () => {
     const { host } = new URL(postgres.createDatabase());
     const output = await start(`postgres://secagg:@${host}/${PASSWORD}@${host}/db`);
     expect(output).toMatch(/^78: .*percent-encode/);
+  });
+});
+
+describeOnPostgres('on a database with a restricted encoding', () => {
+  const createDatabase = async (encoding: string): Promise<string> => {
+    const url = postgres.createDatabase();
+    await query(url, `CREATE DATABASE ${new URL(url).pathname.slice(1)}_other ENCODING ${encoding} TEMPLATE template0`);
+    return `${url}_other`;
+  };
+
+  it('rejects a new database on every start, and names the remedy', async () => {
+    const url = await createDatabase('LATIN1');
+    for (let attempt = 0; attempt < 2; attempt++)
+      expect(await start(url)).toMatch(/^78: .*encoding is LATIN1.*CREATE DATABASE secagg ENCODING 'UTF8'/);
+  });
+
+  it('accepts SQL_ASCII, which stores any name', async () => {
+    expect(await start(await createDatabase('SQL_ASCII'))).toBe('started');
+  });
+
+  it('starts on an existing database, with a warning', async () => {
+    const url = await createDatabase('LATIN1');
+    const db = kyselyOn(openPool(url, 1));
+    await migrate(db, postgresTypes, migrations).finally(() => db.destroy());
+    const lines: string[] = [];
+    expect(await start(url, pino({ level: 'warn' }, { write: (line) => lines.push(line) }))).toBe('started');
+    expect(lines.join('')).toMatch(/secagg backup --postgres.*encoding is LATIN1/);
+  });
+});
+
+describeOnPostgres('on a database whose default isolation is serializable', () => {
+  it('runs its statements under read committed', async () => {
+    const url = postgres.createDatabase();
+    const name = new URL(url).pathname.slice(1);
+    await query(url, `ALTER DATABASE ${name} SET default_transaction_isolation = serializable`);
+    const pool = openPool(url, 1);
+    const { rows } = await pool.query('SHOW transaction_isolation').finally(() => pool.end());
+    expect(rows).toEqual([{ transaction_isolation: 'read committed' }]);
   });
 });
 

@@ -30,12 +30,14 @@ const CLUSTER_SETTING = 'clusters in the configuration file';
 
 /** A store check is a write that any client can trigger, so requests within this interval share one check. */
 const STORE_CHECK_MS = 500;
-/** The minimum interval between checks for a scrape of the metrics, and between rechecks of a failed store. */
+/** The minimum interval between checks for a scrape of the metrics. */
 const BACKGROUND_CHECK_MS = 10_000;
 
 export class Readiness extends PeriodicTask {
   private readonly log: ReadinessLog;
   private isWritable = true;
+  private isCheckRequested = false;
+  private isCheckingInBackground = false;
   private storeCheck: { readonly atMs: number; readonly done: Promise<void> } | undefined;
   /** The cached problems with each cluster's plan, and the fleet documents that they were checked against. */
   private planCache: { readonly view: FleetView; readonly problems: ReadonlyMap<string, Condition[]> } | undefined;
@@ -54,9 +56,14 @@ export class Readiness extends PeriodicTask {
 
   /** Logs any change in readiness. */
   check(): void {
-    if (!this.isWritable) this.checkStoreInBackground();
+    if (this.isCheckRequested || !this.isWritable) this.startStoreCheck();
     if (this.joining.isActive) this.log.reportWhileJoining(this.problems());
     else this.log.report(this.problems());
+  }
+
+  /** Call this after a database operation has failed, so that the status is correct even if nothing probes it. */
+  requestStoreCheck(): void {
+    this.isCheckRequested = true;
   }
 
   /**
@@ -64,7 +71,15 @@ export class Readiness extends PeriodicTask {
    * cannot wait for the check: a hung database would time it out, and the alerts would report a stopped coordinator.
    */
   checkStoreInBackground(): void {
-    if (performance.now() - (this.storeCheck?.atMs ?? -Infinity) > BACKGROUND_CHECK_MS) void this.checkStore();
+    if (performance.now() - (this.storeCheck?.atMs ?? -Infinity) > BACKGROUND_CHECK_MS) this.startStoreCheck();
+  }
+
+  private startStoreCheck(): void {
+    if (this.isCheckingInBackground) return;
+    this.isCheckingInBackground = true;
+    void this.checkStore().finally(() => {
+      this.isCheckingInBackground = false;
+    });
   }
 
   /** Returns the known readiness problems without checking the store. */
@@ -87,8 +102,10 @@ export class Readiness extends PeriodicTask {
 
   /** Checks that the store is writable, and returns any problems that prevent serving requests. */
   async checkStore(): Promise<Problem[]> {
-    if (!this.storeCheck || performance.now() - this.storeCheck.atMs > STORE_CHECK_MS)
+    if (!this.storeCheck || performance.now() - this.storeCheck.atMs > STORE_CHECK_MS) {
+      this.isCheckRequested = false;
       this.storeCheck = { atMs: performance.now(), done: this.runtime.store.check() };
+    }
     try {
       await this.storeCheck.done;
       this.isWritable = true;

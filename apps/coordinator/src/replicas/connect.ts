@@ -58,6 +58,9 @@ export const clientOptions = (url: string): pg.ClientConfig => ({
  * Configures a new session. Timeouts are set by a query because PgBouncer rejects or drops them as connection
  * parameters. Timeouts given in the URL take precedence. If the server acknowledges commits before they reach the disk,
  * this enables `synchronous_commit` for the session; stricter settings such as `remote_apply` are preserved.
+ *
+ * The session uses READ COMMITTED whatever the database's default is. Statements that wait for a row's lock rely on
+ * then seeing the latest version of that row, and a stricter level would fail them instead.
  */
 export async function beginSession(
   client: { query(text: string): Promise<unknown> },
@@ -68,6 +71,7 @@ export async function beginSession(
   const limits = Object.entries({ ...SESSION_LIMITS, ...others }).filter(([name]) => !named.has(name));
   await client.query(
     `${limits.map(([name, ms]) => `SET ${name} = ${ms};`).join(' ')}
+    SET default_transaction_isolation = 'read committed';
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') IN ('off', 'local')`,
   );
 }

@@ -4,13 +4,15 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { getErrorMessage } from '@secagg/host';
 import { sql } from 'kysely';
 import pg from 'pg';
 import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
 import { type CoordinatorJournal } from '../journal';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
+import { StoreFailures } from '../store/store-failures';
 import { beginSession, clientOptions, kyselyOn, NO_LIMITS, openPool } from './connect';
+import { DatabaseErrorLog, withoutRowValues } from './database-errors';
+import { checkEncoding } from './encoding';
 import { OpenRounds } from './open-rounds';
 import { JOURNAL_CHANNEL, PostgresLog } from './postgres-log';
 import { ReplicaStore } from './replica-store';
@@ -49,11 +51,12 @@ export async function openReplica(
   const storePool = openPool(url, STORE_CONNECTIONS);
   const contributionPool = openPool(url, CONTRIBUTION_CONNECTIONS);
   const end = () => Promise.all([journalPool, storePool, contributionPool].map((pool) => pool.end()));
-  const failureLog = createFailureLog((detail) => logger.warn({ detail }, 'the database is unavailable'));
+  const failures = new StoreFailures();
+  const failureLog = new DatabaseErrorLog(logger, failures);
   let offsetMs = 0;
   const onClock = (databaseMs: number): void => {
     offsetMs = databaseMs - now();
-    failureLog.reset();
+    failureLog.endOutage();
   };
   try {
     await retryUntilWritable(() => migrateWithLock(url, logger));
@@ -67,6 +70,7 @@ export async function openReplica(
       journal,
       contributionStore,
       store,
+      failures,
       replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
         clusters: new ClusterShare(store, clusters, rest.applyClusters, runtime.now, unexpected, rest.changedMs),
         tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs, rest.roundFailed),
@@ -86,7 +90,7 @@ export async function openReplica(
     };
   } catch (error) {
     await end();
-    throw toDatabaseFault(error, url) ?? error;
+    throw toDatabaseFault(error, url) ?? withoutRowValues(error);
   }
 }
 
@@ -101,6 +105,7 @@ async function migrateWithLock(url: string, logger: StorageOptions['logger']): P
       // The lock is freed when the session ends below.
       const timer = setTimeout(() => logger.warn(LOCK_WARNING), LOCK_WARNING_MS);
       await sql`SELECT pg_advisory_lock(${MIGRATION_LOCK})`.execute(db).finally(() => clearTimeout(timer));
+      await checkEncoding(db, logger);
       await migrate(db, postgresTypes, migrations);
     });
   } finally {
@@ -151,23 +156,6 @@ async function retryUntilWritable(act: () => Promise<void>): Promise<void> {
       await pause(500);
     }
   }
-}
-
-/**
- * Logs each distinct failure once until the database recovers. The driver's messages may name hosts and users, but
- * never a password or a value.
- */
-function createFailureLog(warn: (text: string) => void): { report(error: unknown): void; reset(): void } {
-  const logged = new Set<string>();
-  return {
-    report(error) {
-      const text = getErrorMessage(error);
-      if (logged.has(text)) return;
-      logged.add(text);
-      warn(text);
-    },
-    reset: () => logged.clear(),
-  };
 }
 
 /**

@@ -1,8 +1,9 @@
 /** The data that replicas share in PostgreSQL: rounds, leased tasks, and the routers waiting at each replica. */
-import { type Bytes, SecaggError } from '@secagg/schema';
+import { type Bytes } from '@secagg/schema';
 import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { type StoredContribution, type TaskKind } from '../store/journal-log';
 import { RoundStore } from '../store/round-store';
+import { createUnavailableError } from '../store/store-failures';
 import { type Tables } from '../store/tables';
 
 /**
@@ -53,7 +54,7 @@ export class ReplicaStore extends RoundStore {
         return await query();
       } catch (error) {
         onStoreError(error);
-        throw new SecaggError('unavailable', 'the database is unavailable');
+        throw createUnavailableError('the database is unavailable', error);
       }
     };
     super(db, { ask, byteOrder: 'C', sliceBytes });

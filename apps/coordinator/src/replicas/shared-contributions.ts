@@ -129,7 +129,7 @@ export class SharedContributionStore implements ContributionStore {
     let lane: number | undefined;
     for (let attempt = 0; left.length > 0; attempt++) {
       if (attempt === MAX_ATTEMPTS)
-        throw new Error('failed to store contributions: the journal changed during every attempt');
+        throw new SecaggError('unavailable', 'the journal changed during every attempt to store the contributions');
       // Validate only against committed state, because uncommitted state may be rolled back.
       await this.journal.committed();
       const { state, position } = this.journal;

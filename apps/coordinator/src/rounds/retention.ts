@@ -33,14 +33,17 @@ export class RetentionClock {
     while (this.samples.length > 1 && this.samples[1].ranMs <= ranMs - TRUST_MS) this.samples.shift();
   }
 
-  /** Returns the cutoff before which finished data may be deleted, or 0 if there are not enough samples yet. */
+  /**
+   * Returns the cutoff before which finished data may be deleted, or 0 if there are not enough samples yet. It is an
+   * integer, because PostgreSQL rejects a fraction as a bigint parameter.
+   */
   before(retentionMs: number): number {
     const ranMs = performance.now();
     const since = ranMs - Math.min(TRUST_MS, retentionMs);
     const earlier = this.samples.filter((sample) => sample.ranMs <= since);
     if (earlier.length === 0) return 0;
     const agreed = this.samples.slice(earlier.length - 1).map(({ aheadMs }) => aheadMs);
-    return ranMs + Math.min(...agreed) - retentionMs;
+    return Math.floor(ranMs + Math.min(...agreed) - retentionMs);
   }
 }
 

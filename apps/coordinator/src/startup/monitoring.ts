@@ -19,9 +19,13 @@ export interface Monitoring {
 }
 
 export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedule: Schedule): Monitoring {
-  const { runtime, clusters, closing, logger, metrics, joining } = shared;
+  const { backend, runtime, clusters, closing, logger, metrics, joining } = shared;
   const checkFreshness = createFreshnessCheck(shared);
   const readiness = new Readiness(runtime, clusters.all, closing.signal, logger, metrics, joining);
+  backend.failures.onFailure((kind) => {
+    readiness.requestStoreCheck();
+    if (kind === 'internal') metrics.roundFailed('internal');
+  });
   const refreshGauges = (): void => {
     checkFreshness();
     readiness.checkStoreInBackground();

@@ -58,5 +58,14 @@ export function testRetention(store: Store): void {
       await Promise.all(serving);
       await running.stop();
     });
+
+    it('deletes expired transcripts, but still serves the latest result', async () => {
+      running = await TestCoordinator.start(fleet, { ...config, transcriptRetentionMs: 0 });
+      await running.service.applyRetention();
+      for (const number of [1, 2])
+        await expect(running.client.transcript(fleet.cluster, number)).rejects.toMatchObject({ code: 'not_found' });
+      expect((await running.client.signal(fleet.cluster))?.signal.aggregation_round).toBe(2);
+      await running.stop();
+    });
   });
 }
