@@ -100,7 +100,7 @@ export class CoordinatorJournal {
   private isClosed = false;
 
   constructor(
-    private readonly options: JournalOptions,
+    readonly options: JournalOptions,
     { memory, position }: Restored,
   ) {
     this.memory = memory;

@@ -13,6 +13,7 @@ import { epochInForce } from '@secagg/protocol';
 import { type Config, configSchema, type CoordinatorSettings } from './config';
 import { persistContacts } from './fleet/contacts';
 import { type Coordinator } from './handle';
+import { type CoordinatorJournal } from './journal';
 import { loadState } from './load-state';
 import { LiveClusters } from './rounds/clusters';
 import { createRetentionTask } from './rounds/retention';
@@ -27,6 +28,8 @@ import { createSharedParts, type SharedParts } from './startup/shared-parts';
 interface Methods extends Pick<Coordinator, 'reload'> {
   /** Deletes expired rounds now, without waiting for the periodic job. */
   applyRetention(): Promise<unknown>;
+  /** Lets the tests compare the state in memory with a replay of the journal. */
+  getJournal(): CoordinatorJournal;
 }
 
 export type Service = Coordinator & Methods;
@@ -106,7 +109,11 @@ async function openCoordinator(
   return {
     address,
     checkReadiness: () => readiness.checkStore().then(() => readiness.problems()),
-    methods: { reload: configuration.reload, applyRetention: retention.applyRetention },
+    methods: {
+      reload: configuration.reload,
+      applyRetention: retention.applyRetention,
+      getJournal: () => runtime.journal,
+    },
   };
 }
 

@@ -30,6 +30,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
       routers: 6,
       committee: { size: 4, threshold: 2 },
     });
+    fleet.planOutage();
     const config = fleet.config({
       leaseMs: 1000,
       timings: { reportGraceMs: 100, answerGraceMs: 500, proposalTimeoutMs: 60_000, undecidedTimeoutMs: 120_000 },

@@ -88,6 +88,8 @@ const ownedBy = (fleet: CoordinatorFleet, uid: number): void => {
 
 it('exits with 74 on a full disk, then resumes the round', async () => {
   const fleet = create();
+  fleet.planOutage();
+  fleet.planError(/SQLITE_(FULL|IOERR)/);
   const member = new HttpMember(fleet.view, fleet.routers[0]);
   let coordinator = await start(fleet, { fileBlocks: 1000 });
   const serving = member.serve(() => coordinator.origin);
@@ -142,6 +144,7 @@ it('exits with 74 on a full disk, then resumes the round', async () => {
 
 it('responds with 503 while the database is locked, then recovers', async () => {
   const fleet = create();
+  fleet.planOutage();
   const member = new HttpMember(fleet.view, fleet.routers[0]);
   const coordinator = await start(fleet, {});
   const serving = member.serve(() => coordinator.origin);

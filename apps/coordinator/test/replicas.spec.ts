@@ -86,6 +86,8 @@ function seeded(seed: string): () => number {
       routers: ROUTERS,
       committee: { size: 4, threshold: 2 },
     });
+    // A suspended replica may hold a lock until the others time out.
+    fleet.planOutage();
     const config = fleet.config(
       {
         leaseMs: 1000,

@@ -1,11 +1,9 @@
 /** Tests the history behind the coordinator's regression report. The rounds have no noise, so they are deterministic. */
-import { join } from 'node:path';
 import { type FleetRegressions } from '@secagg/coordinator-api';
-import { Database } from '@secagg/journal/sqlite';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { until } from '@secagg/test-support/wait';
-import pg from 'pg';
 import { CoordinatorFleet, type Store } from '../support/fleet';
+import { executeStatement } from '../support/statements';
 import { TestCoordinator } from '../support/test-coordinator';
 import { buildVector, HttpMember, HttpRouter, operatorRequest } from '../support/parties';
 
@@ -46,20 +44,9 @@ export function testRegressions(store: Store): void {
       );
     }
 
-    async function execute(statement: string): Promise<void> {
-      if (fleet.databaseUrl === undefined) {
-        const database = Database.open(join(fleet.folder, 'data/coordinator.db'), []);
-        database.run(statement);
-        return database.close();
-      }
-      const client = new pg.Client(fleet.databaseUrl);
-      await client.connect();
-      await client.query(statement).finally(() => client.end());
-    }
-
     async function restart(statements: readonly string[], settings = config): Promise<void> {
       await running.stop();
-      for (const statement of statements) await execute(statement);
+      for (const statement of statements) await executeStatement(fleet, statement);
       running = await TestCoordinator.start(fleet, settings);
     }
 

@@ -48,6 +48,8 @@ export class CoordinatorFleet extends FleetFiles {
   readonly coordinator: Identity;
   readonly databaseUrl: string | undefined;
   terms: PresetTerms;
+  hasPlannedOutage = false;
+  readonly plannedErrors: RegExp[] = [];
   /** The routers' latest keys, by id. */
   private readonly readers = new Map<string, Identity>();
 
@@ -70,6 +72,19 @@ export class CoordinatorFleet extends FleetFiles {
     for (const router of this.routers) this.readers.set(router.id, router);
     this.sign();
     this.writeDocuments();
+  }
+
+  /**
+   * Declares that the test makes this fleet's database unavailable. A plan lasts as long as the fleet, because a
+   * coordinator may log the failure after the test has finished.
+   */
+  planOutage(): void {
+    this.hasPlannedOutage = true;
+  }
+
+  /** Declares that the test causes an error whose log line, as JSON, matches the pattern. */
+  planError(pattern: RegExp): void {
+    this.plannedErrors.push(pattern);
   }
 
   /** Replaces a party's certificate, optionally with a new key. */

@@ -1,6 +1,8 @@
 /**
  * One real coordinator on a free port. `start` runs it in the Jest worker. `spawn` runs it as a process, which starts
  * more slowly, so use it only to test a crash, a signal, an exit status or another build.
+ *
+ * Importing this module adds the checks of coordinator-checks.ts to every test of the spec.
  */
 import { utimesSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,16 +17,35 @@ import { type HostOptions } from '@secagg/host';
 import { until } from '@secagg/test-support/wait';
 import { type Ending } from '@secagg/fixtures/processes';
 import { buildFaultyService, findShippedProgram } from '@secagg/fixtures/programs';
-import { pino } from 'pino';
+import { type Level, type Logger, pino } from 'pino';
 import { withoutChecks } from '../../../../libs/protocol/test/support/doubles';
 import { type Service, startCoordinator } from '../../src/service';
 import { FleetClient } from './client';
+import { checkReplay, watchJournal, watchLog } from './coordinator-checks';
 import { type CoordinatorFleet } from './fleet';
 import { HttpMember, type UnsafeHost } from './parties';
 
 type Environment = Record<string, string>;
 
+interface StartOptions extends HostOptions {
+  /** The modification time of the configuration file, which replicas compare. */
+  readonly changedMs?: number;
+  /** Receives a copy of the log. Use `log` instead, unless you need the lines of a start or of several coordinators. */
+  readonly logger?: Logger;
+}
+
 let files = 0;
+
+/** Returns a logger that appends its lines to `log`, and passes them on to `copy`. */
+function createCollectingLogger(log: LogLine[], copy: Logger): Logger {
+  const write = (text: string): void => {
+    const line = JSON.parse(text) as LogLine;
+    log.push(line);
+    const { level, msg, time: _, ...fields } = line;
+    copy[copy.levels.labels[level] as Level](fields, msg);
+  };
+  return pino({ level: copy.isLevelEnabled('debug') ? copy.level : 'info', base: null }, { write });
+}
 
 /** Runs `--check-config` and returns its exit status and output. */
 export function checkConfig(fleet: CoordinatorFleet, config: object, environment: Environment = {}): string {
@@ -42,26 +63,30 @@ export class TestCoordinator {
     readonly fleet: CoordinatorFleet,
     readonly configFile: string,
     readonly origin: string,
+    /** The lines that the coordinator has logged, from level `info` up. */
+    readonly log: readonly LogLine[],
     readonly client = new FleetClient(fleet, origin),
   ) {}
 
-  /** `changedMs` is the modification time of the configuration file, which replicas compare. */
   static async start(
     fleet: CoordinatorFleet,
     config: object = fleet.config(),
-    { changedMs = 0, ...options }: HostOptions & { readonly changedMs?: number } = {},
+    { changedMs = 0, logger = pino({ level: process.env.TEST_LOG ?? 'silent' }), ...options }: StartOptions = {},
   ): Promise<TestCoordinator> {
     const configFile = fleet.write(`config-${(files += 1)}.json`, JSON.stringify(config));
     utimesSync(configFile, new Date(), new Date(changedMs));
+    const log: LogLine[] = [];
     const service = await startCoordinator(configFile, {
-      logger: pino({ level: process.env.TEST_LOG ?? 'silent' }),
+      logger: createCollectingLogger(log, logger),
       onFailure: (error) => {
         throw error;
       },
       ...options,
     });
+    watchLog(fleet, log);
+    watchJournal(fleet, service);
     const client = new FleetClient(fleet, service.url, options.now);
-    return new TestCoordinator({ service }, fleet, configFile, service.url, client);
+    return new TestCoordinator({ service }, fleet, configFile, service.url, log, client);
   }
 
   /** Resolves once the process is listening. Rejects with its exit status and output if it fails to start. */
@@ -83,9 +108,13 @@ export class TestCoordinator {
       ...options,
     });
     const origin = await spawned.child.url.catch(async () => {
-      throw new Error(`exit ${(await spawned.child.kill()).code}: ${spawned.stderr.join('')}`);
+      const { code } = await spawned.child.kill();
+      // An exit status already reports the failure to the test, but a crash point does not.
+      if (code === null) watchLog(fleet, spawned.log);
+      throw new Error(`exit ${code}: ${spawned.stderr.join('')}`);
     });
-    return new TestCoordinator({ spawned }, fleet, configFile, origin);
+    watchLog(fleet, spawned.log);
+    return new TestCoordinator({ spawned }, fleet, configFile, origin, spawned.log);
   }
 
   /**
@@ -117,11 +146,6 @@ export class TestCoordinator {
   get service(): Service {
     if (!this.host.service) throw new Error('the coordinator runs as a process; use TestCoordinator.start');
     return this.host.service;
-  }
-
-  /** The log of the process. */
-  get log(): readonly LogLine[] {
-    return this.spawned.log;
   }
 
   /** Starts the first `count` candidates as members. They run until the coordinator is stopped. */
@@ -166,6 +190,7 @@ export class TestCoordinator {
       return this.ended();
     }
     await this.client.close();
+    await checkReplay(this.service);
     await this.service.close();
     return undefined;
   }
