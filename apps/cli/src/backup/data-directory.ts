@@ -92,7 +92,7 @@ export function makeBackup(dataDir: string, file: string) {
 const SITS_OUT =
   'the node assumes that it has spent its whole privacy budget, so it will skip all rounds for its budget window (30 ' +
   'days by default), which can stop a small fleet; to avoid that, empty the data directory before the node starts, and ' +
-  'restore again with --assume-spent-rho RHO, an upper bound on its spending since the backup (docs/reference/storage.md)';
+  'restore again with --assume-spent-rho RHO, an upper bound on its spending since the backup (docs/guide/recover.md)';
 
 const LOST_SEAT =
   'if the node was a committee member, it has lost its seat, which can stop rounds until the next epoch; once it runs, ' +

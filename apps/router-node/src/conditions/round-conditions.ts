@@ -53,7 +53,7 @@ function adviseOnSpentBudget({ windowDays, restoredAtMs }: SpentBudget): Remedy[
 export const budgetExhausted = defineCondition<SpentBudget | InsufficientBudget>({
   reason: 'budget_exhausted',
   summary:
-    'The node has no privacy budget left, for example [after a restore](storage.md#after-restoring-a-node), or ' +
+    'The node has no privacy budget left, for example [after a restore](../guide/recover.md#restore-a-node), or ' +
     "its or the cluster's budget cannot cover another vector round.",
   severity: 'due',
   detail: (facts) =>
@@ -123,7 +123,7 @@ export const receiptNotHonoured = defineCondition<{ count: number }>({
 export const roundForgotten = defineCondition<{ count: number; latest: number; hasRecovered: boolean }>({
   reason: 'round_forgotten',
   summary:
-    'A round includes the node without its knowledge, after [a rollback](storage.md#rollbacks-without-a-marker) or ' +
+    'A round includes the node without its knowledge, after [a rollback](../guide/recover.md#a-node-that-was-rolled-back) or ' +
     'because it runs twice. This becomes a note when a later round includes the node, and clears after seven days.',
   severity: ({ hasRecovered }) => (hasRecovered ? 'note' : 'due'),
   detail: ({ count, latest }) =>
