@@ -70,7 +70,7 @@ const boundaries = [
   },
   {
     sourceTag: 'lib:node-regressions',
-    onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:node-feature', 'lib:regressions'],
+    onlyDependOnLibsWithTags: [...nodeFeatureBase, 'lib:node-feature', 'lib:host', 'lib:regressions'],
   },
   {
     sourceTag: 'lib:dashboard',

@@ -27,7 +27,8 @@ import { isUnavailable, StoreFailures } from './store/store-failures';
 export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
 /** Throws if the files, configuration or database are unusable. The service then closes the database. */
-export async function loadState({ config, logger, onFailure, now, environment, start }: ServiceContext<Config>) {
+export async function loadState(service: ServiceContext<Config>) {
+  const { config, logger, tasks, onFailure, now, environment, start } = service;
   const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
   const { storeKey, authorityKey, documents, freshness } = files;
   const { sealed, ...keys } = files.identity;
@@ -38,7 +39,7 @@ export async function loadState({ config, logger, onFailure, now, environment, s
   const changes = new Changes();
   const validateFleet = (view: FleetView) => checkDocuments(config, view, keys);
   const backend = await checkStoredAuthority(formatSetting('authorityKeyFile'), 'the database', () =>
-    openStorageBackend({ config, authorityKey, documents, validateFleet, changes, logger, onFailure, now }),
+    openStorageBackend({ config, authorityKey, documents, validateFleet, changes, logger, tasks, onFailure, now }),
   );
   await start({ stop: () => backend.close() });
   const { journal, contributionStore, store } = backend;
@@ -63,7 +64,7 @@ export async function loadState({ config, logger, onFailure, now, environment, s
     timings: config.timings,
     quarantinedUntil: (cluster: string, router: string) => scores.quarantinedUntil(journal.state.view, cluster, router),
   };
-  const runtime: RuntimeState = { journal, contributionStore, context, store, changes, now: backend.now };
+  const runtime: RuntimeState = { journal, contributionStore, context, store, tasks, changes, now: backend.now };
   return { backend, runtime, scores };
 }
 

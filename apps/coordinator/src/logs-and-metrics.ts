@@ -9,7 +9,7 @@ import {
   type PublishedResult,
   type RoundState,
 } from '@secagg/protocol';
-import { SecaggError, voteBodyMessage } from '@secagg/schema';
+import { type SecaggError, voteBodyMessage } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RuntimeState } from './runtime-state';
 import { getRoundKey } from './journal-entries';
@@ -20,7 +20,7 @@ import { type FinishedRound } from './store/round-store';
 
 /** Logs every event except contributions, because a busy round receives hundreds of those per second. */
 export function attachLogsAndMetrics(
-  { journal }: RuntimeState,
+  { journal, tasks }: RuntimeState,
   metrics: CoordinatorMetrics,
   logger: Logger,
   joining: JoiningPeriod,
@@ -41,16 +41,15 @@ export function attachLogsAndMetrics(
       logger[elsewhere ? 'debug' : 'info']({ event: event.type, ...about }, 'event');
     }
   });
+  tasks.onFailure(({ error, isFirstLogged, isPersistent }) => {
+    // Count every attempt of a task that keeps failing, so that the alert lasts as long as the condition.
+    if (isPersistent) metrics.roundFailed('internal');
+    else if (isFirstLogged) metrics.roundFailed(asSecaggError(error).code);
+  });
   return {
-    roundFailed: (error: unknown, key: string) => {
-      const problem = asSecaggError(error);
+    roundNotStarted: (cluster: string, problem: SecaggError) => {
       metrics.roundFailed(problem.code);
-      logger.error({ ...ofRoundKey(key), ...failureFields(problem, error) }, 'round failed to make progress');
-    },
-    roundNotStarted: (cluster: string, problem: SecaggError, cause: unknown) => {
-      metrics.roundFailed(problem.code);
-      const warn = () =>
-        logger.warn({ cluster, ...failureFields(problem, cause) }, 'failed to start a scheduled round');
+      const warn = () => logger.warn({ cluster, ...failureFields(problem) }, 'failed to start a scheduled round');
       if (problem.code !== 'committee_unavailable' || !joining.isActive) return warn();
       joining.defer(`first round of ${cluster}`, () => {
         if (journal.state.latestRound.size === 0) warn();
@@ -96,11 +95,6 @@ export function attachLogsAndMetrics(
         );
     },
     epochStarted: (epoch: number, why: string) => logger.info({ epoch, reason: why }, 'setting up a new epoch'),
-    /** Logs the failure of a background job. The store and the readiness check report an unavailable database. */
-    unexpected: (error: unknown) => {
-      const isOutage = error instanceof SecaggError && error.code === 'unavailable';
-      if (!isOutage) logger.error({ error }, 'unexpected');
-    },
   };
 }
 

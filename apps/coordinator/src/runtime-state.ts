@@ -1,4 +1,5 @@
 /** The state and services shared by the coordinator's routes and background tasks. */
+import { type BackgroundTasks } from '@secagg/host';
 import { type Changes, poll } from '@secagg/http';
 import { type CoordinatorContext, type CoordinatorEvent } from '@secagg/protocol';
 import { roundConfigMessage, type RoundPhase } from '@secagg/schema';
@@ -11,6 +12,7 @@ export interface RuntimeState {
   readonly contributionStore: ContributionStore;
   readonly context: CoordinatorContext;
   readonly store: RoundStore;
+  readonly tasks: BackgroundTasks;
   /** Notifies long polls of state changes (see {@link pollState}). */
   readonly changes: Changes;
   /** Returns the current time in milliseconds since the Unix epoch. */

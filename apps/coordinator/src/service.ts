@@ -68,13 +68,13 @@ async function openCoordinator(
 
   // Create the subsystems. Each uses only those before it.
   const shared = createSharedParts(context, state, clusters);
-  const { runtime, presence, joining, metrics, observer } = shared;
+  const { runtime, presence, metrics } = shared;
   const rounds = createRoundParts(shared);
   const schedule = createSchedule(shared);
   const monitoring = createMonitoring(shared, rounds, schedule);
   const configuration = createConfiguration(shared, rounds, monitoring, settings);
   const servers = createServers(shared, { rounds, schedule, monitoring, configuration });
-  const retention = createRetentionTask(runtime, config, observer.unexpected);
+  const retention = createRetentionTask(runtime, config);
   traceRounds(runtime, traces);
 
   const { replica } = configuration;
@@ -88,17 +88,14 @@ async function openCoordinator(
     replica ? { stop: () => rounds.finisher.stop() } : rounds.finisher,
     replica?.tasks,
     // Accept requests, and record which nodes send them.
-    persistContacts(runtime, presence.contacts, observer.unexpected),
+    persistContacts(runtime, presence.contacts),
     servers.api,
     servers.monitors,
     ...(replica?.activityTasks ?? []),
     // Run the timers: deadlines, checks, new epochs and rounds, and the deletion of old rounds.
     rounds.driver,
-    monitoring.freshnessCheck,
-    joining,
-    monitoring.readiness,
-    schedule.epochs,
-    schedule.triggers,
+    monitoring.checks,
+    ...schedule.timers,
     retention,
   );
   hasStarted = true;

@@ -2,7 +2,7 @@
  * The coordinator's journal and store, on either SQLite or PostgreSQL. Opening a backend initialises an empty journal,
  * recovers a journal that was restored from a backup, and then replays it.
  */
-import { ConfigError, type Part } from '@secagg/host';
+import { type BackgroundTasks, ConfigError, type Part } from '@secagg/host';
 import { type Changes } from '@secagg/http';
 import {
   type CoordinatorEvent,
@@ -54,6 +54,7 @@ export interface StorageOptions {
   readonly validateFleet: (view: FleetView) => Promise<void>;
   readonly changes: Changes;
   readonly logger: Logger;
+  readonly tasks: BackgroundTasks;
   readonly onFailure: (error: unknown) => void;
   readonly now: () => number;
 }
@@ -67,8 +68,6 @@ interface ReplicaOptions extends Pick<
   readonly applyClusters: (clusters: readonly TriggeredCluster[]) => void;
   /** The modification time of the configuration file, in milliseconds since the Unix epoch. */
   readonly changedMs: number | undefined;
-  readonly roundFailed: (error: unknown, key: string) => void;
-  readonly unexpected: (error: unknown) => void;
 }
 
 /** The additional background tasks that a coordinator runs when it is one of several replicas. */

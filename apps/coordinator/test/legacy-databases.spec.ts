@@ -7,6 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
 import { startEpoch } from '@secagg/protocol';
@@ -27,6 +28,7 @@ const open = (config: object, authorityKey: string) =>
     documents: undefined,
     validateFleet: async () => undefined,
     changes: new Changes(),
+    tasks: createTasks(),
     logger: pino({ level: 'silent' }),
     now: () => now,
     onFailure: (error) => {

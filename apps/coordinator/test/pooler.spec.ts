@@ -4,11 +4,12 @@ import { once } from 'node:events';
 import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
-import { listenForAppends } from '../src/replicas';
+import { listenForAppends } from '../src/replicas/follow-journal';
 import { NO_LIMITS, openPool } from '../src/replicas/connect';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
@@ -103,7 +104,7 @@ pool_mode = session
 
   it('delivers notifications and starts an epoch', async () => {
     let heard = 0;
-    const stop = listenForAppends(url, () => (heard += 1));
+    const stop = listenForAppends(url, createTasks(), () => (heard += 1));
     const fleet = new CoordinatorFleet({
       store: { createDatabase: () => url },
       routers: 4,

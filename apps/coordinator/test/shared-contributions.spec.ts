@@ -1,5 +1,6 @@
 /** Tests replicas that accept contributions concurrently, outside the journal (docs/design/adr/0035). */
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
 import {
@@ -80,6 +81,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
         documents,
         validateFleet: () => Promise.resolve(),
         changes: new Changes(),
+        tasks: createTasks(),
         logger: pino({ level: 'silent' }),
         now: () => now,
         onFailure: (error) => {

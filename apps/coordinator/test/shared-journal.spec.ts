@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
 import { acceptedContribution, type CoordinatorEvent, LocalFleet, runCommittee, startEpoch } from '@secagg/protocol';
@@ -64,6 +65,7 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
         documents,
         validateFleet: () => Promise.resolve(),
         changes: new Changes(),
+        tasks: createTasks(),
         logger: pino({ level: 'trace' }, { write: say }),
         now: () => now,
         onFailure: (error) => {

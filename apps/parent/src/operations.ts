@@ -1,5 +1,6 @@
 /** The parent's HTTP operations. */
 import { type ParentCohorts, parentCohortsSchema } from '@secagg/coordinator-api';
+import { type BackgroundTasks } from '@secagg/host';
 import {
   cbor,
   defineOperation,
@@ -43,6 +44,7 @@ export function createOperations(
   cohorts: readonly Cohort[],
   metrics: ParentMetrics,
   logins?: Logins,
+  tasks?: Pick<BackgroundTasks, 'listConditions'>,
 ): Operation[] {
   // Include former cohorts whose rounds are still stored.
   const fleets = new Set([...store.fleets(), ...cohorts.map(({ config }) => config.fleet)]);
@@ -89,6 +91,7 @@ export function createOperations(
             taken_at: newest ? new Date(newest.takenMs).toISOString() : null,
             problem: problem ?? null,
           })),
+          failing_tasks: tasks?.listConditions('operator').map(toNotReady) ?? [],
         } satisfies ParentCohorts),
     }),
     defineOperation({
@@ -137,7 +140,7 @@ const notReady = (cohorts: readonly Cohort[]): NotReady[] =>
     problem === undefined ? [] : toNotReady(cohortLeftOut({ fleet, cause: problem })),
   );
 
-function storeProblems(store: ParentStore): NotReady[] {
+export function storeProblems(store: ParentStore): NotReady[] {
   try {
     store.check();
     return [];

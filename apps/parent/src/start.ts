@@ -9,28 +9,33 @@ import { join } from 'node:path';
 import { CoordinatorClient, pause } from '@secagg/coordinator-api';
 import {
   createDataDirectory,
-  failureFields,
   hashToken,
+  type HostOptions,
   loops,
   type OnSignal,
+  type ProcessContext,
   readIdentityFile,
   readStoredState,
   readTokenFile,
   runService,
   type ServiceContext,
   settingName,
+  type Settings,
   startService,
 } from '@secagg/host';
 import { httpServers, Logins } from '@secagg/http';
 import { createParentMetrics } from '@secagg/metrics';
-import { SecaggError } from '@secagg/schema';
+import { type SecaggError } from '@secagg/schema';
 import { Cohort } from './cohort';
 import { type Config, configSchema } from './config';
-import { createOperations, listProblems } from './operations';
+import { createOperations, listProblems, storeProblems } from './operations';
 import { ParentStore } from './store';
 
 /** How long shutdown waits for requests in progress. */
 const STOP_GRACE_MS = 5000;
+
+const TOTALS_TASK = { name: 'totals', impact: 'nodes receive no new totals' };
+const RETENTION_TASK = { name: 'retention', impact: 'expired totals are not deleted' };
 
 const readIdentity = ({ id, identityKeyFile, groupAccess }: Config) =>
   readIdentityFile(settingName('identityKeyFile'), identityKeyFile, id, undefined, groupAccess);
@@ -45,7 +50,7 @@ function readTokens({ tokenFile, cohorts, groupAccess }: Config): { own?: string
   };
 }
 
-async function open({ config, logger: log, start }: ServiceContext<Config>) {
+async function open({ config, logger: log, tasks, start }: ServiceContext<Config>) {
   const { id, dataDir, groupAccess, totalEveryMs, totalRetentionMs } = config;
   const { secretKey } = readIdentity(config);
   const tokens = readTokens(config);
@@ -66,19 +71,23 @@ async function open({ config, logger: log, start }: ServiceContext<Config>) {
   async function addUp(signal: AbortSignal): Promise<void> {
     for (;;) {
       await pause(totalEveryMs - (Date.now() % totalEveryMs), signal);
-      try {
-        const totals = store.closeTotals(Date.now());
-        if (totals.length === 0) continue;
-        store.release(Date.now(), totalRetentionMs);
-        log.info({ totals: totals.length }, 'closed new totals');
-      } catch (error) {
-        if (!(error instanceof SecaggError) || error.code !== 'unavailable') throw error;
-        log.error(failureFields(error), 'failed to update the totals; retrying at the next interval');
-      }
+      await tasks.runUntilDone(TOTALS_TASK, closeTotals);
     }
   }
 
-  const operations = createOperations({ id, secretKey }, store, cohorts, metrics, logins);
+  function closeTotals(): void {
+    const totals = store.closeTotals(Date.now());
+    if (totals.length === 0) return;
+    log.info({ totals: totals.length }, 'closed new totals');
+    void tasks.runUntilDone(RETENTION_TASK, () => store.release(Date.now(), totalRetentionMs));
+  }
+
+  tasks.ignoreOutages(() => storeProblems(store).length > 0);
+  tasks.onFailure(({ isPersistent }) => {
+    if (isPersistent) metrics.messageRefused('internal');
+  });
+
+  const operations = createOperations({ id, secretKey }, store, cohorts, metrics, logins, tasks);
   const { api, monitors } = httpServers(operations, config, {
     logins,
     isPrivate: logins !== undefined,
@@ -95,6 +104,10 @@ async function open({ config, logger: log, start }: ServiceContext<Config>) {
   return { address, checkReadiness: () => listProblems(store, cohorts), methods: {} };
 }
 
+/** Starts a parent in this process. */
+export const startParent = (settings: Settings<object> | ProcessContext<Config>, options: HostOptions = {}) =>
+  startService({ name: 'parent', schema: configSchema, open }, settings, options);
+
 /** Runs the parent as a process. */
 export const run = (onSignal: OnSignal): Promise<void> =>
   runService(
@@ -103,7 +116,7 @@ export const run = (onSignal: OnSignal): Promise<void> =>
       description: 'Verifies and adds up the results that several fleets have published.',
       schema: configSchema,
       check: async (config) => [readIdentity(config), readTokens(config)],
-      start: (owner) => startService({ name: 'parent', schema: configSchema, open }, owner, {}),
+      start: (owner) => startParent(owner),
       graceMs: () => STOP_GRACE_MS,
     },
     onSignal,

@@ -2,7 +2,7 @@
 import { CoordinatorClient } from '@secagg/client';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
-import { type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
+import { type BackgroundTasks, type Environment, type ServiceContext, systemRandom, type Traces } from '@secagg/host';
 import { createMetrics, type RouterNodeMetrics } from '@secagg/metrics';
 import { type Identity, type RouterContext } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
@@ -33,6 +33,7 @@ export interface Node {
   readonly aliases: Aliases;
   readonly log: Logger;
   readonly warnings: Warnings;
+  readonly tasks: BackgroundTasks;
   readonly traces: Traces;
   readonly random: RandomBytes;
   readonly now: () => number;
@@ -41,7 +42,7 @@ export interface Node {
 }
 
 export function createNode(
-  { config, logger: parent, environment, now, collectGarbage, ownsProcess }: ServiceContext<Config>,
+  { config, logger: parent, environment, tasks, now, collectGarbage, ownsProcess }: ServiceContext<Config>,
   { authorityKey, identity: file, storeKey, ca, aliases }: StartFiles,
   traces: Traces,
 ): Node {
@@ -83,6 +84,7 @@ export function createNode(
     aliases: createAliases(aliases),
     log,
     warnings,
+    tasks,
     traces,
     random: systemRandom,
     now,

@@ -57,7 +57,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
   const node = createNode(context, files, traces);
   await start({ stop: () => node.client.close() });
   const stores = await openStores(node, files, options, context);
-  await start({ stop: () => stores.close() }, { stop: () => stores.claims.stop() });
+  await start({ stop: () => stores.close() });
 
   // Create the subsystems. Each uses only those before it.
   const features = new RunningFeatures();
@@ -79,7 +79,7 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
     loops([
       ...(config.standalone ? [] : roles.loops),
       (signal) => monitoring.readiness.run(signal),
-      (signal) => router.roundFeed.load(signal),
+      () => router.roundFeed.load(),
       ...features.list().flatMap((feature) => feature.loops ?? []),
       (signal) => enforceRetention(router, signal),
     ]),

@@ -5,6 +5,7 @@
  */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { GatewayClient } from '@secagg/gateway-client';
 import { type ComparisonHost, ComparisonService } from '@secagg/node-comparison/comparison-service';
 import { comparisonSettings, type EnabledSettings, type SharingSettings } from '@secagg/node-comparison/settings';
@@ -67,8 +68,12 @@ async function runHistory({ payload, replies }: Change, { rows, dailyRequests, i
   await store.runRound({ keys: KEYS });
   const options = { url: mock.url, key: MOCK_KEY, createCallTag: new CallTags(store.identity.secretKey).create };
   const gateways = [new GatewayClient({ ...options, isolatesCalls }), new GatewayClient(options)];
-  const sharing = new SharingService({ config: config as SharingSettings, jobs: store.jobs, random }, gateways[0]);
-  const host = { config, random, now: () => store.nowMs, hashCaller: String, jobs: { saveState: jest.fn() } };
+  const tasks = createTasks();
+  const sharing = new SharingService(
+    { config: config as SharingSettings, jobs: store.jobs, random, tasks },
+    gateways[0],
+  );
+  const host = { config, random, tasks, now: () => store.nowMs, hashCaller: String, jobs: { saveState: jest.fn() } };
   const tests = new ComparisonService(host as unknown as ComparisonHost<EnabledSettings>, gateways[1], undefined);
   await gateways[1].refreshPrices();
   tests.advisor.prices = gateways[1].prices;

@@ -2,6 +2,7 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { Database } from '@secagg/journal/sqlite';
@@ -12,7 +13,6 @@ import { openRegressions } from '@secagg/node-regressions/worker';
 import { buildRegressionReport, RETAINED_ROUNDS, summariseRound } from '@secagg/regressions';
 import { until } from '@secagg/test-support/wait';
 import { DEFAULT_ROUND_PLAN, defaultFields } from '@secagg/schema';
-import { pino } from 'pino';
 import { observationMigrations } from '../src/store/observations/observation-migrations';
 
 const FIRST_DEGRADED = 12;
@@ -63,7 +63,7 @@ function start({ cluster = 'a', missed = [] as number[] } = {}) {
   const feature = startRegressions({
     config: { cluster },
     jobs: { continueUpdate },
-    log: pino({ level: 'silent' }),
+    tasks: createTasks(),
     metrics,
     warnings: { raise: jest.fn(), addDetector: (check) => checks.push(check) },
     listModels: () => new Set(),
@@ -141,10 +141,7 @@ it('warns while it cannot store a round, and then recovers', async () => {
   await expect(node.verify([1])).rejects.toMatchObject({ code: 'unavailable' });
   expect(node.listWarnings()).toMatchObject([{ reason: 'regressions_outdated' }]);
   database.run('PRAGMA query_only = OFF');
-  const stopping = new AbortController();
-  const retrying = node.feature.loops?.[0](stopping.signal);
-  await until(() => node.listWarnings().length === 0).finally(() => stopping.abort());
-  await retrying;
+  await until(() => node.listWarnings().length === 0);
   expect(database.all('SELECT round FROM round_summary')).toEqual([[1]]);
 });
 

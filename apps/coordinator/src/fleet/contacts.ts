@@ -1,10 +1,11 @@
 /** Determines when each node last contacted any replica, also before this process started. */
 import { isDeepStrictEqual } from 'node:util';
-import { every, type Part } from '@secagg/host';
+import { type Part } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
+import { TASKS } from '../tasks';
 import { type MemberLiveness } from './member-liveness';
 import { ACTIVE_WINDOW_MS, type RouterActivity } from './router-activity';
 import { listRosterRouters } from './routers';
@@ -79,11 +80,5 @@ export class Contacts {
 }
 
 /** Loads the contacts at startup, and then stores them regularly. */
-export function persistContacts(
-  { journal, store, now }: RuntimeState,
-  contacts: Contacts,
-  onError: (error: unknown) => void,
-): Part {
-  const sync = (): Promise<void> => contacts.sync(store.contacts, journal.state.view, now()).catch(onError);
-  return every(SYNC_INTERVAL_MS, sync, true);
-}
+export const persistContacts = ({ journal, store, tasks, now }: RuntimeState, contacts: Contacts): Part =>
+  tasks.every(TASKS.contacts, SYNC_INTERVAL_MS, () => contacts.sync(store.contacts, journal.state.view, now()));

@@ -16,10 +16,7 @@ function setUp(committee = { size: 4, threshold: 2 }) {
   let nowMs = START;
   const runtime = { journal: memoryJournal(state), now: () => nowMs } as Partial<RuntimeState> as RuntimeState;
   const liveness = new MemberLiveness(START);
-  const rethrow = (error: unknown) => {
-    throw error;
-  };
-  const epochs = new AutoEpochs(runtime, settings, () => undefined, rethrow, liveness);
+  const epochs = new AutoEpochs(runtime, settings, () => undefined, liveness);
   /** Lets time pass, and returns the numbers of the routers in the active epoch. */
   const run = async (seconds: number, faults: Faults = {}) => {
     for (const endMs = nowMs + seconds * 1000; nowMs < endMs; nowMs += 2000) {

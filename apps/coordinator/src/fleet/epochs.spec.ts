@@ -34,9 +34,6 @@ function setUp() {
     runtime,
     settings,
     (epoch, why) => started.push([epoch, why]),
-    (error) => {
-      throw error;
-    },
     new MemberLiveness(start),
   );
   const check = async (atMs: number) => {

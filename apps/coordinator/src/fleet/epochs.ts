@@ -2,7 +2,6 @@
  * Maintains an active epoch: starts a new one when needed, and retries if its setup times out. If one candidate is
  * absent, its seat stays empty until it returns (docs/design/protocol.md, "An empty seat").
  */
-import { PeriodicTask } from '@secagg/host';
 import {
   certificateOf,
   type CoordinatorState,
@@ -69,7 +68,7 @@ interface SetupProgress {
   readonly sinceMs: number;
 }
 
-export class AutoEpochs extends PeriodicTask {
+export class AutoEpochs {
   private setup: SetupProgress | undefined;
   /** The last attempt to fill an empty seat, which another replica may have started. */
   private lastRefill: { rosterVersion: number; atMs: number } | undefined;
@@ -78,11 +77,8 @@ export class AutoEpochs extends PeriodicTask {
     private readonly runtime: RuntimeState,
     private readonly settings: EpochSettings,
     private readonly onStarted: (epoch: number, why: string) => void,
-    private readonly onError: (error: unknown) => void,
     private readonly liveness: MemberLiveness,
-  ) {
-    super(250);
-  }
+  ) {}
 
   /** Completes a setup whose last seat has timed out, or starts an epoch if one is needed and none is in progress. */
   async check(): Promise<void> {
@@ -110,9 +106,8 @@ export class AutoEpochs extends PeriodicTask {
         this.onStarted(started.epoch, started.why);
       }
     } catch (error) {
-      // Stale documents and an unavailable database are logged elsewhere.
-      const isLoggedElsewhere = error instanceof SecaggError && ['unavailable', 'stale_documents'].includes(error.code);
-      if (!isLoggedElsewhere) this.onError(error);
+      // The readiness check reports stale documents.
+      if (!(error instanceof SecaggError) || error.code !== 'stale_documents') throw error;
     }
   }
 

@@ -1,13 +1,11 @@
 /** Defers warnings about missing nodes while a new fleet's nodes are joining. Probes and metrics are not affected. */
-import { JOINING_MS, PeriodicTask } from '@secagg/host';
+import { JOINING_MS } from '@secagg/host';
 
-export class JoiningPeriod extends PeriodicTask {
+export class JoiningPeriod {
   private readonly endsAtMs = performance.now() + JOINING_MS;
   private readonly deferred = new Map<string, () => void>();
 
-  constructor(private readonly hasRounds: () => boolean) {
-    super(1000);
-  }
+  constructor(private readonly hasRounds: () => boolean) {}
 
   get isActive(): boolean {
     return !this.hasRounds() && performance.now() < this.endsAtMs;
@@ -19,6 +17,7 @@ export class JoiningPeriod extends PeriodicTask {
     this.check();
   }
 
+  /** Logs the deferred warnings if the period has finished. Call this regularly. */
   check(): void {
     if (this.isActive) return;
     for (const warn of this.deferred.values()) warn();

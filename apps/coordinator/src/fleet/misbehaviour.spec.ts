@@ -1,3 +1,4 @@
+import { createTasks } from '@secagg/fixtures/tasks';
 import { buildContribution, LocalFleet, verifyEvidence } from '@secagg/protocol';
 import { defaultFields, SecaggError } from '@secagg/schema';
 import { random } from '@secagg/test-support/random';
@@ -7,8 +8,6 @@ import { type RuntimeState } from '../runtime-state';
 import { EvidenceRecorder } from './misbehaviour';
 
 const start = Date.UTC(2026, 0, 1);
-
-jest.mock('node:timers/promises', () => ({ setTimeout: async () => undefined }));
 
 /** Returns a coordinator's state in which a member has disputed the forged proof of router-0. */
 function disputeForgedProof() {
@@ -63,11 +62,15 @@ describe('when the database fails while a disputed contribution is loaded', () =
     const runtime = {
       journal: memoryJournal(fleet.coordinator.state),
       store,
+      tasks: createTasks(),
       now: () => start,
     } as unknown as RuntimeState;
 
     await new Promise((resolve, reject) => {
-      const log = pino({ level: 'error' }, { write: (line) => line.includes('failed') && reject(new Error(line)) });
+      const log = pino(
+        { level: 'error' },
+        { write: (line) => line.includes('invalid evidence') && reject(new Error(line)) },
+      );
       new EvidenceRecorder(runtime, log, resolve);
     });
 

@@ -37,7 +37,7 @@ export async function buildOverview(
   sources: RouteParts,
   withParties: boolean,
 ): Promise<Overview> {
-  const { journal, context, now } = runtime;
+  const { journal, context, tasks, now } = runtime;
   const { state } = journal;
   const { view } = state;
   const nowMs = now();
@@ -50,6 +50,7 @@ export async function buildOverview(
   const needed = Math.max(1, ...health.clusters.map((cluster) => cluster.needed));
   const conditions = [
     ...health.conditions,
+    ...tasks.listConditions('operator', withParties),
     ...checkEvidence(state, withParties, nowMs),
     ...clusters.flatMap((cluster) => cluster.conditions),
   ];

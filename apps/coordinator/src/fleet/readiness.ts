@@ -3,7 +3,7 @@
  * (docs/reference/troubleshooting.md, "Readiness and what to do").
  */
 import { type Condition } from '@secagg/conditions';
-import { ReadinessLog, toFleetCondition, PeriodicTask } from '@secagg/host';
+import { ReadinessLog, toFleetCondition } from '@secagg/host';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import {
   certificateProblem,
@@ -33,7 +33,7 @@ const STORE_CHECK_MS = 500;
 /** The minimum interval between checks for a scrape of the metrics. */
 const BACKGROUND_CHECK_MS = 10_000;
 
-export class Readiness extends PeriodicTask {
+export class Readiness {
   private readonly log: ReadinessLog;
   private isWritable = true;
   private isCheckRequested = false;
@@ -50,11 +50,15 @@ export class Readiness extends PeriodicTask {
     metrics: Pick<CoordinatorMetrics, 'notReady'>,
     private readonly joining: Pick<JoiningPeriod, 'isActive'>,
   ) {
-    super(1000);
     this.log = new ReadinessLog(logger, (reasons) => metrics.notReady(reasons));
   }
 
-  /** Logs any change in readiness. */
+  /** Whether the last store check failed. */
+  get isStoreUnwritable(): boolean {
+    return !this.isWritable;
+  }
+
+  /** Logs any change in readiness, and starts a store check if one is needed. Call this regularly. */
   check(): void {
     if (this.isCheckRequested || !this.isWritable) this.startStoreCheck();
     if (this.joining.isActive) this.log.reportWhileJoining(this.problems());

@@ -28,7 +28,9 @@ export async function describeRegressions(
   const planned = clusters.get(cluster);
   if (planned?.plan.vector) return { conditions: [] };
   if (regressions.isRecovering(cluster)) return { conditions: [historyRecovering()] };
-  const report = await regressions.get(cluster);
+  // The overview must remain readable if the report fails. The task then retries, and reports a lasting failure.
+  const report = await regressions.get(cluster).catch(() => regressions.refresh([cluster]));
+  if (!report) return { conditions: [] };
   const plannedMs =
     planned?.trigger.kind === 'interval' ? withActiveInterval(view, planned.plan, planned.trigger).everyMs : 0;
   return {

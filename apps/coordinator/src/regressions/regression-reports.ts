@@ -7,7 +7,9 @@ import { SecaggError } from '@secagg/schema';
 import { type StoredRound } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../runtime-state';
-import { NO_SUMMARY } from '../store/summary-store';
+import { isUnavailable } from '../store/store-failures';
+import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';
+import { TASKS } from '../tasks';
 import { recoverSummary, runSteps, type StoredSummary } from './round-summaries';
 
 type LoadedSummary = StoredSummary | 'unavailable' | 'unusable';
@@ -16,6 +18,8 @@ interface CachedReport {
   readonly follower: RegressionFollower;
   readonly summaries: ReadonlyMap<number, LoadedSummary>;
   readonly report: FleetRegressions;
+  /** The latest checkpoint, until it is stored. */
+  unsaved: Parameters<SummaryStore['writeCheckpoint']>[1] | undefined;
 }
 
 export class RegressionReports implements Part {
@@ -26,7 +30,7 @@ export class RegressionReports implements Part {
   private readonly stopping = new AbortController();
 
   constructor(
-    private readonly runtime: Pick<RuntimeState, 'journal' | 'store'>,
+    private readonly runtime: Pick<RuntimeState, 'journal' | 'store' | 'tasks'>,
     private readonly log: Pick<Logger, 'warn'>,
   ) {}
 
@@ -39,13 +43,10 @@ export class RegressionReports implements Part {
     await Promise.allSettled([...this.updates.values()].map(({ result }) => result));
   }
 
-  /** Updates reports in the background. If that fails, the next round, scrape or request tries again. */
+  /** Updates reports in the background. */
   refresh(clusters: readonly string[] = this.listClusters()): void {
     for (const cluster of clusters)
-      this.get(cluster).catch((error: unknown) => {
-        // The readiness check already reports a database that is unavailable.
-        if (!isUnavailable(error)) this.log.warn({ cluster, error }, 'failed to update the regression report');
-      });
+      void this.runtime.tasks.runUntilDone(TASKS.regressionReport, () => this.get(cluster), cluster);
   }
 
   /** Returns the report, including rounds that other replicas have published. */
@@ -102,7 +103,7 @@ export class RegressionReports implements Part {
     const before = this.cached.get(cluster);
     const rounds = await store.listRounds(cluster);
     const added = rounds.filter((round) => !before?.summaries.has(round));
-    if (before?.summaries.size === rounds.length && added.length === 0) return before.report;
+    if (before?.summaries.size === rounds.length && added.length === 0) return this.saveCheckpoint(cluster, before);
     const summaries = new Map<number, LoadedSummary>();
     for (const round of rounds) summaries.set(round, before?.summaries.get(round) ?? (await this.load(cluster, round)));
     // If other replicas have published several rounds, this replica's state can be older than the retained rounds.
@@ -111,9 +112,15 @@ export class RegressionReports implements Part {
     const updated = await runSteps(follower.update(listUsable(summaries)), signal);
     const unavailable = rounds.filter((round) => summaries.get(round) === 'unavailable');
     const report = { ...updated.report, unavailable_rounds: unavailable };
-    this.cached.set(cluster, { follower, summaries, report });
-    if (updated.checkpoint) await store.writeCheckpoint(cluster, updated.checkpoint);
-    return report;
+    const cached = { follower, summaries, report, unsaved: updated.checkpoint ?? before?.unsaved };
+    this.cached.set(cluster, cached);
+    return this.saveCheckpoint(cluster, cached);
+  }
+
+  private async saveCheckpoint(cluster: string, cached: CachedReport): Promise<FleetRegressions> {
+    if (cached.unsaved) await this.runtime.store.summaries.writeCheckpoint(cluster, cached.unsaved);
+    cached.unsaved = undefined;
+    return cached.report;
   }
 
   private async load(cluster: string, round: number): Promise<LoadedSummary> {
@@ -143,5 +150,3 @@ export function findUsualInterval(timesMs: readonly number[]): number {
 
 const listUsable = (summaries: CachedReport['summaries']): RoundSummary[] =>
   [...summaries.values()].filter((summary) => typeof summary !== 'string');
-
-const isUnavailable = (error: unknown): boolean => error instanceof SecaggError && error.code === 'unavailable';

@@ -20,7 +20,7 @@ const OUTAGE_STATES: readonly RegExp[] = [
 ];
 
 /** The driver's own errors about a connection have no code, so only their messages identify them. */
-const CONNECTION_MESSAGE = /timeout|terminated|not queryable|^SASL|SSL connection|calling end on the pool/i;
+const CONNECTION_MESSAGE = /timeout|terminated|not queryable|^SASL|SSL connection/i;
 /** Bounds the memory for failures whose messages differ on every attempt. */
 const MAX_LOGGED_FAILURES = 100;
 
@@ -47,6 +47,7 @@ export function withoutRowValues(error: unknown): unknown {
 export class DatabaseErrorLog {
   private readonly outages = new Set<string>();
   private readonly internalFailures = new Set<string>();
+  private isClosed = false;
 
   constructor(
     private readonly logger: Pick<Logger, 'warn' | 'error'>,
@@ -55,7 +56,7 @@ export class DatabaseErrorLog {
 
   readonly report = (error: unknown): void => {
     // An inner operation has already reported the cause.
-    if (isUnavailable(error)) return;
+    if (isUnavailable(error) || this.isClosed) return;
     const detail = getErrorMessage(error);
     const sqlstate = error instanceof pg.DatabaseError ? error.code : undefined;
     if (isOutage(error)) {
@@ -71,6 +72,11 @@ export class DatabaseErrorLog {
   /** Call this after a successful query, so that the next outage is logged again. */
   endOutage(): void {
     this.outages.clear();
+  }
+
+  /** Call this before closing the connections, because a late query then fails although the database is healthy. */
+  close(): void {
+    this.isClosed = true;
   }
 }
 

@@ -1,3 +1,4 @@
+import { createTasks } from '@secagg/fixtures/tasks';
 import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol';
 import { type CoordinatorJournal, type EventListener } from '../journal';
 import { followScores } from './sharing';
@@ -5,21 +6,27 @@ import { followScores } from './sharing';
 const published = (key: string): CoordinatorEvent => ({ type: 'round-published', key, sums: [] });
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-function follow(waitUntilWritten: (key: string) => Promise<void>, refresh: (cluster: string) => Promise<void>) {
+function follow(
+  waitUntilWritten: (key: string) => Promise<void>,
+  refresh: (cluster: string) => Promise<void>,
+  clusters: object[] = [],
+) {
   const rounds = new Map(['a/1', 'b/7'].map((key) => [key, { verified: { config: { cluster: key.split('/')[0] } } }]));
   let report: EventListener = () => undefined;
   const journal = {
-    state: { rounds, view: { policy: { clusters: [] } } } as unknown as CoordinatorState,
+    state: { rounds, view: { policy: { clusters } } } as unknown as CoordinatorState,
     onEvent: (listener: EventListener) => {
       report = listener;
     },
   };
   const errors: unknown[] = [];
   const following = followScores(
-    { journal: journal as Pick<CoordinatorJournal, 'state' | 'onEvent'> as CoordinatorJournal },
+    {
+      journal: journal as Pick<CoordinatorJournal, 'state' | 'onEvent'> as CoordinatorJournal,
+      tasks: createTasks(errors),
+    },
     { waitUntilWritten },
     refresh,
-    (error) => errors.push(error),
   );
   following.start?.();
   const stop = () => following.stop?.();
@@ -51,11 +58,11 @@ it("reloads a cluster's scores once any replica stores a published round", async
 });
 
 it('reports a failure to reload the scores', async () => {
-  const { report, errors, stop } = follow(
+  const { errors, stop } = follow(
     async () => undefined,
     () => Promise.reject(new Error('broken')),
+    [{ cluster: 'a' }],
   );
-  report(published('a/1'), true);
   await settled();
   expect(errors).toEqual([new Error('broken')]);
   stop();

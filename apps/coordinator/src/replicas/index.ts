@@ -5,16 +5,16 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sql } from 'kysely';
-import pg from 'pg';
+import type pg from 'pg';
 import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
-import { type CoordinatorJournal } from '../journal';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
 import { StoreFailures } from '../store/store-failures';
-import { beginSession, clientOptions, kyselyOn, NO_LIMITS, openPool } from './connect';
+import { kyselyOn, NO_LIMITS, openPool } from './connect';
 import { DatabaseErrorLog, withoutRowValues } from './database-errors';
 import { checkEncoding } from './encoding';
+import { followJournal } from './follow-journal';
 import { OpenRounds } from './open-rounds';
-import { JOURNAL_CHANNEL, PostgresLog } from './postgres-log';
+import { PostgresLog } from './postgres-log';
 import { ReplicaStore } from './replica-store';
 import { SharedContributionStore } from './shared-contributions';
 import { ClusterShare, followScores, shareActivity, shareWaiting } from './sharing';
@@ -28,10 +28,6 @@ const JOURNAL_CONNECTIONS = 2;
 const STORE_CONNECTIONS = 6;
 /** Connections for contributions: batches from two concurrent rounds, plus queries about them. */
 const CONTRIBUTION_CONNECTIONS = 3;
-/** How often the journal is polled, in case a notification was lost. */
-const POLL_MS = 1000;
-/** Other replicas append in bursts, so wait this long and read the entries together. */
-const FOLLOW_DELAY_MS = 10;
 /** How long startup waits for a database that is unreachable or read-only. */
 const START_TIMEOUT_MS = 30_000;
 const MIGRATION_LOCK = 0x5ecac67;
@@ -64,20 +60,20 @@ export async function openReplica(
     const onRestored = () => changes.notify();
     const journal = await openJournal({ log, onStoreError: failureLog.report, onClock, onRestored }, needs);
     const contributionStore = new SharedContributionStore(journal, new OpenRounds(contributionPool), failureLog.report);
-    const unfollow = follow(journal, contributionStore, url);
+    const unfollow = followJournal(journal, contributionStore, url, needs.tasks);
     const store = new ReplicaStore(kyselyOn(storePool), randomUUID(), failureLog.report);
     return {
       journal,
       contributionStore,
       store,
       failures,
-      replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, unexpected, ...rest }) => ({
-        clusters: new ClusterShare(store, clusters, rest.applyClusters, runtime.now, unexpected, rest.changedMs),
-        tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs, rest.roundFailed),
+      replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, ...rest }) => ({
+        clusters: new ClusterShare(runtime, store, clusters, rest.applyClusters, rest.changedMs),
+        tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs),
         activityTasks: [
-          shareWaiting(store, waiting, clusters.all, unexpected),
-          shareActivity(store, memberLiveness, routerActivity, runtime.now, unexpected),
-          followScores(runtime, finisher, rest.refreshScores, unexpected),
+          shareWaiting(runtime, store, waiting, clusters.all),
+          shareActivity(runtime, store, memberLiveness, routerActivity),
+          followScores(runtime, finisher, rest.refreshScores),
         ],
       }),
       now: () => now() + offsetMs,
@@ -85,6 +81,7 @@ export async function openReplica(
         await unfollow();
         await contributionStore.idle();
         await journal.close();
+        failureLog.close();
         await end();
       },
     };
@@ -122,31 +119,6 @@ async function checkConnection(pool: pg.Pool, url: string): Promise<void> {
   }
 }
 
-function follow(
-  journal: CoordinatorJournal,
-  contributionStore: SharedContributionStore,
-  url: string,
-): () => Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  const check = () => {
-    timer = undefined;
-    // The failure has already been logged, and the next poll will retry.
-    journal.fresh().catch(() => undefined);
-  };
-  const pollTimer = setInterval(() => {
-    check();
-    contributionStore.refreshCounts().catch(() => undefined);
-  }, POLL_MS);
-  const stop = listenForAppends(url, () => {
-    timer ??= setTimeout(check, FOLLOW_DELAY_MS);
-  });
-  return async () => {
-    clearInterval(pollTimer);
-    clearTimeout(timer);
-    await stop();
-  };
-}
-
 async function retryUntilWritable(act: () => Promise<void>): Promise<void> {
   for (const until = performance.now() + START_TIMEOUT_MS; ;) {
     try {
@@ -156,41 +128,4 @@ async function retryUntilWritable(act: () => Promise<void>): Promise<void> {
       await pause(500);
     }
   }
-}
-
-/**
- * Calls `onAppended` whenever a replica appends to the journal, until the returned function is called. Notifications
- * are lost while the connection is down, so callers must also poll.
- */
-export function listenForAppends(url: string, onAppended: () => void): () => Promise<void> {
-  let stopped = false;
-  let client: pg.Client | undefined;
-  let timer: NodeJS.Timeout | undefined;
-
-  const connect = async (): Promise<void> => {
-    const next = new pg.Client(clientOptions(url));
-    client = next;
-    const again = () => {
-      if (client !== next || stopped) return;
-      client = undefined;
-      next.end().catch(() => undefined);
-      timer = setTimeout(() => void connect(), 500);
-    };
-    next.on('error', again).on('end', again);
-    next.on('notification', onAppended);
-    try {
-      await next.connect();
-      await beginSession(next, url);
-      await next.query(`LISTEN ${JOURNAL_CHANNEL}`);
-      onAppended();
-    } catch {
-      again();
-    }
-  };
-  void connect();
-  return async () => {
-    stopped = true;
-    clearTimeout(timer);
-    await client?.end().catch(() => undefined);
-  };
 }

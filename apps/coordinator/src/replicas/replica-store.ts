@@ -92,6 +92,12 @@ export class ReplicaStore extends RoundStore {
     return found.at(0);
   }
 
+  /** Returns whether a task is still in the queue, whichever replica has claimed it. */
+  async hasTask({ kind, roundKey, part }: Task): Promise<boolean> {
+    const found = sql`SELECT 1 FROM tasks WHERE kind = ${kind} AND round_key = ${roundKey} AND part = ${part}`;
+    return (await this.rows(found)).length > 0;
+  }
+
   /** Extends a lease by `leaseMs`, unless the task has been claimed again. */
   async renewTask(task: Task, leaseMs: number): Promise<void> {
     await this.rows(sql`UPDATE tasks SET leased_until_ms = ${nowMs} + ${leaseMs}::bigint WHERE ${isClaimed(task)}`);

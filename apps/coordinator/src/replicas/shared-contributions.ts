@@ -8,6 +8,7 @@ import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { failpoint } from '../failpoint';
 import { type CoordinatorJournal } from '../journal';
 import { type Arrival, type ContributionStore, type StoreResult } from '../rounds/contributions';
+import { createUnavailableError } from '../store/store-failures';
 import { type Lane, splitLaneCapacity, type NewContribution, type OpenRounds } from './open-rounds';
 
 interface Waiting extends Arrival {
@@ -90,7 +91,12 @@ export class SharedContributionStore implements ContributionStore {
   /** Refreshes the contribution counts across all replicas, if any round is open. */
   async refreshCounts(): Promise<void> {
     const isOpen = [...this.journal.state.rounds.values()].some(({ phase }) => phase === 'collecting');
-    this.counts = isOpen ? await this.table.counts() : new Map();
+    try {
+      this.counts = isOpen ? await this.table.counts() : new Map();
+    } catch (error) {
+      this.onStoreError(error);
+      throw unavailable(error);
+    }
   }
 
   /** Resolves when no batch is in progress. */
@@ -289,5 +295,5 @@ function answer(arrival: Waiting, receipt: () => Signed): void {
 
 const getRouter = ({ checked }: Arrival['contribution']): PartyId => checked.header.router;
 
-const unavailable = (): SecaggError =>
-  new SecaggError('unavailable', 'the database is unavailable or did not confirm the contribution; try again');
+const unavailable = (cause?: unknown): SecaggError =>
+  createUnavailableError('the database is unavailable or did not confirm the contribution; try again', cause);

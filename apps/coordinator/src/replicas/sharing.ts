@@ -1,17 +1,19 @@
 /** The information that replicas exchange: cluster configuration, node activity and suspicion scores. */
 import { createHash } from 'node:crypto';
-import { ConfigError, every, type Part, PeriodicTask } from '@secagg/host';
+import { ConfigError, type Part } from '@secagg/host';
 import { type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';
 import { type RouterActivity } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type LiveClusters, type OtherReplicas } from '../rounds/clusters';
+import { TASKS } from '../tasks';
 import { type ReplicaStore } from './replica-store';
 import { type RoundFinisher } from '../rounds/round-finisher';
 
 /** How many superseded configurations are remembered. A replica that starts with an even older one keeps it. */
 const MAX_REPLACED = 100;
+const CLUSTERS_INTERVAL_MS = 1000;
 
 type Clusters = readonly TriggeredCluster[];
 
@@ -29,37 +31,41 @@ interface Shared {
  * After a replica adopts a propagated configuration, it rejects reloads of its own outdated file until the file
  * matches.
  */
-export class ClusterShare extends PeriodicTask implements OtherReplicas {
+export class ClusterShare implements Part, OtherReplicas {
   /** The hashes of configurations that this replica has replaced but not yet announced. */
   private unannounced: string[] = [];
   /** Whether the active configuration came from another replica and differs from the local file. */
   private isFromOthers = false;
+  private readonly timer: Part;
 
   /**
    * @param applyClusters Applies a configuration. Throws if the fleet policy rejects it.
    * @param fileChangedMs The modification time of the local configuration file.
    */
   constructor(
+    private readonly runtime: Pick<RuntimeState, 'tasks' | 'now'>,
     private readonly store: Pick<ReplicaStore, 'sharedClusters' | 'shareClusters'>,
     private readonly live: Pick<LiveClusters, 'all'>,
     private readonly applyClusters: (clusters: Clusters) => void,
-    private readonly now: () => number,
-    private readonly onError: (error: unknown) => void,
     private readonly fileChangedMs = 0,
   ) {
-    super(1000);
+    this.timer = runtime.tasks.every(TASKS.sharedClusters, CLUSTERS_INTERVAL_MS, () => this.synchronise());
   }
 
   /**
    * Synchronises the configuration before this replica starts any round. If the local file holds a superseded
    * configuration but was modified later, it is treated as a deliberate rollback and applied to all replicas.
    */
-  override async start(onFailure?: (error: unknown) => void): Promise<void> {
+  async start(): Promise<void> {
     const shared = await this.store.sharedClusters().then(parseShared, () => undefined);
     if (shared?.replaced.includes(hashClusters(this.live.all)) && this.fileChangedMs > shared.atMs)
       this.unannounced.push(hashClusters(shared.clusters));
-    await this.check();
-    super.start(onFailure);
+    await this.synchroniseNow();
+    this.timer.start?.();
+  }
+
+  stop(): unknown {
+    return this.timer.stop?.();
   }
 
   /** Throws a ConfigError if the local file is older than the configuration received from another replica. */
@@ -75,19 +81,19 @@ export class ClusterShare extends PeriodicTask implements OtherReplicas {
   async reloaded(before: Clusters): Promise<void> {
     this.isFromOthers = false;
     if (hashClusters(before) !== hashClusters(this.live.all)) this.unannounced.push(hashClusters(before));
-    await this.check();
+    await this.synchroniseNow();
   }
 
-  async check(): Promise<void> {
-    try {
-      if (this.unannounced.length > 0) await this.announce();
-      const shared = parseShared(await this.store.sharedClusters());
-      if (!shared?.replaced.includes(hashClusters(this.live.all)) || this.unannounced.length > 0) return;
-      this.applyClusters(shared.clusters);
-      this.isFromOthers = true;
-    } catch (error) {
-      this.onError(error);
-    }
+  private synchroniseNow(): Promise<void> {
+    return this.runtime.tasks.runUntilDone(TASKS.sharedClusters, () => this.synchronise());
+  }
+
+  private async synchronise(): Promise<void> {
+    if (this.unannounced.length > 0) await this.announce();
+    const shared = parseShared(await this.store.sharedClusters());
+    if (!shared?.replaced.includes(hashClusters(this.live.all)) || this.unannounced.length > 0) return;
+    this.applyClusters(shared.clusters);
+    this.isFromOthers = true;
   }
 
   private async announce(): Promise<void> {
@@ -99,7 +105,7 @@ export class ClusterShare extends PeriodicTask implements OtherReplicas {
       return JSON.stringify({
         clusters,
         replaced: [...replaced].slice(-MAX_REPLACED),
-        atMs: this.now(),
+        atMs: this.runtime.now(),
       } satisfies Shared);
     });
     this.unannounced = this.unannounced.slice(announcedCount);
@@ -112,6 +118,7 @@ const parseShared = (text: string | undefined): Shared | undefined =>
 const hashClusters = (clusters: Clusters): string =>
   createHash('sha256').update(JSON.stringify(clusters)).digest('hex');
 
+const WAITING_INTERVAL_MS = 300;
 /** Older entries are ignored, because the replica that wrote them may have died. */
 const WAITING_WINDOW_MS = 2000;
 
@@ -122,11 +129,10 @@ const ACTIVITY_WINDOW_MS = 15_000;
 
 /** Shares node activity between replicas. Each node polls only one replica, but every replica reports totals. */
 export function shareActivity(
+  { tasks, now }: Pick<RuntimeState, 'tasks' | 'now'>,
   store: Pick<ReplicaStore, 'shareWaiting' | 'hasOlderReplica'>,
   members: MemberLiveness,
   routers: RouterActivity,
-  now: () => number,
-  onError: (error: unknown) => void,
 ): Part {
   const share = async (): Promise<void> => {
     try {
@@ -136,17 +142,17 @@ export function shareActivity(
       if (await store.hasOlderReplica(ACTIVITY_WINDOW_MS)) members.restartWindow(now());
     } catch (error) {
       members.restartWindow(now());
-      onError(error);
+      throw error;
     }
   };
-  return every(ACTIVITY_INTERVAL_MS, share, true);
+  return tasks.every(TASKS.sharedActivity, ACTIVITY_INTERVAL_MS, share);
 }
 
 export function shareWaiting(
+  { tasks }: Pick<RuntimeState, 'tasks'>,
   store: ReplicaStore,
   waiting: WaitingRouters,
   clusters: Clusters,
-  onError: (error: unknown) => void,
 ): Part {
   const before = new Map<string, readonly string[]>();
   /** Includes the routers from the previous interval, because a node may be between two long polls. */
@@ -162,11 +168,11 @@ export function shareWaiting(
       for (const cluster of triggered)
         waiting.setElsewhere(cluster, await store.shareWaiting(cluster, waitingLately(cluster), WAITING_WINDOW_MS));
     } catch (error) {
-      onError(error);
       for (const cluster of triggered) waiting.setElsewhere(cluster, []);
+      throw error;
     }
   };
-  return every(300, share);
+  return tasks.every(TASKS.sharedPolls, WAITING_INTERVAL_MS, share);
 }
 
 /** The interval for a full refresh, which catches updates missed during a database outage or a state rebuild. */
@@ -178,28 +184,28 @@ const SCORES_EVERY_MS = 15_000;
  * window while it writes the round's record.
  */
 export function followScores(
-  { journal }: Pick<RuntimeState, 'journal'>,
+  { journal, tasks }: Pick<RuntimeState, 'journal' | 'tasks'>,
   finisher: Pick<RoundFinisher, 'waitUntilWritten'>,
   refresh: (cluster: string) => Promise<void>,
-  onError: (error: unknown) => void,
 ): Part {
   const refreshAll = async (): Promise<void> => {
     for (const { cluster } of journal.state.view.policy.clusters) await refresh(cluster);
   };
-  const again = every(SCORES_EVERY_MS, () => refreshAll().catch(onError));
+  const timer = tasks.every(TASKS.sharedScores, SCORES_EVERY_MS, refreshAll);
   return {
-    ...again,
-    start: (onFailure) => {
+    ...timer,
+    start: () => {
       journal.onEvent((event) => {
         if (event.type !== 'round-published') return;
         const cluster = journal.state.rounds.get(event.key)?.verified.config.cluster;
-        if (cluster !== undefined)
-          finisher
-            .waitUntilWritten(event.key)
-            .then(() => refresh(cluster))
-            .catch(onError);
+        if (cluster === undefined) return;
+        // After a failure, the timer repeats the refresh. Another task reports a record that cannot be written.
+        finisher
+          .waitUntilWritten(event.key)
+          .then(() => refresh(cluster))
+          .catch(() => undefined);
       });
-      again.start?.(onFailure);
+      timer.start?.();
     },
   };
 }

@@ -8,7 +8,6 @@ import {
   isOpenable,
   type RoundState,
 } from '@secagg/protocol';
-import { SecaggError } from '@secagg/schema';
 import { sql } from 'kysely';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal-entries';
@@ -16,6 +15,7 @@ import { isFinal } from '../rounds/live-rounds';
 import { publish } from '../rounds/round-driver';
 import { type RoundFinisher } from '../rounds/round-finisher';
 import { type TaskChange, type TaskKind } from '../store/journal-log';
+import { TASKS } from '../tasks';
 import { type PartialSum, type ReplicaStore, type Task } from './replica-store';
 
 /** Returns the task changes that an event causes, given the state after the event. */
@@ -61,9 +61,19 @@ const POLL_MS = 500;
 /** The number of concurrent tasks. Having two prevents a long transcript from delaying another round's result. */
 const CONCURRENCY = 2;
 
+/** The background task under which a failure of each kind is reported. */
+const REPORTED_AS = {
+  sum: TASKS.roundSums,
+  publish: TASKS.roundSums,
+  finish: TASKS.roundRecord,
+  prune: TASKS.roundCleanup,
+} satisfies Record<TaskKind, unknown>;
+
 /** Claims and runs queued tasks. Every replica has one runner. */
 export class TaskRunner implements Part {
-  private timer: NodeJS.Timeout | undefined;
+  private readonly timer: Part;
+  /** The tasks whose last run on this replica failed, by subject. */
+  private readonly failed = new Map<string, Task>();
   /** Each worker runs until the queue is empty. */
   private readonly workers: (Promise<void> | undefined)[] = [];
   private again = false;
@@ -71,30 +81,39 @@ export class TaskRunner implements Part {
 
   /**
    * @param leaseMs How long a task stays claimed after this replica dies. If the replica only stalls for that long, the
-   * task may run twice, which is harmless.
-   * @param onError Called when a task fails. The task is retried when its lease expires.
+   * task may run twice, which is harmless. A task that fails is retried when its lease expires.
    */
   constructor(
     private readonly runtime: RuntimeState,
     private readonly store: ReplicaStore,
     private readonly finisher: Pick<RoundFinisher, 'finishRound'>,
     private readonly leaseMs: number,
-    private readonly onError: (error: unknown, key: string) => void,
-  ) {}
+  ) {
+    this.timer = runtime.tasks.every(TASKS.taskQueue, POLL_MS, () => this.poll());
+  }
 
   start(): void {
     this.runtime.journal.onEvent((event) => {
       if (getTaskChanges(event, this.runtime.journal.state).length > 0) this.wake();
     });
-    this.timer = setInterval(() => this.wake(), POLL_MS);
-    this.wake();
+    this.timer.start?.();
   }
 
   /** Resolves when the tasks in progress have finished. */
   async stop(): Promise<void> {
     this.stopped = true;
-    clearInterval(this.timer);
+    await this.timer.stop?.();
     await Promise.all(this.workers.filter((worker) => worker !== undefined));
+  }
+
+  private async poll(): Promise<void> {
+    this.wake();
+    // Another replica may have completed a task that failed here.
+    for (const [subject, task] of this.failed) {
+      if (await this.store.hasTask(task)) continue;
+      this.failed.delete(subject);
+      this.runtime.tasks.recordSuccess(REPORTED_AS[task.kind], subject);
+    }
   }
 
   private wake(): void {
@@ -111,16 +130,20 @@ export class TaskRunner implements Part {
     for (;;) {
       // Reset the flag first, because a later wake-up may be for a task that this query misses.
       this.again = false;
-      let task: Task | undefined;
-      try {
-        task = this.stopped ? undefined : await this.store.claimTask(this.leaseMs);
-        if (!task) return;
-        await this.withLease(task, this.run(task));
-      } catch (error) {
-        if (!(error instanceof SecaggError) || error.code !== 'unavailable') this.onError(error, task?.roundKey ?? '');
-        if (!task) return;
-      }
+      const task = this.stopped ? undefined : await this.claim();
+      if (!task) return;
+      const subject = `${task.kind} ${task.roundKey} ${task.part}`;
+      const run = () => this.withLease(task, this.run(task));
+      if (await this.runtime.tasks.attempt(REPORTED_AS[task.kind], run, { subject })) this.failed.delete(subject);
+      else this.failed.set(subject, task);
     }
+  }
+
+  private async claim(): Promise<Task | undefined> {
+    let task: Task | undefined;
+    const claim = async () => (task = await this.store.claimTask(this.leaseMs));
+    await this.runtime.tasks.attempt(TASKS.taskQueue, claim, { subject: 'claim' });
+    return task;
   }
 
   /** Renews the lease while the task is running. */

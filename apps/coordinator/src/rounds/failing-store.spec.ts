@@ -1,5 +1,6 @@
 /** Checks that one-off work for a round is retried, without a restart, after a transient store failure. */
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { Changes } from '@secagg/http';
 import { LocalFleet } from '@secagg/protocol';
 import { type Bytes, defaultFields, type PartyId } from '@secagg/schema';
@@ -72,7 +73,9 @@ function answeredRound() {
     finishedRound: async (roundKey: string) => records.get(roundKey),
   };
   const journal = memoryJournal(coordinator.state);
+  const errors: Error[] = [];
   const runtime = {
+    tasks: createTasks(errors),
     journal,
     contributionStore: new JournalContributionStore(journal),
     store,
@@ -80,11 +83,9 @@ function answeredRound() {
     changes: new Changes(),
     now: () => start + 1000,
   } as unknown as RuntimeState;
-  const errors: string[] = [];
-  const onError = (error: unknown) => void errors.push((error as Error).message);
-  const driver = new RoundDriver(runtime, onError);
+  const driver = new RoundDriver(runtime);
   const polls = { contacts: { get: () => ({ lastMs: 0, isConnected: true }) }, routerActivity: new RouterActivity() };
-  const finisher = new RoundFinisher(runtime, polls, async () => undefined, onError);
+  const finisher = new RoundFinisher(runtime, polls, async () => undefined);
   const phase = () => coordinator.state.rounds.get(key)?.phase;
   return { key, left, driver, finisher, errors, records, phase };
 }
@@ -95,7 +96,7 @@ it('publishes a round after a failed read of its contributions', async () => {
   driver.start();
   await until(() => phase() === 'published');
   driver.stop();
-  expect(errors).toEqual(['transient disk error']);
+  expect(errors).toEqual([new Error('transient disk error')]);
 });
 
 it("writes a round's record after failed writes", async () => {

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { LocalFleet, pastRounds } from '@secagg/protocol';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { memoryJournal } from '../../test/support/memory-journal';
@@ -91,7 +92,11 @@ describe('when a round needs three of four routers', () => {
     const waiting = new WaitingRouters();
     let marks = new Map<string, number>();
     let nowMs = START_MS;
-    const runtime = { journal: memoryJournal(coordinator.state), now: () => nowMs } as RuntimeState;
+    const runtime = {
+      journal: memoryJournal(coordinator.state),
+      tasks: createTasks(),
+      now: () => nowMs,
+    } as RuntimeState;
     const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
     return (elapsedMs: number, connected: number): number => {
       nowMs = START_MS + elapsedMs;
@@ -147,7 +152,7 @@ describe('when a newcomer could replace the absent one of four founders', () => 
     const waiting = new WaitingRouters();
     let marks = new Map<string, number>();
     let nowMs = START_MS;
-    const runtime = { journal: memoryJournal(state), now: () => nowMs } as RuntimeState;
+    const runtime = { journal: memoryJournal(state), tasks: createTasks(), now: () => nowMs } as RuntimeState;
     const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
     return (elapsedMs: number, marksMs: readonly number[]) => {
       nowMs = START_MS + elapsedMs;

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { type Part } from '@secagg/host';
 import { type CoordinatorState, emptyCoordinator, LocalFleet } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
@@ -72,15 +73,13 @@ it('retains a round that a late vote decides just before its removal', async () 
     pruneTranscripts: async () => 0,
     pruneRecords: async () => 0,
   };
-  const runtime = { journal, store, now: () => nowMs } as unknown as RuntimeState;
-  await createRetentionTask(runtime, times, (error) => {
-    throw error;
-  }).applyRetention();
+  const runtime = { journal, store, tasks: createTasks(), now: () => nowMs } as unknown as RuntimeState;
+  await createRetentionTask(runtime, times).applyRetention();
   expect([...rounds.keys()]).toEqual(['a/2']);
 });
 
 it.each<[string, (part: Part) => unknown]>([
-  ['at shutdown', (part) => part.stop?.()],
+  ['at shutdown', (part) => void part.stop?.()],
   ['before the next run', () => jest.advanceTimersByTime(MINUTE_MS - 1)],
 ])('stops pruning a backlog %s', async (_, interrupt) => {
   jest.useFakeTimers();
@@ -90,8 +89,13 @@ it.each<[string, (part: Part) => unknown]>([
     await interrupt(part);
   };
   const journal = { state: { rounds: new Map() }, recordIfDue: jest.fn() };
-  const runtime = { journal, store: { pruneTranscripts: prune, pruneRecords: prune }, now: Date.now };
-  const part = createRetentionTask(runtime as unknown as RuntimeState, times, jest.fn());
+  const runtime = {
+    journal,
+    store: { pruneTranscripts: prune, pruneRecords: prune },
+    tasks: createTasks(),
+    now: Date.now,
+  };
+  const part = createRetentionTask(runtime as unknown as RuntimeState, times);
   await part.applyRetention();
   expect(decisions).toEqual([false, true]);
 });

@@ -2,12 +2,13 @@
  * Applies retention. A finished round is first removed from memory and the journal, then its transcript is deleted, and
  * finally its record.
  */
-import { every, type Part } from '@secagg/host';
+import { type Part } from '@secagg/host';
 import { type CoordinatorState, releaseEpochs } from '@secagg/protocol';
 import { clamp, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
+import { TASKS } from '../tasks';
 import { isFinal } from './live-rounds';
 
 /** Pruning resumes in the next run after this long, so that a backlog does not delay the removal of rounds. */
@@ -76,16 +77,15 @@ async function deleteExpiredData(
 export function createRetentionTask(
   runtime: RuntimeState,
   times: Retention,
-  onError: (error: unknown) => void,
 ): Part & { applyRetention(): Promise<unknown> } {
   const everyMs = clamp(times.finishedRoundRetentionMs, 1000, MINUTE_MS);
   const clock = new RetentionClock(runtime.now);
   let isStopped = false;
-  const applyRetention = () => deleteExpiredData(runtime, times, clock, () => isStopped).catch(onError);
-  const timer = every(everyMs, applyRetention);
+  const applyRetention = () => deleteExpiredData(runtime, times, clock, () => isStopped);
+  const timer = runtime.tasks.every(TASKS.retention, everyMs, applyRetention);
   return {
     ...timer,
-    applyRetention,
+    applyRetention: () => runtime.tasks.runUntilDone(TASKS.retention, applyRetention),
     stop: () => {
       isStopped = true;
       return timer.stop?.();

@@ -11,7 +11,7 @@
  * round-finisher.ts stores the outcome afterwards.
  */
 import { type CiphertextSum } from '@secagg/crypto';
-import { getErrorMessage, PeriodicTask } from '@secagg/host';
+import { type Part } from '@secagg/host';
 import {
   answerTurn,
   type CoordinatorEvent,
@@ -22,73 +22,48 @@ import {
   type StoredContributions,
   tickRound,
 } from '@secagg/protocol';
-import { type Bytes, type PartyId, SecaggError } from '@secagg/schema';
+import { type Bytes, type PartyId } from '@secagg/schema';
 import { getRoundKey } from '../journal-entries';
 import { type RuntimeState } from '../runtime-state';
 import { type RoundStore } from '../store/round-store';
+import { TASKS } from '../tasks';
 import { isFinal } from './live-rounds';
 
 /** How often live rounds are checked for timeouts, in milliseconds. */
 const TICK_MS = 50;
 
-/** An attempt to advance a round. Each round has at most one attempt in progress. */
-interface Attempt {
-  /** Set if another tick arrives during the attempt, which may already have read the state before that tick's event. */
-  mustRepeat: boolean;
-}
-
-/** The keys of all maps are round keys. */
-export class RoundDriver extends PeriodicTask {
-  private readonly attemptsInProgress = new Map<string, Attempt>();
-  /** Each round's expired grace periods at the last tick. Their number selects the holder that must supply a piece. */
+export class RoundDriver implements Part {
+  /** The expired grace periods at the last tick, by round key. Their number selects the holder that must supply a piece. */
   private readonly answerTurns = new Map<string, number>();
-  private readonly lastErrorMessages = new Map<string, string>();
+  private readonly timer: Part;
 
-  /** @param onFailure Called when a round fails with a new error, but not when later ticks repeat that error. */
-  constructor(
-    private readonly runtime: RuntimeState,
-    private readonly onFailure: (error: unknown, key: string) => void,
-  ) {
-    super(TICK_MS);
-    runtime.journal.onEvent((event) => this.scheduleTick(event));
+  constructor(private readonly runtime: RuntimeState) {
+    this.timer = runtime.tasks.every(TASKS.roundProgress, TICK_MS, () => this.tickAll());
+    runtime.journal.onEvent((event) => this.advanceAfter(event));
   }
 
-  check(): void {
-    for (const [key, round] of this.runtime.journal.state.rounds) {
-      if (!isFinal(round.phase)) this.tick(key);
+  start(): unknown {
+    return this.timer.start?.();
+  }
+
+  stop(): unknown {
+    return this.timer.stop?.();
+  }
+
+  private tickAll(): void {
+    const { journal, tasks } = this.runtime;
+    for (const key of this.answerTurns.keys())
+      if (journal.state.rounds.get(key)?.phase !== 'answering') this.answerTurns.delete(key);
+    for (const [key, round] of journal.state.rounds) {
+      if (round.phase === 'answering') this.notifyTurnChange(key, round);
+      if (!isFinal(round.phase)) tasks.runIfIdle(TASKS.roundProgress, () => this.advanceRound(key), key);
     }
   }
 
-  /** Defers the tick, because the journal calls its listeners while it is still delivering a batch of events. */
-  private scheduleTick(event: CoordinatorEvent): void {
+  /** If an attempt is in progress, another follows it, because the first may have read the state before this event. */
+  private advanceAfter(event: CoordinatorEvent): void {
     const key = getRoundKey(event);
-    if (key !== undefined) queueMicrotask(() => this.tick(key));
-  }
-
-  /** Starts an attempt to advance a round. If one is in progress, a single further attempt follows it. */
-  private tick(key: string): void {
-    const round = this.runtime.journal.state.rounds.get(key);
-    if (!round || isFinal(round.phase)) {
-      this.answerTurns.delete(key);
-      this.lastErrorMessages.delete(key);
-      return;
-    }
-    if (round.phase === 'answering') this.notifyTurnChange(key, round);
-
-    const inProgress = this.attemptsInProgress.get(key);
-    if (inProgress) inProgress.mustRepeat = true;
-    else this.startAttempt(key);
-  }
-
-  private startAttempt(key: string): void {
-    const attempt: Attempt = { mustRepeat: false };
-    this.attemptsInProgress.set(key, attempt);
-    this.advanceRound(key)
-      .catch((error: unknown) => this.reportFailure(key, error))
-      .finally(() => {
-        this.attemptsInProgress.delete(key);
-        if (attempt.mustRepeat) this.tick(key);
-      });
+    if (key !== undefined) void this.runtime.tasks.runUntilDone(TASKS.roundProgress, () => this.advanceRound(key), key);
   }
 
   /** Records the events that are due, and then publishes the round if it can be decrypted. */
@@ -96,20 +71,12 @@ export class RoundDriver extends PeriodicTask {
     const { journal, contributionStore, context, now } = this.runtime;
     await journal.recordIfDue((state) => {
       const round = state.rounds.get(key);
-      if (!round) return [];
+      if (!round || isFinal(round.phase)) return [];
       return tickRound(state, context, key, now(), contributionStore.known(key, round));
     });
     const round = journal.state.rounds.get(key);
     // On replicas the state has no sums, and background tasks aggregate and publish instead (replicas/tasks.ts).
-    if (round?.sums && isOpenable(round)) await publish(this.runtime, key, round);
-  }
-
-  private reportFailure(key: string, error: unknown): void {
-    // The database layer logs its own outages, and the next tick retries.
-    if (error instanceof SecaggError && error.code === 'unavailable') return;
-    const message = getErrorMessage(error);
-    if (this.lastErrorMessages.get(key) !== message) this.onFailure(error, key);
-    this.lastErrorMessages.set(key, message);
+    if (round?.sums && !isFinal(round.phase) && isOpenable(round)) await publish(this.runtime, key, round);
   }
 
   /**
@@ -118,8 +85,7 @@ export class RoundDriver extends PeriodicTask {
    */
   private notifyTurnChange(key: string, round: RoundState): void {
     const turn = answerTurn(round, this.runtime.context, this.runtime.now());
-    const previousTurn = this.answerTurns.get(key);
-    if (previousTurn !== undefined && previousTurn !== turn) this.runtime.changes.notify('turn');
+    if (turn !== (this.answerTurns.get(key) ?? 0)) this.runtime.changes.notify('turn');
     this.answerTurns.set(key, turn);
   }
 }

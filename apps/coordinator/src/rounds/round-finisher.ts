@@ -30,25 +30,23 @@ import { type RuntimeState } from '../runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundOutput } from '../store/round-store';
 import { encodeOutline } from '../store/transcript-parts';
+import { TASKS } from '../tasks';
 import { isFinal } from './live-rounds';
 
 /** The maximum wait for a transcript that is being written, and the polling interval during that wait. */
 const MAX_WAIT_MS = 8000;
 const POLL_MS = 50;
-/** The initial and maximum delays for retrying a failed record write. The delay doubles after each attempt. */
-const FIRST_RETRY_MS = 200;
-const MAX_RETRY_MS = 30_000;
 
 export class RoundFinisher {
-  /** The background writes, by round key. Each includes its retries. */
+  /** The background writes, by round key. */
   private readonly writesInProgress = new Map<string, Promise<void>>();
-  private readonly stopping = new AbortController();
+  /** The keys of the rounds whose outcome a request has waited for in vain. */
+  private readonly stalled = new Set<string>();
 
   constructor(
     private readonly runtime: RuntimeState,
     private readonly polls: PollRecords,
     private readonly onFinished: (round: FinishedRound, state: RoundState, result?: PublishedResult) => Promise<void>,
-    private readonly onError: (error: unknown, key: string) => void,
   ) {}
 
   /**
@@ -64,10 +62,9 @@ export class RoundFinisher {
     for (const key of journal.state.rounds.keys()) this.finishInBackground(key);
   }
 
-  /** Waits for writes in progress, and cancels retries. */
+  /** Waits for writes in progress. */
   async stop(): Promise<void> {
-    this.stopping.abort();
-    await Promise.all(this.writesInProgress.values());
+    while (this.writesInProgress.size > 0) await Promise.all(this.writesInProgress.values());
   }
 
   /**
@@ -79,11 +76,25 @@ export class RoundFinisher {
     for (;;) {
       const round = await this.findUnwrittenRound(key);
       if (!round || round.phase === 'undecided') return;
-      if (performance.now() > deadlineMs)
+      if (performance.now() > deadlineMs) {
+        this.stalled.add(key);
         throw new SecaggError('unavailable', "the round's outcome is still being written; try again");
+      }
       // Check again when this process completes its write, and also poll, because another replica may be the writer.
       await Promise.race([this.writesInProgress.get(key) ?? pause(POLL_MS), pause(POLL_MS)]);
     }
+  }
+
+  /** Like {@link waitUntilWritten}, for a reader that can use earlier rounds if this round's write keeps failing. */
+  async waitUnlessStalled(key: string): Promise<void> {
+    if (!(await this.findStalledRounds()).has(key)) await this.waitUntilWritten(key);
+  }
+
+  /** Returns the keys of the rounds that are still unwritten, although a request has already waited for them in vain. */
+  async findStalledRounds(): Promise<ReadonlySet<string>> {
+    // Query the store, because another replica may have written the round.
+    for (const key of this.stalled) if (!(await this.findUnwrittenRound(key))) this.stalled.delete(key);
+    return this.stalled;
   }
 
   /** Writes a round's record and output, if the round has finished and they have not been written yet. */
@@ -102,25 +113,18 @@ export class RoundFinisher {
 
   private finishInBackground(key: string): void {
     const round = this.runtime.journal.state.rounds.get(key);
-    if (!round || !isFinal(round.phase) || this.writesInProgress.has(key)) return;
-    const writing = this.finishWithRetry(key).finally(() => this.writesInProgress.delete(key));
-    this.writesInProgress.set(key, writing);
+    if (!round || !isFinal(round.phase)) return;
+    // If a late vote decides the round during a write, its event makes the task run again.
+    void this.runtime.tasks.runUntilDone(TASKS.roundRecord, () => this.finishOnce(key), key);
   }
 
-  /** Retries until the round leaves memory or the service stops, because nothing else would trigger the write again. */
-  private async finishWithRetry(key: string): Promise<void> {
-    const { signal } = this.stopping;
-    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, MAX_RETRY_MS)) {
-      try {
-        await this.finishRound(key);
-        // Check again, because an undecided round may have been decided during the write.
-        if (!(await this.findUnwrittenRound(key))) return;
-      } catch (error) {
-        this.onError(error, key);
-      }
-      await pause(delayMs, undefined, { signal }).catch(() => undefined);
-      if (signal.aborted || !this.runtime.journal.state.rounds.has(key)) return;
-    }
+  private finishOnce(key: string): Promise<void> {
+    const writing = this.finishRound(key).finally(() => this.writesInProgress.delete(key));
+    this.writesInProgress.set(
+      key,
+      writing.catch(() => undefined),
+    );
+    return writing;
   }
 
   private async write(key: string, round: RoundState): Promise<void> {
@@ -134,6 +138,8 @@ export class RoundFinisher {
     const updateScores = suspicion && countRound(journal.state.view, record.cluster, suspicion);
     const addAttendance = result && ((before: AttendanceHistory) => addRound(before, round, this.polls, now()));
     await store.finishRound(record, output && { ...output, addAttendance }, updateScores);
+    // Wake the committee members, who can now attest the round.
+    if (this.stalled.delete(key)) this.runtime.changes.notify('record');
     await this.onFinished(record, round, result);
   }
 }

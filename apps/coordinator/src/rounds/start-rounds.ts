@@ -1,5 +1,4 @@
 /** Starts rounds on a schedule, when enough routers are waiting, or at an operator's request. */
-import { PeriodicTask } from '@secagg/host';
 import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
@@ -8,6 +7,7 @@ import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluste
 import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type UsedNonce } from '../store/journal-log';
+import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withTargetCost } from './round-cost';
 import { getActiveDuration } from './duration';
@@ -21,8 +21,10 @@ import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './
 
 /** The delay after a failed start (no epoch yet, budget exhausted), because an immediate retry would fail too. */
 const RETRY_DELAY_MS = 1000;
+/** These errors are failures of the coordinator itself. The status has its own condition for each of the others. */
+const TASK_ERRORS: readonly ProblemCode[] = ['internal', 'unavailable'];
 
-export class RoundTriggers extends PeriodicTask {
+export class RoundTriggers {
   private readonly notBeforeMs = new Map<string, number>();
   private readonly lastErrors = new Map<string, ProblemCode>();
   /** The clusters whose next announcement is being written to the journal. */
@@ -37,13 +39,12 @@ export class RoundTriggers extends PeriodicTask {
     private readonly runtime: RuntimeState,
     private readonly clusters: readonly TriggeredCluster[],
     private readonly waiting: WaitingRouters,
-    /** Called when a round cannot start, unless the error is the same as the cluster's previous one. */
-    private readonly onStartFailed: (cluster: string, problem: SecaggError, cause: unknown) => void,
+    /** Called when the fleet's state rejects a round, unless the error is the same as the cluster's previous one. */
+    private readonly onStartFailed: (cluster: string, problem: SecaggError) => void,
     /** Called when a cluster's rounds are deferred, resume, or are deferred for a different reason. */
     private readonly onDeferred: (cluster: string, found: Deferral | undefined) => void = () => undefined,
     private readonly listMarks: (cluster: string) => Marks = () => new Map(),
   ) {
-    super(100);
     this.startedAtMs = runtime.now();
     this.waits = new PeriodWaits(() => runtime.now(), waiting, listMarks);
     runtime.journal.onEvent((event) => {
@@ -52,6 +53,7 @@ export class RoundTriggers extends PeriodicTask {
       this.waitedAtAnnouncement.set(cluster, waiting.countWaiting(cluster));
       // Another replica or an operator may have started it.
       this.lastErrors.delete(cluster);
+      runtime.tasks.recordSuccess(TASKS.roundStart, cluster);
     });
   }
 
@@ -140,7 +142,7 @@ export class RoundTriggers extends PeriodicTask {
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {
     const { cluster } = plan;
-    const { journal, now } = this.runtime;
+    const { journal, tasks, now } = this.runtime;
     const startedMs = now();
     if (this.starting.has(cluster)) return;
     this.starting.add(cluster);
@@ -154,7 +156,8 @@ export class RoundTriggers extends PeriodicTask {
     } catch (error) {
       this.notBeforeMs.set(cluster, startedMs + RETRY_DELAY_MS);
       const problem = asSecaggError(error);
-      if (this.lastErrors.get(cluster) !== problem.code) this.onStartFailed(cluster, problem, error);
+      if (TASK_ERRORS.includes(problem.code)) tasks.recordFailure(TASKS.roundStart, error, cluster);
+      else if (this.lastErrors.get(cluster) !== problem.code) this.onStartFailed(cluster, problem);
       this.lastErrors.set(cluster, problem.code);
     } finally {
       this.starting.delete(cluster);

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { Changes } from '@secagg/http';
 import { LocalFleet, roundKey, runCommittee } from '@secagg/protocol';
 import { accumulate, defaultFields, type SecaggError } from '@secagg/schema';
@@ -31,9 +32,9 @@ function setUp(trigger: Trigger, withEpoch = true) {
   const clock = { now: start };
   const { state, context } = fleet.coordinator;
   const journal = memoryJournal(state);
-  const runtime = { journal, context, changes: new Changes(), now: () => clock.now } as Pick<
+  const runtime = { journal, context, tasks: createTasks(), changes: new Changes(), now: () => clock.now } as Pick<
     RuntimeState,
-    'journal' | 'context' | 'changes' | 'now'
+    'journal' | 'context' | 'tasks' | 'changes' | 'now'
   > as RuntimeState;
   const waiting = new WaitingRouters();
   const refusals: SecaggError[] = [];

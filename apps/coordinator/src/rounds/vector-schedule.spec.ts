@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { coordinatorRole, LocalFleet, pastRounds, roundKey, runCommittee } from '@secagg/protocol';
 import { memoryJournal } from '../../test/support/memory-journal';
 import { cluster } from '../cluster-config';
@@ -34,7 +35,7 @@ function setUp(trigger: object) {
     trigger,
   });
   let nowMs = START_MS;
-  const runtime = { journal: memoryJournal(state), context, now: () => nowMs } as RuntimeState;
+  const runtime = { journal: memoryJournal(state), tasks: createTasks(), context, now: () => nowMs } as RuntimeState;
   const waiting = new WaitingRouters();
   waiting.enter(fleet.cluster, 'router-0');
   const createTriggers = () => new RoundTriggers(runtime, [configured], waiting, () => undefined);

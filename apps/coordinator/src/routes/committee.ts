@@ -53,6 +53,7 @@ import {
   transcriptMessage,
   transferMessage,
   voteMessage,
+  type WorkItem,
   workMessage,
 } from '@secagg/schema';
 import { z } from 'zod';
@@ -63,7 +64,7 @@ import { type RouteParts } from './route';
 
 export const committeeRoutes = (
   { journal, context, changes, store, now }: RuntimeState,
-  { access, memberLiveness, views: source }: RouteParts,
+  { access, finisher, memberLiveness, views: source }: RouteParts,
 ): Operation[] => [
   // Any reader may request a member's work, because its secrets are encrypted and polling assigns no work.
   defineOperation({
@@ -91,8 +92,12 @@ export const committeeRoutes = (
     },
     async handle(call) {
       const { member, seen, abort_requests: signedAborts, outcomes, arrivals, wait_ms: waitMs } = call.query;
+      // Members handle their work in order, so a transcript that cannot be written would block every later round.
+      const stalled = await finisher.findStalledRounds();
+      const isPossible = (item: WorkItem) => item.kind !== 'attest' || !stalled.has(roundKey(item.cluster, item.round));
       const readWork = () => {
-        const work = workFor(journal.state, context, member, now(), { signedAborts, outcomes, arrivals });
+        const due = workFor(journal.state, context, member, now(), { signedAborts, outcomes, arrivals });
+        const work = { ...due, items: due.items.filter(isPossible) };
         const body = workMessage.encode(work);
         return { body, hash: createHash('sha256').update(body).digest('hex'), isEmpty: work.items.length === 0 };
       };

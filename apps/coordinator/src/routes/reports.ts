@@ -119,7 +119,7 @@ export function reportRoutes(runtime: RuntimeState, parts: RouteParts): Operatio
       async handle({ params: { cluster } }) {
         requireCluster(journal.state.view, cluster);
         const latest = journal.state.latestRound.get(cluster);
-        if (latest !== undefined) await parts.finisher.waitUntilWritten(roundKey(cluster, latest));
+        if (latest !== undefined) await parts.finisher.waitUnlessStalled(roundKey(cluster, latest));
         return jsonReply(await parts.regressions.get(cluster));
       },
     }),

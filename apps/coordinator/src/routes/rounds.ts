@@ -357,7 +357,7 @@ export const roundRoutes = (
     async handle(call) {
       const { cluster } = call.params;
       const newest = journal.state.latestRound.get(cluster);
-      if (newest !== undefined) await finisher.waitUntilWritten(roundKey(cluster, newest));
+      if (newest !== undefined) await finisher.waitUnlessStalled(roundKey(cluster, newest));
       const signal = await store.latestSignal(cluster);
       if (signal === undefined) throw new SecaggError('not_found', `cluster ${cluster} has no published signal yet`);
       const { rounds } = call.query;

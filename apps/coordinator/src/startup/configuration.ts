@@ -55,7 +55,7 @@ function createClusterReloader(shared: SharedParts, { readiness }: Monitoring): 
 }
 
 function createReplica(
-  { backend, runtime, clusters, presence, environment, observer }: SharedParts,
+  { backend, runtime, clusters, presence, environment }: SharedParts,
   { finisher, refreshScores }: RoundParts,
   reloader: ClusterReloader,
   settings: Settings<object>,
@@ -69,7 +69,5 @@ function createReplica(
     refreshScores,
     applyClusters: (next) => reloader.apply(next, 'another replica'),
     changedMs: statSync(configFile, { throwIfNoEntry: false })?.mtimeMs,
-    roundFailed: observer.roundFailed,
-    unexpected: observer.unexpected,
   });
 }

@@ -1,20 +1,21 @@
 /** Creates the readiness checks, and updates the gauges before each scrape. */
-import { every, FreshnessLog, type Part } from '@secagg/host';
+import { FreshnessLog, type Part } from '@secagg/host';
 import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@secagg/protocol';
 import { assessHealth } from '../fleet/health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { Readiness } from '../fleet/readiness';
 import { computeBudgetMetrics } from '../rounds/budget';
+import { TASKS } from '../tasks';
 import { type RoundParts } from './rounds';
 import { type Schedule } from './schedule';
 import { type SharedParts } from './shared-parts';
 
-const FRESHNESS_CHECK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
 export interface Monitoring {
   readonly readiness: Readiness;
-  /** Logs when the fleet documents become current or stale. */
-  readonly freshnessCheck: Part;
+  /** Logs changes of readiness and of the fleet documents' freshness, and the warnings that were deferred. */
+  readonly checks: Part;
   readonly refreshGauges: () => void;
 }
 
@@ -26,6 +27,7 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     readiness.requestStoreCheck();
     if (kind === 'internal') metrics.roundFailed('internal');
   });
+  runtime.tasks.ignoreOutages(() => readiness.isStoreUnwritable);
   const refreshGauges = (): void => {
     checkFreshness();
     readiness.checkStoreInBackground();
@@ -36,8 +38,12 @@ export function createMonitoring(shared: SharedParts, rounds: RoundParts, schedu
     refreshFleetGauges(shared);
     refreshSuspicionGauges(shared);
   };
-  const runsImmediately = true;
-  return { readiness, freshnessCheck: every(FRESHNESS_CHECK_MS, checkFreshness, runsImmediately), refreshGauges };
+  const checks = runtime.tasks.every(TASKS.readiness, CHECK_INTERVAL_MS, () => {
+    checkFreshness();
+    joining.check();
+    readiness.check();
+  });
+  return { readiness, checks, refreshGauges };
 }
 
 function createFreshnessCheck({ runtime, logger }: SharedParts): () => void {

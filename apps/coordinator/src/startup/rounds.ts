@@ -19,22 +19,17 @@ export interface RoundParts extends Pick<
 
 export function createRoundParts({ runtime, presence, scores, logger, metrics, observer }: SharedParts): RoundParts {
   const misbehaviour = new EvidenceRecorder(runtime, logger, metrics.misbehaviourProven);
-  const driver = new RoundDriver(runtime, observer.roundFailed);
+  const driver = new RoundDriver(runtime);
   const regressions = new RegressionReports(runtime, logger);
   const refreshScores = async (cluster: string): Promise<void> => {
     const newSuspects = await scores.refresh(runtime.journal.state.view, cluster);
     observer.routersNamed(cluster, newSuspects);
   };
-  const finisher = new RoundFinisher(
-    runtime,
-    presence,
-    async (record, round, result) => {
-      regressions.refresh([record.cluster]);
-      if (record.phase === 'published') await refreshScores(record.cluster);
-      observer.roundFinished(record, round, result);
-    },
-    observer.roundFailed,
-  );
+  const finisher = new RoundFinisher(runtime, presence, async (record, round, result) => {
+    regressions.refresh([record.cluster]);
+    if (record.phase === 'published') await refreshScores(record.cluster);
+    observer.roundFinished(record, round, result);
+  });
   return {
     misbehaviour,
     driver,

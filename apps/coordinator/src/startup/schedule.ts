@@ -1,16 +1,20 @@
 /** Creates the parts that start rounds and epochs when they are due. */
+import { type Part } from '@secagg/host';
 import { type Config } from '../config';
 import { AutoEpochs } from '../fleet/epochs';
 import { getActiveDuration } from '../rounds/duration';
 import { scheduleWarnings } from '../rounds/plan-problems';
 import { RoundTriggers } from '../rounds/start-rounds';
 import { logUnsignedModels } from '../rounds/unsigned-models';
+import { TASKS } from '../tasks';
 import { type SharedParts } from './shared-parts';
+
+const EPOCH_CHECK_MS = 250;
+const TRIGGER_CHECK_MS = 100;
 
 export interface Schedule {
   readonly triggers: RoundTriggers;
-  /** Undefined if the operator starts each epoch. */
-  readonly epochs: AutoEpochs | undefined;
+  readonly timers: readonly Part[];
 }
 
 export function createSchedule(shared: SharedParts): Schedule {
@@ -28,7 +32,13 @@ export function createSchedule(shared: SharedParts): Schedule {
     observer.deferralChanged,
     (cluster) => presence.routerActivity.listMarks(cluster, runtime.now()),
   );
-  return { triggers, epochs: config.autoEpochs ? createAutoEpochs(shared) : undefined };
+  // Without `autoEpochs`, the operator starts each epoch.
+  const epochs = config.autoEpochs ? createAutoEpochs(shared) : undefined;
+  const timers = [
+    ...(epochs ? [runtime.tasks.every(TASKS.epochRenewal, EPOCH_CHECK_MS, () => epochs.check())] : []),
+    runtime.tasks.every(TASKS.roundStart, TRIGGER_CHECK_MS, () => triggers.check()),
+  ];
+  return { triggers, timers };
 }
 
 /** Logs each schedule that does not fit the policy. If nodes are still joining, the check is repeated afterwards. */
@@ -49,7 +59,7 @@ function createAutoEpochs({ config, runtime, clusters, presence, observer }: Sha
     },
     setupTimeoutMs: config.epochSetupTimeoutMs,
   };
-  return new AutoEpochs(runtime, settings, observer.epochStarted, observer.unexpected, presence.memberLiveness);
+  return new AutoEpochs(runtime, settings, observer.epochStarted, presence.memberLiveness);
 }
 
 /**

@@ -18,6 +18,6 @@ export class StoreFailures {
 
 /** Returns the error for the caller of a failed operation. A client receives its message, but never its cause. */
 export const createUnavailableError = (message: string, cause: unknown): SecaggError =>
-  Object.assign(new SecaggError('unavailable', message), { cause });
+  Object.defineProperty(new SecaggError('unavailable', message), 'cause', { value: cause });
 
 export const isUnavailable = (error: unknown): boolean => error instanceof SecaggError && error.code === 'unavailable';

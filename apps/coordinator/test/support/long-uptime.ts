@@ -2,6 +2,7 @@
  * Simulates weeks of fleet activity in a coordinator's database, using real events for rounds, epochs and certificate
  * renewals. A few routers contribute, and each round is released when the next one finishes.
  */
+import { createTasks } from '@secagg/fixtures/tasks';
 import { Changes } from '@secagg/http';
 import {
   askToRenew,
@@ -55,6 +56,7 @@ export const openFor = (fleet: LocalFleet, config: object, nowMs: number): Promi
     documents: fleet.view.documents,
     validateFleet: async () => undefined,
     changes: new Changes(),
+    tasks: createTasks(),
     logger: pino({ level: 'silent' }),
     now: () => nowMs,
     onFailure: (error) => {

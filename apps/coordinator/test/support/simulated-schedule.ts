@@ -2,6 +2,7 @@
  * Runs weeks of the coordinator's schedule in simulated time. The announcements, the noise, the rule for opening and
  * the journal are real. To save CPU time, most rounds skip the encryption and the committee.
  */
+import { createTasks } from '@secagg/fixtures/tasks';
 import { WordSum } from '@secagg/crypto';
 import { sumRows } from '@secagg/fixtures/noisy-round';
 import {
@@ -118,7 +119,7 @@ export class SimulatedSchedule {
   }
 
   private createTriggers(state: LocalFleet['coordinator']['state']): RoundTriggers {
-    const runtime = { journal: memoryJournal(state), now: () => this.nowMs } as RuntimeState;
+    const runtime = { journal: memoryJournal(state), tasks: createTasks(), now: () => this.nowMs } as RuntimeState;
     return new RoundTriggers(runtime, [this.triggered], this.waiting, jest.fn(), jest.fn(), () => this.marks);
   }
 

@@ -39,6 +39,7 @@ import { OpenedRounds, type UnverifiedRound } from './opened-rounds';
 import { SeenWork } from '../fleet/unsigned-responses';
 import { runAudit } from '../fleet/audit';
 import { ANSWER_STEP_MS, getStepMs } from '../connection/step-deadlines';
+import { TASKS } from '../tasks';
 
 const MAX_LOGGED_REJECTIONS = 1000;
 
@@ -97,7 +98,10 @@ export class Committee {
       const reply = await member.contact.poll('work', 'work', () =>
         member.client.work(id, { waitMs, seen: this.seen.take() }, { signal, silenceMs }),
       );
-      if (!reply) return true;
+      if (!reply) {
+        member.tasks.recordSuccess(TASKS.committeeWork);
+        return true;
+      }
       await member.fleet.renewStatementIfDue(signal);
       const done = await this.handleAll(reply.work, signal);
       if (done) this.seen.handled(reply.hash);
@@ -113,7 +117,7 @@ export class Committee {
   private async handleAll(work: Work, signal: AbortSignal): Promise<boolean> {
     const certificates = work.epoch_certificates.map((bytes) => epochCertificateMessage.decode(bytes));
     for (const certificate of certificates) this.epochs.observeCertificate(certificate);
-    let done = true;
+    let transientError: SecaggError | undefined;
     for (const item of work.items) {
       try {
         if (item.kind === 'seat') await seat(this.member, item, signal);
@@ -125,11 +129,13 @@ export class Committee {
         }
       } catch (error) {
         assertSecaggError(error, signal);
-        if (isTransient(error)) done = false;
+        if (isTransient(error)) transientError = error;
         this.logRejection(item, error);
       }
     }
-    return done;
+    if (transientError) this.member.tasks.recordFailure(TASKS.committeeWork, transientError);
+    else this.member.tasks.recordSuccess(TASKS.committeeWork);
+    return !transientError;
   }
 
   private logRejection(item: WorkItem, error: SecaggError): void {
@@ -267,10 +273,11 @@ export class RoundWork {
     const { cluster, round: number } = item;
     const { round, index } = this.rounds.identify(shown);
     const presence = this.presences.find(round);
+    // Request the transcript once, so that later rounds do not wait for it. The next poll for work repeats this item.
+    const options = { ...getStepOptions(item, signal), attempts: 1 };
     const outcome = await this.attested.get(
       round,
-      () =>
-        member.contact.ask('transcript', () => member.client.transcript(cluster, number, getStepOptions(item, signal))),
+      () => member.contact.ask('transcript', () => member.client.transcript(cluster, number, options)),
       async (transcript) => {
         const audited = await runAudit(memberState(member).view, transcript, round.config, signal, (key) =>
           auditAfterPresence(key, transcript, presence),

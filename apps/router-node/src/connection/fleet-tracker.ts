@@ -149,13 +149,15 @@ export class FleetTracker {
     if (state !== undefined && state !== 'fresh' && state !== 'not_required') await this.requestStatement(signal);
   }
 
-  /** Requests a freshness statement. A failure is only logged. */
-  async requestStatement(signal: AbortSignal): Promise<void> {
+  /** Requests a freshness statement. Returns the error if that fails. */
+  async requestStatement(signal: AbortSignal): Promise<SecaggError | undefined> {
     try {
       await this.fetchStatement(signal);
+      return undefined;
     } catch (error) {
       assertSecaggError(error, signal);
       this.log.debug({ detail: describe(error) }, 'failed to fetch a newer freshness statement');
+      return error;
     }
   }
 

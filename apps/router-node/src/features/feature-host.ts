@@ -8,8 +8,8 @@ import { drawUniform } from '../secrets/secret-random';
 import { requesterHash } from '../store/observations/requester-hash';
 
 export function createFeatureHost<Jobs>(router: RouterParts, feature: string): FeatureHost<Config, Jobs> {
-  const { config, log, metrics, warnings, aliases, names, trial, now, random, observations, store } = router;
-  const services = { config, log, metrics, warnings, aliases, names, trial, now, random, drawUniform };
+  const { config, log, metrics, warnings, tasks, aliases, names, trial, now, random, observations, store } = router;
+  const services = { config, log, metrics, warnings, tasks, aliases, names, trial, now, random, drawUniform };
   return {
     ...services,
     jobs: new Proxy({} as RemoteJobs<Jobs>, {

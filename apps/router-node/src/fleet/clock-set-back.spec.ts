@@ -1,4 +1,5 @@
 /** Tests that periodic requests continue after a fast clock is set back. */
+import { createTasks } from '@secagg/fixtures/tasks';
 import { Enrolment } from './enrolment';
 import { FreshnessPoller } from './freshness-poller';
 
@@ -29,6 +30,7 @@ it('requests a certificate every hour', async () => {
     client: { enrol },
     contact: { track: (call: Promise<unknown>) => call },
     log,
+    tasks: createTasks(),
     now: Date.now,
   } as unknown as ConstructorParameters<typeof Enrolment>[0]);
   Object.assign(enrolment, { due: () => ({ invitation: {} }) });
@@ -39,7 +41,7 @@ it('requests a certificate every hour', async () => {
 it('requests a freshness statement every hour', async () => {
   const requestStatement = jest.fn(async () => undefined);
   const fleet = { view: { policy: {} }, freshness: () => undefined, requestStatement };
-  const poller = new FreshnessPoller({ fleet, log, now: Date.now } as never, undefined);
+  const poller = new FreshnessPoller({ fleet, log, tasks: createTasks(), now: Date.now } as never, undefined);
   await passADay((signal) => poller.run(signal));
   expect(requestStatement.mock.calls.length).toBeGreaterThan(18);
 });

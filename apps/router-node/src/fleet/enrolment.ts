@@ -9,10 +9,11 @@ import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { describe } from '../connection/fleet-tracker';
+import { TASKS } from '../tasks';
 
 const CHECK_INTERVAL_MS = MINUTE_MS;
 const RESEND_INTERVAL_MS = HOUR_MS;
-type Parts = Pick<Node, 'config' | 'identity' | 'client' | 'contact' | 'fleet' | 'log' | 'now'>;
+type Parts = Pick<Node, 'config' | 'identity' | 'client' | 'contact' | 'fleet' | 'log' | 'tasks' | 'now'>;
 
 export class Enrolment {
   private lastMessage: string | undefined;
@@ -69,14 +70,16 @@ export class Enrolment {
   }
 
   private async ask(request: EnrolmentRequest, signal: AbortSignal): Promise<boolean> {
-    const { client, contact } = this.node;
+    const { client, contact, tasks } = this.node;
     try {
       await contact.track(client.enrol(request, { signal }), 'enrolment');
+      tasks.recordSuccess(TASKS.enrolment);
       const what = request.invitation ? 'a certificate' : 'a certificate renewal';
       this.logOnce('info', `requested ${what}; the fleet authority must approve it (secagg routers approve)`);
       return true;
     } catch (error) {
       assertSecaggError(error, signal);
+      tasks.recordFailure(TASKS.enrolment, error);
       this.logOnce('warn', `failed to request a certificate: ${describe(error)}`);
       return false;
     }

@@ -3,7 +3,9 @@ import { pause } from '@secagg/client';
 import { FreshnessLog } from '@secagg/host';
 import { freshnessProblem, type FreshnessStatus } from '@secagg/protocol';
 import { clamp, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';
+import { TASKS } from '../tasks';
 import { type DocumentsDirectory } from './documents-directory';
 
 const CHECK_INTERVAL_MS = 1000;
@@ -15,7 +17,7 @@ const MAX_WAIT_DUE_MS = MINUTE_MS;
 /** The polling interval if the policy requires no statement. A statement still reveals newer documents. */
 const WAIT_WITHOUT_POLICY_MS = HOUR_MS;
 
-type Parts = Pick<Node, 'fleet' | 'log'>;
+type Parts = Pick<Node, 'fleet' | 'log' | 'tasks'>;
 
 export class FreshnessPoller {
   private readonly log: FreshnessLog;
@@ -50,9 +52,13 @@ export class FreshnessPoller {
   }
 
   private async ask(signal: AbortSignal): Promise<void> {
-    const { fleet } = this.node;
-    await fleet.requestStatement(signal);
-    this.nextPollAtMs = performance.now() + this.interval(fleet.freshness()) * (0.75 + Math.random() / 2);
+    const { fleet, tasks } = this.node;
+    const error = await fleet.requestStatement(signal);
+    const hasFailed = isTransient(error);
+    if (hasFailed) tasks.recordFailure(TASKS.freshness, error);
+    else tasks.recordSuccess(TASKS.freshness);
+    const waitMs = Math.min(this.interval(fleet.freshness()), hasFailed ? MAX_WAIT_DUE_MS : Infinity);
+    this.nextPollAtMs = performance.now() + waitMs * (0.75 + Math.random() / 2);
   }
 
   private interval(status: FreshnessStatus | undefined): number {

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { createMetrics } from '@secagg/metrics';
 import { evidenceOfTwo, LocalFleet, signDocument } from '@secagg/protocol';
 import { type PartyId, receiptMessage, SecaggError } from '@secagg/schema';
@@ -40,20 +41,25 @@ it('persists valid evidence once and excludes parties according to the policy', 
     return {
       database,
       table,
-      misbehaviour: new MisbehaviourTracker(table, metrics, pino({ level: 'silent' }), () => nowMs),
+      misbehaviour: new MisbehaviourTracker(table, metrics, pino({ level: 'silent' }), createTasks(), () => nowMs),
     };
   };
   // Evidence is stored after a temporary lock is released.
   jest.useFakeTimers();
-  const put = jest.fn(() => true);
-  put.mockImplementationOnce(() => {
-    throw new SecaggError('unavailable', 'another process has locked the database');
+  let isLocked = true;
+  const put = jest.fn(() => {
+    if (isLocked) throw new SecaggError('unavailable', 'another process has locked the database');
+    return true;
   });
-  const later = new MisbehaviourTracker({ put } as never, metrics, pino({ level: 'silent' }), () => nowMs);
+  const tasks = createTasks();
+  const later = new MisbehaviourTracker({ put } as never, metrics, pino({ level: 'silent' }), tasks, () => nowMs);
   later.record(view.authorityKey, evidence);
-  expect(put).toHaveBeenCalledTimes(1);
-  jest.runOnlyPendingTimers();
-  expect(put).toHaveBeenCalledTimes(2);
+  await jest.advanceTimersByTimeAsync(120_000);
+  expect(tasks.listConditions('node_owner')).toMatchObject([{ detail: expect.stringMatching(/evidence.*locked/) }]);
+  isLocked = false;
+  await jest.runOnlyPendingTimersAsync();
+  expect(put).toHaveLastReturnedWith(true);
+  expect(tasks.listConditions('node_owner')).toEqual([]);
   jest.useRealTimers();
 
   const before = open();

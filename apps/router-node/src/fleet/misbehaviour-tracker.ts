@@ -1,48 +1,52 @@
 /** Stores evidence of other parties' misbehaviour, and checks whether the policy excludes a party because of it. */
-import { failureFields } from '@secagg/host';
-import { type FleetView, ProvenMisbehaviour, verifyEvidence } from '@secagg/protocol';
+import { type BackgroundTasks, failureFields } from '@secagg/host';
+import {
+  type FleetView,
+  type Misbehaviour,
+  misbehaviourKey,
+  ProvenMisbehaviour,
+  verifyEvidence,
+} from '@secagg/protocol';
 import { canBeAccidental } from '@secagg/protocol/internal';
 import { type EvidenceKind, type PartyId, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type MisbehaviourTable } from '../store/router/evidence';
-
-const RETRY_MS = 1000;
+import { TASKS } from '../tasks';
 
 export class MisbehaviourTracker {
   constructor(
     private readonly table: MisbehaviourTable,
     private readonly metrics: Pick<RouterNodeMetrics, 'misbehaviourProven'>,
     private readonly log: Logger,
+    private readonly tasks: BackgroundTasks,
     private readonly now: () => number,
   ) {}
 
   record(authority: Uint8Array | readonly Uint8Array[], evidence: Uint8Array): void {
+    let proven: Misbehaviour;
     try {
-      const proven = verifyEvidence(authority, evidence);
-      if (!this.table.put(proven, evidence, this.now())) return;
-      const { kind, party, serial, cluster, round, epoch } = proven;
-      this.metrics.misbehaviourProven(kind);
-      this.log.error(
-        { kind, party, serial, cluster, round, epoch },
-        'misbehaviour proven; see /v1/evidence for the proof',
-      );
+      proven = verifyEvidence(authority, evidence);
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
-      if (error.code === 'unavailable') return this.recordLater(authority, evidence);
-      this.log.error(failureFields(error), 'discarded invalid evidence');
+      return this.log.error(failureFields(error), 'discarded invalid evidence');
+    }
+    try {
+      this.store(proven, evidence);
+    } catch {
+      // Retry, so that evidence is not lost while the disk is full or another process has the database locked.
+      void this.tasks.runUntilDone(TASKS.evidence, () => this.store(proven, evidence), misbehaviourKey(proven));
     }
   }
 
-  /** Retries after a delay, so that evidence is not lost while another process has the database locked. */
-  private recordLater(authority: Uint8Array | readonly Uint8Array[], evidence: Uint8Array): void {
-    setTimeout(() => {
-      try {
-        this.record(authority, evidence);
-      } catch (error) {
-        this.log.error({ error }, 'failed to store evidence');
-      }
-    }, RETRY_MS).unref();
+  private store(proven: Misbehaviour, evidence: Uint8Array): void {
+    if (!this.table.put(proven, evidence, this.now())) return;
+    const { kind, party, serial, cluster, round, epoch } = proven;
+    this.metrics.misbehaviourProven(kind);
+    this.log.error(
+      { kind, party, serial, cluster, round, epoch },
+      'misbehaviour proven; see /v1/evidence for the proof',
+    );
   }
 
   recordFromError(authority: Uint8Array | readonly Uint8Array[], error: unknown): void {

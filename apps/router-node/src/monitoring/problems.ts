@@ -64,6 +64,7 @@ export function listConditions({ router, participant, features }: Sources, findi
     ...(state ? checkClock(router, state.view.policy.clock_tolerance_ms) : []),
     ...findings.notReady,
     ...(held.failedWrites ? [writesFailing(held.failedWrites)] : []),
+    ...router.tasks.listConditions('node_owner'),
     // The warning about vector rounds has the same reason, and is more precise.
     ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(router, status, state?.restoredAtMs)),
     ...(losses ? [reportsLost(losses)] : []),

@@ -15,7 +15,7 @@ import {
   type FleetView,
   nameProblems,
 } from '@secagg/protocol';
-import { type NotReady } from '@secagg/schema';
+import { type NotReady, SecaggError } from '@secagg/schema';
 import { named } from '../config';
 import { isAwaitingApproval } from '../fleet/enrolment';
 import { type Participant } from '../rounds/participant';
@@ -37,6 +37,9 @@ const STORE_CHECK_INTERVAL_MS = 1000;
 const FAILED_STORE_CHECK_INTERVAL_MS = 10_000;
 /** How long the log waits for the outcome of the first poll, before which a node is never ready. */
 const CONNECTING_MS = 10_000;
+
+const isFromRequest = (error: unknown): boolean =>
+  error instanceof SecaggError && (error.details.unreachable === true || error.details.status !== undefined);
 
 export class Readiness {
   private readonly log: ReadinessLog;
@@ -98,6 +101,17 @@ export class Readiness {
       ...this.findLimitProblems(),
       ...contact.polls.problems(),
     ];
+  }
+
+  /** Returns whether a reason why this node is not ready explains the error of a background task. */
+  explains(error: unknown): boolean {
+    // A node that is not ready may be unable to reach the coordinator, or may not be allowed to read from it.
+    return isFromRequest(error) ? this.listConditions().length > 0 : !this.isWritable;
+  }
+
+  /** Checks whether a task's error comes from a full disk, which would otherwise be detected only by a probe. */
+  checkStoreAfter(error: unknown): void {
+    if (!isFromRequest(error)) this.checkStoreInBackground();
   }
 
   /** Returns the result of the last store check. Waiting for a new check would reveal how busy this node is. */

@@ -75,7 +75,7 @@ export async function openStores(
     }
     if (restoreFlag) await recoverFromBackup(node, restoreFlag, store, observations);
     maintainLedgerMarker(node, store);
-    const claims = new ClaimSettler(store.claimOutcomes, observations, log);
+    const claims = new ClaimSettler(store.claimOutcomes, observations, node.tasks);
     await recoverClaims(store, observations, claims);
     return { store, observations, claims, seats, close };
   } catch (error) {

@@ -9,7 +9,9 @@ import { computeBudgetOutlook, getSecondsUntilDay } from '@secagg/dp-noise/inter
 import { certificateProblem, clusterBudget } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { isTransient } from '../connection/coordinator-contact';
 import { type Node } from '../node';
+import { TASKS } from '../tasks';
 import { budgetEnds } from '../conditions/budget-conditions';
 import { bindingBudget } from './budget';
 import { describeResults } from './result-schedule';
@@ -21,7 +23,7 @@ const NOTICE_MS = 7 * DAY_MS;
 const MAX_INTERVAL_MS = 400 * DAY_MS;
 const CHECK_EVERY_MS = 10_000;
 const REFRESH_MS = HOUR_MS;
-const RETRY_MS = 5 * MINUTE_MS;
+const RETRY_MS = MINUTE_MS;
 /** Absorbs the rounding of a budget that `join` has copied from the policy as a decimal number. */
 const RELATIVE_TOLERANCE = 1e-9;
 
@@ -116,7 +118,7 @@ export class BudgetForecast {
 
   /** Polls the report hourly, and after a change of the policy. Neither time depends on the node's data. */
   async poll(signal: AbortSignal): Promise<void> {
-    const { client, config, context, store, now } = this.router;
+    const { client, config, context, store, tasks, now } = this.router;
     let last: { atMs: number; waitMs: number; policyVersion: number } | undefined;
     while (!signal.aborted) {
       const view = store.journal.hasBegun ? getRouterState(this.router).view : undefined;
@@ -126,10 +128,13 @@ export class BudgetForecast {
         last = { atMs: now(), waitMs: REFRESH_MS, policyVersion: view.policy.version };
         try {
           this.plan = this.readPlan(await client.budget(config.cluster, { signal, attempts: 1 }));
+          tasks.recordSuccess(TASKS.budgetForecast);
         } catch (error) {
           if (signal.aborted) return;
           if (!(error instanceof SecaggError)) throw error;
           last.waitMs = RETRY_MS;
+          if (isTransient(error)) tasks.recordFailure(TASKS.budgetForecast, error);
+          else tasks.recordSuccess(TASKS.budgetForecast);
         }
       }
       await pause(CHECK_EVERY_MS, signal).catch(() => undefined);

@@ -17,13 +17,14 @@ import { type OpenRound, type RoundConfig, roundConfigMessage, SecaggError } fro
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
 import { RoundCursor } from '../fleet/unsigned-responses';
-import { BackgroundTasks } from './background-tasks';
+import { TASKS } from '../tasks';
 import { updateBudgetGauges } from './budget';
 import { deliverContribution } from './deliver-contribution';
 import { RoundFollower } from './follow-round';
 import { type EnteredRound, enterRound } from './join-round';
 import { ResultFollower } from './result-follower';
 import { RoundPollTiming } from './round-poll';
+import { RoundTasks } from './round-tasks';
 import { getRouterState, type RouterParts } from './router-parts';
 import { chooseResumedSlot, type Slot } from './slot';
 import { type RoundProgress } from './vector-service';
@@ -63,13 +64,13 @@ export class Participant {
   private readonly preparing = new Set<number>();
   private readonly cursor = new RoundCursor();
   private readonly pollTiming = new RoundPollTiming();
-  private readonly tasks: BackgroundTasks;
+  private readonly tasks: RoundTasks;
   private readonly resultFollower: ResultFollower;
   /** Whether the last poll failed, in which case the node may have missed rounds. */
   private wasUnreachable = false;
 
   constructor(private readonly router: RouterParts) {
-    this.tasks = new BackgroundTasks(router);
+    this.tasks = new RoundTasks(router);
     this.resultFollower = new ResultFollower(router, this.undecided, this.preparing);
   }
 
@@ -86,8 +87,8 @@ export class Participant {
     await this.syncPeriods();
     this.resumeUnsettledRounds(signal);
     // The node may have missed fleet documents and rounds while it was stopped.
-    this.tasks.start(() => router.fleet.untilRefreshed(signal), signal);
-    this.tasks.start(() => this.resultFollower.poll({ mayBeBehind: true }, signal), signal);
+    this.tasks.start('documents', () => router.fleet.untilRefreshed(signal), signal);
+    this.tasks.start('results', () => this.resultFollower.poll({ mayBeBehind: true }, signal), signal);
     try {
       let failures = 0;
       for (;;) {
@@ -109,7 +110,7 @@ export class Participant {
     for (const [key, { outcome, announcement }] of getRouterState(router).participations) {
       if (outcome) continue;
       const slot = chooseResumedSlot(roundConfigMessage.decode(announcement.body), router.config, router.now());
-      this.tasks.start(() => this.deliverAndSettle(key, slot, signal), signal);
+      this.tasks.start(`round ${key}`, () => this.deliverAndSettle(key, slot, signal), signal);
     }
   }
 
@@ -121,7 +122,7 @@ export class Participant {
       const open = await this.pollOpenRound(signal);
       const mayBeBehind = this.wasUnreachable;
       this.wasUnreachable = false;
-      this.tasks.start(() => this.resultFollower.poll({ mayBeBehind }, signal), signal);
+      this.tasks.start('results', () => this.resultFollower.poll({ mayBeBehind }, signal), signal);
       if (open) return await this.join(open, signal);
       // A poll skips the rounds up to the last rejected one. After an empty or failed poll, stop skipping them, so that
       // the node considers a rejected round again if it is still open.
@@ -153,11 +154,9 @@ export class Participant {
   }
 
   /** Sends the policy's periods and pairs to the store. It never rejects, and the next poll retries after a failure. */
-  private syncPeriods(): Promise<void> {
-    const { periods, log } = this.router;
-    return periods
-      .sync()
-      .catch((error: unknown) => log.warn({ error }, 'failed to store the terms of periods; retrying'));
+  private syncPeriods(): Promise<unknown> {
+    const { periods, tasks } = this.router;
+    return tasks.attempt(TASKS.periodTerms, () => periods.sync());
   }
 
   /** Checks an announced round, and starts the task that takes part in it. Returns false if the node rejects it. */
@@ -175,7 +174,7 @@ export class Participant {
       this.preparing.add(round);
       this.lastRejection = undefined;
       this.declined = undefined;
-      this.tasks.start(() => this.participate(round, entered, signal), signal);
+      this.tasks.start(`round ${round}`, () => this.participate(round, entered, signal), signal);
       return true;
     } catch (error) {
       signal.throwIfAborted();
@@ -210,7 +209,7 @@ export class Participant {
     // Two signed announcements with one round number prove that the coordinator misbehaved.
     const evidence = evidenceOfSecondAnnouncement(state, open);
     if (evidence) router.misbehaviour.record(authorityKeysOf(state.view), evidence);
-    this.tasks.start(() => this.resultFollower.follow(round, signal), signal);
+    this.tasks.start(`result ${round}`, () => this.resultFollower.follow(round, signal), signal);
   }
 
   /** Runs the three steps of a round. If the preparation fails, the node only follows the result. */

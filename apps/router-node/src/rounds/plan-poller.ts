@@ -2,6 +2,7 @@ import { pause } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 import { HOUR_MS } from '@secagg/schema/internal';
 import { isTransient } from '../connection/coordinator-contact';
+import { TASKS } from '../tasks';
 import { type RouterParts } from './router-parts';
 import { SHAPE_EVERY_MS } from './vector-service';
 
@@ -12,15 +13,15 @@ const VECTOR_PLAN_EVERY_MS = 30_000;
 
 /** Polls the planned catalogue, so that the operator can check the gateway's names before the first round. */
 export async function pollPlan(router: RouterParts, signal: AbortSignal): Promise<void> {
-  const { client, config, contact, observations, values, vectors } = router;
+  const { client, config, contact, observations, tasks, values, vectors } = router;
   let budgetDueAtMs = 0;
   for (let failures = 0; !signal.aborted;) {
     let everyMs = config.privacyUnit === 'request' ? PLAN_EVERY_MS : VECTOR_PLAN_EVERY_MS;
     try {
       const requestedAtMs = performance.now();
       const plan = await client.catalogue(config.cluster, { signal, attempts: 1 });
-      // Ignore errors, because the plan is used only for display and a failing store reports its own error.
-      if (plan) observations.plan(plan.keys).catch(() => undefined);
+      // The next poll must not wait for the store, whose speed depends on the node's traffic.
+      if (plan) void tasks.runUntilDone(TASKS.plannedPairs, () => observations.plan(plan.keys));
       if (plan && !plan.vector) values.learn(plan, 'planned');
       router.schedule.recordFirstRound(plan?.first_round_at_ms, router.now());
       vectors.learnPlan(plan?.vector, requestedAtMs);
@@ -34,7 +35,10 @@ export async function pollPlan(router: RouterParts, signal: AbortSignal): Promis
       if (signal.aborted) return;
       if (!(error instanceof SecaggError)) throw error;
       failures = isTransient(error) ? failures + 1 : 0;
+      if (failures > 0) tasks.recordFailure(TASKS.plan, error);
     }
+    // A rejection is a valid response, for example from a coordinator that has no plan for this cluster.
+    if (failures === 0) tasks.recordSuccess(TASKS.plan);
     const paused = failures > 0 ? contact.backOff(failures, signal) : pause(everyMs, signal);
     await paused.catch(() => undefined);
   }

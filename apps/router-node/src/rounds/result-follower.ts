@@ -12,11 +12,19 @@ import {
   roundKey,
 } from '@secagg/protocol';
 import { RETAINED_ROUNDS } from '@secagg/regressions';
-import { certificateMessage, type DecisionProof, rosterMessage, roundConfigMessage, type Signed } from '@secagg/schema';
+import {
+  certificateMessage,
+  type DecisionProof,
+  rosterMessage,
+  roundConfigMessage,
+  SecaggError,
+  type Signed,
+} from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { audit } from '../fleet/audit';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { pollRoundStatus, isReportedFinished, ElapsedBackoff } from '../fleet/unsigned-responses';
+import { TASKS } from '../tasks';
 import { chargeIfForgotten, isProvenAbsent } from './forgotten-rounds';
 import { readScheduleFacts } from './result-schedule';
 import { announceResult, storeResult, needsRecord, type Result, buildResult, tryAttested } from './results';
@@ -235,16 +243,21 @@ export class ResultFollower {
 
   private async verify(round: number, signal: AbortSignal): Promise<boolean> {
     const { router } = this;
-    const { config, log } = router;
+    const { config, log, tasks } = router;
     const before = this.lastRejection?.round === round ? this.lastRejection : undefined;
     if (before && performance.now() < before.untilMs) return true;
     try {
-      if ((await observeRound(router, roundKey(config.cluster, round), signal)) === 'verified') return true;
+      const outcome = await observeRound(router, roundKey(config.cluster, round), signal);
+      tasks.recordSuccess(TASKS.results);
+      if (outcome === 'verified') return true;
       if (!this.hasLoggedAdmission) log.info({ round }, 'skipping rounds from before this node was admitted');
       this.hasLoggedAdmission = true;
     } catch (error) {
-      assertSecaggError(error, signal);
-      if (isTransient(error)) return false;
+      signal.throwIfAborted();
+      if (!(error instanceof SecaggError) || isTransient(error)) {
+        tasks.recordFailure(TASKS.results, error);
+        return false;
+      }
       if (this.isClockOff()) this.awaitsCorrectClock = Math.max(round, this.awaitsCorrectClock ?? 0);
       router.metrics.messageRefused(error.code);
       log.warn({ round, ...failureFields(error) }, 'the outcome of the round could not be verified');

@@ -1,27 +1,30 @@
 /** Deletes data that is past its retention period, also while the coordinator is unreachable. */
 import { pause } from '@secagg/client';
 import { CLEANUP_INTERVAL_MS } from '../store/retention-limits';
+import { TASKS } from '../tasks';
 import { bindingBudget } from './budget';
 import { type RouterParts } from './router-parts';
 import { RetentionClock } from '../connection/retention-clock';
 
 /** How often the node checks whether its first request to the coordinator has finished. */
 const STARTUP_POLL_MS = 1000;
+const RETRY_MS = 30_000;
 
 export async function enforceRetention(router: RouterParts, signal: AbortSignal): Promise<void> {
-  const { config, contact, observations, store, log, now } = router;
+  const { config, contact, observations, store, tasks, now } = router;
   const clock = new RetentionClock(config.standalone ? undefined : contact, now);
   for (;;) {
     const nowMs = clock.now();
-    try {
+    const deleteExpired = async (): Promise<void> => {
       if (nowMs !== undefined) await observations.deleteExpired(nowMs);
       if (contact.isClockConfirmed && store.journal.hasBegun) {
         await store.unlocked();
         store.budgetHistory.compact(store.journal.state.ledger, bindingBudget(router), now());
       }
-    } catch (error) {
-      if (!signal.aborted) log.warn({ error }, 'failed to delete expired data; retrying later');
-    }
-    await pause(nowMs === undefined ? STARTUP_POLL_MS : CLEANUP_INTERVAL_MS, signal);
+    };
+    const intervalMs = (await tasks.attempt(TASKS.retention, deleteExpired, { signal }))
+      ? CLEANUP_INTERVAL_MS
+      : RETRY_MS;
+    await pause(nowMs === undefined ? STARTUP_POLL_MS : intervalMs, signal);
   }
 }

@@ -1,5 +1,4 @@
 /** Sends verified rounds to the store's thread, where the trial and the features read them. */
-import { pause } from '@secagg/client';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { ofRoundKey, roundKey } from '@secagg/protocol';
 import { TOTALS } from '@secagg/schema/internal';
@@ -7,30 +6,28 @@ import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { MAX_ROUNDS } from '../store/retention-limits';
 import { type RoundHistory } from '../store/router/round-history';
-
-const RETRY_MS = 5_000;
+import { TASKS } from '../tasks';
 
 export class RoundFeed {
   /** The rounds that this node could not use. This is only for display, because it relies on unsigned statuses. */
   readonly missed = new Set<number>();
 
   constructor(
-    private readonly node: Pick<Node, 'config' | 'log'>,
+    private readonly node: Pick<Node, 'config' | 'tasks'>,
     private readonly history: RoundHistory,
     private readonly store: Pick<ObservationStore, 'learnRounds'>,
     private readonly onChange: () => void,
   ) {}
 
   /** Sends the stored rounds. Call this before the features start, so that their first jobs find every round. */
-  async load(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted)
-      try {
-        const stored = this.listStoredRounds().map(ofRoundKey);
-        return this.learn(...stored.flatMap(({ cluster, round }) => this.history.get(cluster, round) ?? []));
-      } catch (error) {
-        this.node.log.error({ error }, 'failed to read the stored rounds; retrying');
-        await pause(RETRY_MS, signal).catch(() => undefined);
-      }
+  async load(): Promise<void> {
+    const send = (): void => {
+      const stored = this.listStoredRounds().map(ofRoundKey);
+      this.learn(...stored.flatMap(({ cluster, round }) => this.history.get(cluster, round) ?? []));
+    };
+    const { tasks } = this.node;
+    // Unlike `runUntilDone`, an attempt starts immediately, and therefore before the features.
+    if (!(await tasks.attempt(TASKS.storedRounds, send))) await tasks.runUntilDone(TASKS.storedRounds, send);
   }
 
   learn(...rounds: KnownRound[]): void {

@@ -1,4 +1,5 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { createAliases } from '@secagg/gateway-formats/aliases';
 import { computePublishedPriors } from '@secagg/priors/internal';
 import { type Node } from '../node';
@@ -13,7 +14,12 @@ jest.mock('../secrets/secret-random', () => ({
 it('admits a request only if the feature serves the drawn model', async () => {
   const secretKey = new Uint8Array(32);
   const aliases = createAliases({ models: { '*': 'shared' }, tasks: {} });
-  const node = { config: { scoredShare: 1 }, aliases, context: { identity: { secretKey } } } as Node;
+  const node = {
+    config: { scoredShare: 1 },
+    aliases,
+    tasks: createTasks(),
+    context: { identity: { secretKey } },
+  } as Node;
   const trial = new TrialService(node, {
     addEligible: async () => undefined,
     publishedPriors: async (options) => computePublishedPriors([], options),

@@ -9,21 +9,20 @@ import { type RankingNote } from '@secagg/node-feature/core-types';
 import { type Trial } from '@secagg/node-feature/main';
 import { type PriorOptions, priorOptionsSchema } from '@secagg/priors';
 import { drawTrial, type PublishedPriors, type TrialRequest } from '@secagg/priors/internal';
-import { SecaggError } from '@secagg/schema';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { drawUniform } from '../secrets/secret-random';
 import { RankingIds } from '../store/observations/ranking-ids';
+import { TASKS } from '../tasks';
 
 export class TrialService implements Trial {
   readonly priorOptions: PriorOptions;
   /** Undefined at startup and without a fleet, in which case there is no trial. */
   private published: PublishedPriors | undefined;
-  private update = Promise.resolve();
   private readonly ids: RankingIds;
 
   constructor(
-    private readonly node: Pick<Node, 'config' | 'aliases' | 'context' | 'log'>,
+    private readonly node: Pick<Node, 'config' | 'aliases' | 'context' | 'tasks'>,
     private readonly store: Pick<ObservationStore, 'addEligible' | 'publishedPriors'>,
   ) {
     this.ids = new RankingIds(node.context.identity.secretKey);
@@ -54,13 +53,10 @@ export class TrialService implements Trial {
 
   /** Recomputes the published priors. Only rounds may trigger this, so that its timing is independent of reports. */
   refresh(): void {
-    const { config, log } = this.node;
+    const { config, tasks } = this.node;
     if (config.standalone) return;
-    this.update = this.update
-      .then(async () => void (this.published = await this.store.publishedPriors(this.priorOptions)))
-      .catch((error: unknown) => {
-        if (error instanceof SecaggError && error.code === 'unavailable') return;
-        log.error({ error }, "failed to compute the trial's priors; using the previous ones until the next round");
-      });
+    void tasks.runUntilDone(TASKS.trialPriors, async () => {
+      this.published = await this.store.publishedPriors(this.priorOptions);
+    });
   }
 }

@@ -22,6 +22,8 @@ export function createMonitoring(
   features: readonly Feature[],
 ): Monitoring {
   const readiness = new Readiness(router, member !== undefined, participant);
+  router.tasks.ignoreOutages((error) => readiness.explains(error));
+  router.tasks.onFailure(({ error }) => readiness.checkStoreAfter(error));
   const statusSources = { router, participant, readiness, member, features };
   const gauges = new Gauges(router);
   const verdict = new VerdictGauge(router.metrics, router.now);

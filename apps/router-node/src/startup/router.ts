@@ -71,7 +71,7 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
 
 /** Stores the evidence of misbehaviour that rejected fleet documents contain. */
 function trackMisbehaviour(node: Node, { store }: Stores): MisbehaviourTracker {
-  const tracker = new MisbehaviourTracker(store.misbehaviour, node.metrics, node.log, node.now);
+  const tracker = new MisbehaviourTracker(store.misbehaviour, node.metrics, node.log, node.tasks, node.now);
   node.fleet.onRejected = (error, view) => tracker.recordFromError(authorityKeysOf(view), error);
   return tracker;
 }

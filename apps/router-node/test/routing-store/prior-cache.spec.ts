@@ -1,5 +1,6 @@
 /** Tests that priors survive empty rounds and ageing, and that problems are reported. */
 import { join } from 'node:path';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { PriorCache } from '@secagg/node-routing/beliefs/prior-cache';
@@ -7,7 +8,6 @@ import { PriorCalculator } from '@secagg/node-routing/beliefs/prior-calculator';
 import { OwnRequests } from '@secagg/node-routing/store/own-requests';
 import { type Prior, priorOptionsSchema, TOTALS } from '@secagg/priors';
 import { defaultFields } from '@secagg/schema';
-import { pino } from 'pino';
 import { type Node } from '../../src/node';
 import { type RoundsChange, VerifiedRounds } from '../../src/worker/rounds/verified-rounds';
 import { RoundFeed } from '../../src/rounds/round-feed';
@@ -65,9 +65,9 @@ async function computePriors(rounds: readonly KnownRound[], ownRequests: Record<
   for (const [key, count] of Object.entries(ownRequests))
     own.addByCaller(key, new Map([['', statistics(count)]]), NOW_MS);
   const verified = new VerifiedRounds();
-  const node = { config: { cluster: CLUSTER, parentUrl: 'https://parent.example.org' } } as Node;
+  const node = { config: { cluster: CLUSTER, parentUrl: 'https://parent.example.org' }, tasks: createTasks() } as Node;
   const learnRounds = async (change: RoundsChange) => verified.learn(change);
-  await new RoundFeed(node, history, { learnRounds }, jest.fn()).load(new AbortController().signal);
+  await new RoundFeed(node, history, { learnRounds }, jest.fn()).load();
   const maker = new PriorCalculator(own, () => verified);
   const cache = new PriorCache(
     priorOptionsSchema.parse({ half_life_hours: 72, age_limit_hours: 168, min_mass: 10 }),
@@ -77,7 +77,7 @@ async function computePriors(rounds: readonly KnownRound[], ownRequests: Record<
     },
     () => undefined,
     () => NOW_MS,
-    pino({ level: 'silent' }),
+    createTasks(),
     {
       cluster: CLUSTER,
       fleetAdvice: 'follow',

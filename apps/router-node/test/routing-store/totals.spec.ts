@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { generateIdentityKey } from '@secagg/crypto';
 import { Database } from '@secagg/journal/sqlite';
 import { type KnownRound } from '@secagg/node-feature/core-types';
@@ -117,6 +118,7 @@ async function follow(
   const router = {
     ...routerOver(database, learned),
     config: { cluster: 'own', parentUrl: `http://127.0.0.1:${port}`, parentKey, parentPollMs: 1 },
+    tasks: createTasks(),
     waitForFleet: async () => 'east',
     metrics: { messageRefused: (code: string) => void rejected.push(code) },
   } as unknown as Parameters<typeof followTotals>[0];

@@ -15,6 +15,12 @@ const SAVE_INTERVAL_MS = 5000;
 const PRICE_INTERVAL_MS = { missing: 5000, known: 5 * MINUTE_MS };
 const STOP_GRACE_MS = 3000;
 
+const SAVE_TASK = {
+  name: 'comparison_state',
+  impact: 'no comparisons run',
+  supersedes: [comparisonNotSaved.declaration.reason],
+};
+
 export type ComparisonHost<Settings = ComparisonSettings> = FeatureHost<Settings, ComparisonJobs>;
 
 type Alarm = Pick<Regression, 'model' | 'measure'>;
@@ -131,13 +137,12 @@ export class ComparisonService {
 
   private async save(): Promise<boolean> {
     this.unsavedSinceMs = undefined;
-    try {
-      await this.host.jobs.saveState(this.advisor.serialize());
-      return true;
-    } catch {
-      this.host.warnings.raise(comparisonNotSaved());
-      return false;
-    }
+    const isSaved = await this.host.tasks.attempt(SAVE_TASK, () => this.host.jobs.saveState(this.advisor.serialize()));
+    if (isSaved) return true;
+    // Retry at the next interval, even if nothing else changes.
+    this.unsavedSinceMs ??= performance.now();
+    this.host.warnings.raise(comparisonNotSaved());
+    return false;
   }
 }
 

@@ -1,5 +1,6 @@
 /** Passes logged rows through both parts of the feature. */
 import { GatewayClient } from '@secagg/gateway-client';
+import { BackgroundTasks } from '@secagg/host';
 import { idsOfPlain, type Row, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type RawReport, type WorkerHost } from '@secagg/node-feature/worker';
 import { DAY_MS } from '@secagg/schema/internal';
@@ -26,6 +27,8 @@ function log(count: number, create: () => { id: string }, outcome: RowOutcome = 
   service.addCalls(worker.summarise!(rows));
 }
 
+const tasks = new BackgroundTasks({ info: jest.fn(), warn: jest.fn(), error: jest.fn() });
+
 async function runTests(): Promise<void> {
   const { tester } = service;
   for (tester.startTests(); tester.running.size > 0; tester.startTests()) await Promise.all(tester.running);
@@ -37,7 +40,7 @@ beforeEach(async () => {
   gateway = new GatewayClient({ url: mock.url, key: MOCK_KEY });
   await gateway.refreshPrices();
   const config = z.object(comparisonSettings).parse({ compareJudge: 'judge', compareCandidates: ['better'] });
-  const host = { config, random, now: () => nowMs, hashCaller: String, jobs: { saveState: jest.fn() } };
+  const host = { config, random, tasks, now: () => nowMs, hashCaller: String, jobs: { saveState: jest.fn() } };
   service = new ComparisonService(host as unknown as ComparisonHost<EnabledSettings>, gateway, undefined);
   service.advisor.prices = gateway.prices;
   worker = openComparison({} as WorkerHost, { ...config, compareTraffic: ['all'] });
@@ -148,6 +151,7 @@ describe("after a fleet's alarm", () => {
       hashCaller: String,
       aliases,
       log: { info: jest.fn() },
+      tasks,
       jobs: { saveState },
     };
     service = new ComparisonService(host as unknown as ComparisonHost<EnabledSettings>, gateway, undefined);

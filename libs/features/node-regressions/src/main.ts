@@ -1,5 +1,5 @@
 /** The regression feature on the node's main thread: it reports the models that became worse in verified rounds. */
-import { type FleetRegressions, pause } from '@secagg/client';
+import { type FleetRegressions } from '@secagg/client';
 import { fleetRegressionsSchema } from '@secagg/coordinator-api';
 import { defineOperation, describeReply, json, jsonReply } from '@secagg/http';
 import { type Feature, type FeatureHost } from '@secagg/node-feature/main';
@@ -14,11 +14,15 @@ import { SecaggError } from '@secagg/schema';
 import { type RegressionJobs } from './worker';
 import { regressionsOutdated } from './conditions';
 
-const RETRY_MS = 30_000;
+const TASK = {
+  name: 'regression_report',
+  impact: 'regressions are not detected',
+  supersedes: [regressionsOutdated.declaration.reason],
+};
 
 type Host = Pick<
   FeatureHost<{ readonly cluster: string }, RegressionJobs>,
-  'config' | 'jobs' | 'log' | 'metrics' | 'warnings' | 'listMissedRounds' | 'listModels'
+  'config' | 'jobs' | 'metrics' | 'tasks' | 'warnings' | 'listMissedRounds' | 'listModels'
 >;
 
 export interface RegressionFeature extends Feature {
@@ -44,7 +48,7 @@ export function startRegressions(host: Host): RegressionFeature {
   });
   return {
     routes: [route],
-    loops: [(signal) => cache.retryFailures(signal)],
+    loops: [async (signal) => cache.stopOn(signal)],
     onRound: () => cache.refresh(),
     getReport: () => cache.get(),
     async getStatus() {
@@ -72,7 +76,6 @@ class ReportCache {
   /** Resolves when the requested updates have finished. Never rejects. */
   updated: Promise<void> = Promise.resolve();
   hasFailed = false;
-  private isQueued = false;
   private report: FollowedReport | undefined;
   private stopping: AbortSignal | undefined;
 
@@ -88,22 +91,16 @@ class ReportCache {
 
   /** The rounds that arrive during an update share the next update. */
   refresh(): void {
-    if (this.isQueued) return;
-    this.isQueued = true;
-    this.updated = this.updated.then(() => this.update());
+    this.updated = this.host.tasks.runUntilDone(TASK, () => this.update());
   }
 
-  async retryFailures(signal: AbortSignal): Promise<void> {
+  /** Makes a long update stop between its steps once the signal has aborted. */
+  stopOn(signal: AbortSignal): void {
     this.stopping = signal;
-    while (!signal.aborted) {
-      if (this.hasFailed) this.refresh();
-      await pause(RETRY_MS, signal).catch(() => undefined);
-    }
   }
 
   private async update(): Promise<void> {
-    const { jobs, config, log } = this.host;
-    this.isQueued = false;
+    const { jobs, config } = this.host;
     try {
       let report: FollowedReport | undefined;
       while (!report) {
@@ -114,7 +111,7 @@ class ReportCache {
       this.hasFailed = false;
     } catch (error) {
       this.hasFailed = true;
-      if (!this.stopping?.aborted) log.warn({ error }, 'failed to update the regression report; retrying later');
+      throw error;
     }
   }
 }

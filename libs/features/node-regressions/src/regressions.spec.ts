@@ -2,6 +2,7 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { BackgroundTasks } from '@secagg/host';
 import { removeDirectory } from '@secagg/test-support/platform';
 import { type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
@@ -12,8 +13,6 @@ import { defaultFields } from '@secagg/schema';
 import { type RegressionFeature, startRegressions } from './main';
 import { MAX_SUMMARIES } from './retention-limits';
 import { openRegressions } from './worker';
-
-type Host = Parameters<typeof startRegressions>[0];
 
 const CLUSTER = 'ab'.repeat(32);
 const TABLES = `
@@ -45,7 +44,7 @@ function start(cluster: string = CLUSTER): void {
   feature = startRegressions({
     config: { cluster },
     jobs: { continueUpdate: (name) => Promise.resolve(jobs.continueUpdate(name)) },
-    log: { warn: jest.fn() } as unknown as Host['log'],
+    tasks: new BackgroundTasks({ info: jest.fn(), warn: jest.fn(), error: jest.fn() }),
     metrics: createMetrics({ app: 'router-node', processMetrics: false }),
     warnings: { raise: jest.fn(), addDetector: (check) => (listWarnings = check) },
     listMissedRounds: () => missed,

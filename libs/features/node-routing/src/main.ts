@@ -15,8 +15,8 @@ import { getRankDecisions, getRankUsage, postRank } from './routes/rank';
 import { type RoutingSummary } from './worker';
 
 export function startRouting(host: RoutingHost, findRecommended?: FindRecommended): Feature<RoutingSummary> {
-  const { config, jobs, now, log } = host;
-  const priors = new PriorCache(host.trial.priorOptions, jobs, host.getFleet, now, log, config);
+  const { config, jobs, now } = host;
+  const priors = new PriorCache(host.trial.priorOptions, jobs, host.getFleet, now, host.tasks, config);
   const routing = new RoutingService(host, priors, findRecommended);
   const { usage, pipeline } = routing;
   const modelsInUse = new ModelsInUse(host, now);

@@ -1,5 +1,5 @@
 export { collectGarbage, collectRegularly } from './collect-garbage';
-export { closeAll, every, type Loop, loops, type Part, registration, PeriodicTask } from './parts';
+export { closeAll, type Loop, loops, type Part, registration } from './parts';
 export { Polls } from './polls';
 export { ignoreBrokenPipe, type OnSignal, runConfigCheck, runService } from './run-service';
 export type { ServiceHandle, ServiceOptions, Settings } from './service-types';
@@ -81,6 +81,8 @@ export {
   rejectLongDashes,
 } from './settings/text-value';
 export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
+export { BackgroundTasks } from './tasks/background-tasks';
+export type { Task } from './tasks/task-conditions';
 export { deserializeError, type SerializedError, serializeError } from './threads/errors';
 export { Jobs, type Step, type Urgency } from './threads/jobs';
 export { serveStore, startStoreThread, type ThreadHost } from './threads/store-thread';

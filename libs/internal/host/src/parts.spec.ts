@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { every, type Part } from './parts';
+import { type Part } from './parts';
 import { type ServiceContext, startService } from './start-service';
 
 /** Starts a service that consists of the parts, and returns the function that closes it. */
@@ -51,28 +51,4 @@ it('accepts parts that only start or only stop', async () => {
   const stop = await startParts([{ stop: () => done.push('stop a') }, { start: () => done.push('start b') }]);
   await stop();
   expect(done).toEqual(['start b', 'stop a']);
-});
-
-it('runs a periodic task without overlap and awaits it when stopping', async () => {
-  jest.useFakeTimers();
-  try {
-    const ends: (() => void)[] = [];
-    const part = every(10, () => new Promise<void>((resolve) => ends.push(resolve)));
-    part.start?.();
-    await jest.advanceTimersByTimeAsync(35);
-    expect(ends).toHaveLength(1);
-    ends[0]();
-    await jest.advanceTimersByTimeAsync(10);
-    expect(ends).toHaveLength(2);
-    const stopped = jest.fn();
-    void Promise.resolve(part.stop?.()).then(stopped);
-    await jest.advanceTimersByTimeAsync(100);
-    expect(stopped).not.toHaveBeenCalled();
-    ends[1]();
-    await jest.advanceTimersByTimeAsync(0);
-    expect(stopped).toHaveBeenCalled();
-    expect(ends).toHaveLength(2);
-  } finally {
-    jest.useRealTimers();
-  }
 });

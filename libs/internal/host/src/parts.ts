@@ -12,61 +12,10 @@ function rethrow(error: unknown): void {
   throw error;
 }
 
-/**
- * Runs a task periodically, without overlapping runs. Stopping waits for the run in progress.
- * @param runsImmediately also run the task immediately on start
- */
-export function every(ms: number, run: () => unknown, runsImmediately = false): Part {
-  let timer: NodeJS.Timeout | undefined;
-  let running: Promise<unknown> | undefined;
-  return {
-    start: (onFailure = rethrow) => {
-      const begin = (): void => {
-        running ??= Promise.resolve(run())
-          .catch(onFailure)
-          .finally(() => {
-            running = undefined;
-          });
-      };
-      if (runsImmediately) begin();
-      timer = setInterval(() => {
-        try {
-          begin();
-        } catch (error) {
-          onFailure(error);
-        }
-      }, ms);
-    },
-    stop: () => {
-      clearInterval(timer);
-      return running;
-    },
-  };
-}
-
 /** A part that calls `register` on start, and the function that `register` returned on stop. */
 export function registration(register: () => () => void): Part {
   let unregister: (() => void) | undefined;
   return { start: () => void (unregister = register()), stop: () => unregister?.() };
-}
-
-/** A part that calls `check` on start and then periodically, without overlapping calls. */
-export abstract class PeriodicTask implements Part {
-  private readonly periodicCheck: Part;
-
-  constructor(everyMs: number) {
-    this.periodicCheck = every(everyMs, () => this.check(), true);
-  }
-
-  abstract check(): unknown;
-
-  start(onFailure?: (error: unknown) => void): unknown {
-    return this.periodicCheck.start?.(onFailure);
-  }
-
-  stop(): unknown {
-    return this.periodicCheck.stop?.();
-  }
 }
 
 /** Calls the closers sequentially, even if some fail, and then throws the first failure. */

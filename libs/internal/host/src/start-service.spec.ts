@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import { every, type Part } from './parts';
+import { loops, type Part } from './parts';
 import { count, path } from './settings/setting';
 import { type HostOptions, readServiceSettings, startService } from './start-service';
 
@@ -33,6 +33,8 @@ function start(last?: Part, options: HostOptions = {}, settings = {}) {
   return { stopped, handle };
 }
 
+const failSoon = () => new Promise<void>((_, reject) => setTimeout(() => reject(new Error('disk full')), 1));
+
 describe('startService', () => {
   it('stops each part once, in reverse order', async () => {
     const { stopped, handle } = start();
@@ -61,24 +63,16 @@ describe('startService', () => {
     };
     const logger = { debug: fail, info: fail, warn: fail, error: fail };
     const write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
-    const task = every(1, () => Promise.reject(new Error('disk full')));
+    const task = loops([failSoon]);
     const service = await start(task, { logger }, { logLevel: 'info' }).handle;
     await expect(service.closed).rejects.toThrow('disk full');
     expect(write).toHaveBeenCalledWith(expect.stringContaining('cannot continue'));
     write.mockRestore();
   });
 
-  describe.each([
-    ['rejects', () => Promise.reject(new Error('disk full'))],
-    [
-      'throws',
-      () => {
-        throw new Error('disk full');
-      },
-    ],
-  ])('when a periodic task %s', (_name, task) => {
+  describe('when a loop fails', () => {
     it('closes the service and reports the error through the handle', async () => {
-      const { stopped, handle } = start(every(1, task));
+      const { stopped, handle } = start(loops([failSoon]));
       const service = await handle;
       await expect(service.closed).rejects.toThrow('disk full');
       expect(stopped).toEqual(['server', 'store']);

@@ -13,6 +13,7 @@ import { closeAll, type Part } from './parts';
 import { createServiceLogger } from './service-logger';
 import { type MetricsRegistry, type ServiceHandle, type ServiceOptions, type Settings } from './service-types';
 import { ConfigError, type Environment, readSettings } from './settings/read-settings';
+import { BackgroundTasks } from './tasks/background-tasks';
 
 /**
  * What an executable has already prepared. A service that receives this instead of settings has the process to itself.
@@ -45,6 +46,8 @@ export interface ServiceContext<Config> {
   /** May contain the store key, which is deleted after it is read. */
   readonly environment: Record<string, string | undefined>;
   readonly registry: MetricsRegistry | undefined;
+  /** Runs the periodic and retried work. Its retries stop as soon as the service begins to close. */
+  readonly tasks: BackgroundTasks;
   readonly now: () => number;
   readonly collectGarbage: () => void;
   /** Whether the service may collect process metrics and change V8 flags. */
@@ -104,7 +107,8 @@ export async function startService<Config extends CommonConfig, Methods extends 
 ): Promise<ServiceHandle & Methods> {
   const owned = settings instanceof ProcessContext ? settings : undefined;
   const { config, logger, environment } = owned ?? prepare(name, schema, settings, options);
-  const lifecycle = new Lifecycle(logger, owned?.exit ?? options.onFailure);
+  const tasks = new BackgroundTasks(logger);
+  const lifecycle = new Lifecycle(logger, tasks, owned?.exit ?? options.onFailure);
   try {
     await logCryptoImplementation(logger, config, environment);
     const { address, checkReadiness, methods } = await open({
@@ -112,6 +116,7 @@ export async function startService<Config extends CommonConfig, Methods extends 
       logger,
       environment,
       registry: options.registry,
+      tasks,
       now: options.now ?? Date.now,
       collectGarbage: options.collectGarbage ?? (() => undefined),
       ownsProcess: owned !== undefined,
@@ -165,6 +170,7 @@ class Lifecycle {
 
   constructor(
     private readonly logger: Logger,
+    private readonly tasks: BackgroundTasks,
     private readonly onFailure: ((error: unknown) => void) | undefined,
   ) {
     this.closed = new Promise((resolve) => (this.settle = resolve));
@@ -198,6 +204,7 @@ class Lifecycle {
   close = (): Promise<void> => {
     if (!this.isClosing) {
       this.isClosing = true;
+      this.tasks.stop();
       // After a fatal error, stopping usually fails for the same reason, which `closed` already reports.
       this.closing = closeAll(this.stops).catch((error: unknown) => {
         if (!this.failed.aborted) throw error;

@@ -6,7 +6,7 @@ import { type RouterNodeStatus } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type Names } from '@secagg/gateway-formats/names';
-import { type Environment } from '@secagg/host';
+import { type BackgroundTasks, type Environment } from '@secagg/host';
 import { type Operation } from '@secagg/http';
 import { type RouterNodeMetrics } from '@secagg/metrics';
 import { type PriorOptions } from '@secagg/priors';
@@ -48,6 +48,8 @@ export interface FeatureHost<Settings, Jobs> {
   readonly metrics: RouterNodeMetrics;
   /** The status lists these conditions in both `warnings` and `due`. A raised condition is also logged. */
   readonly warnings: { raise(condition: Condition): void; addDetector(check: () => readonly Condition[]): void };
+  /** Runs periodic and retried work. The status reports a task that keeps failing. */
+  readonly tasks: BackgroundTasks;
   readonly aliases: Aliases;
   readonly names: Names;
   readonly trial: Trial;

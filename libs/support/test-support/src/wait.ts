@@ -12,11 +12,14 @@ const POLL_MS = { first: 10, last: 80, growth: 1.2 };
 /** A long wait polls even less often, but a pause never exceeds this share of the time that has already passed. */
 const LONG_WAIT = { share: 0.05, maxPollMs: 250 };
 
+/** Avoids `performance.now`, which a test may move to skip a service's delays. */
+const readClockMs = (): number => Number(process.hrtime.bigint()) / 1e6;
+
 /** Returns whether the condition becomes true within `limitMs`. */
 export async function pollUntil(condition: Condition, limitMs: number): Promise<boolean> {
-  const startMs = performance.now();
+  const startMs = readClockMs();
   for (let pollMs = POLL_MS.first; !(await condition()); pollMs = Math.min(POLL_MS.last, POLL_MS.growth * pollMs)) {
-    const elapsedMs = performance.now() - startMs;
+    const elapsedMs = readClockMs() - startMs;
     if (elapsedMs >= limitMs) return false;
     await pause(Math.max(pollMs, Math.min(LONG_WAIT.maxPollMs, LONG_WAIT.share * elapsedMs)));
   }

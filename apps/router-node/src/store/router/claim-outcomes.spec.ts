@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { pino } from 'pino';
+import { createTasks } from '@secagg/fixtures/tasks';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { Database } from '@secagg/journal/sqlite';
 import { type EndedClaim, ClaimSettler, ClaimOutcomeTable } from './claim-outcomes';
@@ -25,7 +25,7 @@ function createSettler(failures: number) {
     if (left-- > 0) throw new Error('no');
     done.push(`${roundKey} ${how}`);
   };
-  return { done, claims: new ClaimSettler(table, { settleClaim }, pino({ level: 'silent' })) };
+  return { done, claims: new ClaimSettler(table, { settleClaim }, createTasks()) };
 }
 
 describe('the outcome of a claim', () => {
@@ -42,7 +42,7 @@ describe('the outcome of a claim', () => {
 
   it('is retried until the store succeeds', async () => {
     jest.useFakeTimers();
-    const { done, claims } = createSettler(2);
+    const { done, claims } = createSettler(3);
     claims.settle('c/1', 'unused');
     claims.settle('c/2', 'published');
     await jest.advanceTimersByTimeAsync(1);
@@ -52,8 +52,9 @@ describe('the outcome of a claim', () => {
   });
 
   it('is resumed after a restart', async () => {
+    jest.useFakeTimers();
     createSettler(1).claims.settle('c/1', 'published');
-    await new Promise(setImmediate);
+    await jest.advanceTimersByTimeAsync(1);
     const { done, claims } = createSettler(0);
     await claims.settlePending();
     expect(done).toEqual(['c/1 published']);

@@ -3,55 +3,29 @@
  * databases cannot share a transaction. Each outcome is therefore stored in `router.db` first, and is removed only
  * after the observation store has settled the claim.
  */
+import { type BackgroundTasks } from '@secagg/host';
 import { type Database } from '@secagg/journal/sqlite';
-import { type Logger } from 'pino';
+import { TASKS } from '../../tasks';
 import { type ClaimOutcome } from '../observations/claims';
 
-const RETRY_MS = 1000;
-
 export class ClaimSettler {
-  private isBusy = false;
-  private isStopped = false;
-  private retry: NodeJS.Timeout | undefined;
-
   constructor(
     private readonly table: ClaimOutcomeTable,
     private readonly observations: { settleClaim(ended: EndedClaim): Promise<void> },
-    private readonly log: Logger,
+    private readonly tasks: BackgroundTasks,
   ) {}
 
   /** Records an outcome, in the transaction that settles the round or on its own. The store is notified afterwards. */
   settle(roundKey: string, outcome: ClaimOutcome): void {
     this.table.put(roundKey, outcome);
-    queueMicrotask(() => void this.drain());
+    // The task starts after the caller's transaction. If the node stops first, its next start settles the claim.
+    void this.tasks.runUntilDone(TASKS.claims, () => this.settlePending());
   }
 
   async settlePending(): Promise<void> {
     for (let [next] = this.table.all(); next; [next] = this.table.all()) {
       await this.observations.settleClaim(next);
       this.table.remove(next.roundKey);
-    }
-  }
-
-  stop(): void {
-    clearTimeout(this.retry);
-    this.isStopped = true;
-  }
-
-  private async drain(): Promise<void> {
-    if (this.isBusy || this.isStopped) return;
-    this.isBusy = true;
-    try {
-      await this.settlePending();
-      this.isBusy = false;
-    } catch (error) {
-      // The outcome is stored, so the next start settles the claim.
-      if (this.isStopped) return;
-      this.log.error({ error }, "failed to release a round's data; retrying");
-      this.retry = setTimeout(() => {
-        this.isBusy = false;
-        void this.drain();
-      }, RETRY_MS).unref();
     }
   }
 }

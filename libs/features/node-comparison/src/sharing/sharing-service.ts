@@ -18,17 +18,18 @@ const STATUS_INTERVAL_MS = 1000;
 const PRICE_INTERVAL_MS = { missing: 5000, known: 5 * MINUTE_MS };
 const STOP_GRACE_MS = 3000;
 
+const TASK = { name: 'shared_comparisons', impact: 'the verdicts of shared comparisons are not stored or counted' };
+
 export class SharingService {
   /** The store's counts, which are only displayed. */
   counts: SharingCounts | undefined;
   /** Why some model cannot be called. */
   priceProblem: string | undefined;
   readonly pending = new Set<Promise<void>>();
-  private readonly unsaved = new Map<number, DrawOutcome>();
   private firstPrices: Promise<void> | undefined;
 
   constructor(
-    private readonly host: Pick<FeatureHost<SharingSettings, SharingJobs>, 'config' | 'jobs' | 'random'>,
+    private readonly host: Pick<FeatureHost<SharingSettings, SharingJobs>, 'config' | 'jobs' | 'random' | 'tasks'>,
     private readonly gateway: GatewayClient,
   ) {}
 
@@ -47,8 +48,8 @@ export class SharingService {
   async run(signal: AbortSignal): Promise<void> {
     const prices = this.followPrices(signal);
     while (!signal.aborted) {
-      await Promise.all([...this.unsaved].map(([id, outcome]) => this.save(id, outcome)));
-      this.counts = await this.host.jobs.describe().catch(() => this.counts);
+      const readCounts = async () => (this.counts = await this.host.jobs.describe());
+      await this.host.tasks.attempt(TASK, readCounts, { signal });
       await sleep(STATUS_INTERVAL_MS, signal);
     }
     const timer = setTimeout(() => void this.gateway.close(), STOP_GRACE_MS);
@@ -68,14 +69,9 @@ export class SharingService {
     return comparePair(JSON.parse(request) as ChatRequest, pairing, this.gateway, config.shareMaxPriceUsd);
   }
 
-  private async save(id: number, outcome: DrawOutcome): Promise<void> {
-    this.unsaved.delete(id);
-    try {
-      this.counts = await this.host.jobs.settle({ id, outcome });
-    } catch {
-      // The disk may be full, which the node's readiness reports. The loop tries again.
-      this.unsaved.set(id, outcome);
-    }
+  private save(id: number, outcome: DrawOutcome): Promise<void> {
+    const settle = async () => (this.counts = await this.host.jobs.settle({ id, outcome }));
+    return this.host.tasks.runUntilDone(TASK, settle, `draw ${id}`);
   }
 
   private async followPrices(signal: AbortSignal): Promise<void> {

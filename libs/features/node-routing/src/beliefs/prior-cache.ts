@@ -5,6 +5,7 @@
  */
 import { setImmediate as turn } from 'node:timers/promises';
 import { pause } from '@secagg/client';
+import { type BackgroundTasks } from '@secagg/host';
 import { Changes } from '@secagg/http';
 import {
   expiryOf,
@@ -20,9 +21,9 @@ import {
 import { type FleetAgreement, preferOwnEstimates } from '@secagg/priors/internal';
 import { joinKey, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS, type OwnValues } from '@secagg/schema/internal';
-import { type Logger } from 'pino';
 import { type RoutingJobs } from '../host';
 import { type RoutingSettings } from '../settings';
+import { TASKS } from '../tasks';
 import { CallerPriors, type PriorSets } from './caller-priors';
 import { type OwnCounts, type PriorsPart } from './prior-calculator';
 
@@ -62,7 +63,7 @@ export class PriorCache {
     private readonly store: Store,
     private readonly fleet: () => string | undefined,
     private readonly now: () => number,
-    private readonly log: Logger,
+    private readonly tasks: BackgroundTasks,
     private readonly config: Settings,
   ) {
     this.callers = new CallerPriors(now, () => this.changed());
@@ -100,15 +101,12 @@ export class PriorCache {
 
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      try {
-        this.isDue = false;
-        const startedMs = performance.now();
-        await this.refresh();
+      this.isDue = false;
+      const startedMs = performance.now();
+      if (await this.tasks.attempt(TASKS.priors, () => this.refresh(), { signal })) {
         // Wait longer after a slow refresh, so that a large catalogue does not monopolise the store's thread.
         await this.untilDue(Math.max(SETTLE_MS, 10 * (performance.now() - startedMs)), signal);
-      } catch (error) {
-        if (signal.aborted) return;
-        this.log.error({ error }, 'failed to compute priors; serving the previous ones and retrying');
+      } else {
         await pause(RETRY_MS, signal).catch(() => undefined);
       }
     }

@@ -11,10 +11,14 @@ import { listNoiseByKey } from '@secagg/protocol/internal';
 import { SecaggError, type Total } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 import { type RoutingHost } from '../host';
+import { TASKS } from '../tasks';
 
 const BACKOFF = { firstMs: 1_000, mostMs: 5 * MINUTE_MS };
 
-type Follower = Pick<RoutingHost, 'config' | 'environment' | 'log' | 'metrics' | 'now' | 'totals' | 'waitForFleet'>;
+type Follower = Pick<
+  RoutingHost,
+  'config' | 'environment' | 'log' | 'metrics' | 'now' | 'tasks' | 'totals' | 'waitForFleet'
+>;
 
 /** Polls the parent for totals until the signal is aborted. Returns immediately if no parent is configured. */
 export async function followTotals(host: Follower, signal: AbortSignal): Promise<void> {
@@ -30,7 +34,7 @@ export async function followTotals(host: Follower, signal: AbortSignal): Promise
 }
 
 async function follow(host: Follower, client: ParentClient, key: Uint8Array, signal: AbortSignal): Promise<void> {
-  const { totals, config, log, metrics } = host;
+  const { totals, config, log, metrics, tasks } = host;
   const fleet = await host.waitForFleet(signal);
   let after = Math.max(0, ...totals.list());
   for (let failures = 0; !signal.aborted;) {
@@ -54,6 +58,7 @@ async function follow(host: Follower, client: ParentClient, key: Uint8Array, sig
         after = Math.max(after, total.closed_ms);
       }
       failures = 0;
+      tasks.recordSuccess(TASKS.totals);
       // The parent does not support long polling, so that it can serve a million nodes.
       if (!signed) await pause(config.parentPollMs * (0.5 + Math.random()), signal);
     } catch (error) {
@@ -61,7 +66,7 @@ async function follow(host: Follower, client: ParentClient, key: Uint8Array, sig
       if (!(error instanceof SecaggError)) throw error;
       failures += 1;
       if (error.details.unreachable !== true) metrics.messageRefused(error.code);
-      log.warn(failureFields(error), 'failed to fetch a total of other cohorts');
+      tasks.recordFailure(TASKS.totals, error);
       await pause(backoffDelay(BACKOFF, failures, Math.random()), signal);
     }
   }

@@ -14,6 +14,7 @@ import { joinKey } from '@secagg/schema';
 import { type PriorCache } from '../beliefs/prior-cache';
 import { type RoutingHost } from '../host';
 import { type RoutingFeedback } from '../reports/feedback';
+import { TASKS } from '../tasks';
 import { checkBills, checkCeiling, checkExcess, checkMissingCeiling, ScoreLimitDetector } from './ceiling-warnings';
 import { RankingCoverage } from './ranking-coverage';
 import { saveRegularly } from './regular-saving';
@@ -73,7 +74,7 @@ export class RoutingService {
       preview: node.config.preview,
       onOutageFailures: (failures) => this.scheduleRemoval(failures),
     });
-    this.usage = new UsageService(node.jobs, node.now, node.log, this.pipeline.ceiling);
+    this.usage = new UsageService(node.jobs, node.now, node.tasks, this.pipeline.ceiling);
     node.warnings.addDetector(() => checkBills(this.bills.missing.listUnbilled(node.now()), node.config.maxCostRatio));
     if (this.pipeline.ceiling && !node.config.preview)
       node.warnings.addDetector(() => checkExcess(this.usage.report('day')));
@@ -125,9 +126,9 @@ export class RoutingService {
 
   /** Restores what the node has learned from bills, and then saves it until the signal aborts. */
   saveCosts(signal: AbortSignal): Promise<void> {
-    const { jobs, log } = this.node;
+    const { jobs, tasks } = this.node;
     let saved: string | undefined;
-    return saveRegularly('the learned costs', log, signal, async () => {
+    return saveRegularly(TASKS.costs, tasks, signal, async () => {
       if (saved === undefined) this.bills.profiles.restore((saved = (await jobs.loadCosts()) ?? '[]'));
       const text = this.bills.profiles.serialize();
       if (text !== saved) await jobs.saveCosts(text);

@@ -1,3 +1,4 @@
+import { BackgroundTasks } from '@secagg/host';
 import { type StoredUsage } from '@secagg/routing';
 import { SpendingCeiling } from '@secagg/routing/internal';
 import { pino } from 'pino';
@@ -16,7 +17,7 @@ describe("the spending ceiling's debt", () => {
       loadUsage: async () => [...hours.values()],
       saveUsage: async (stored: readonly StoredUsage[]) => stored.forEach((entry) => hours.set(entry.hour, entry)),
     };
-    const usage = new UsageService(store, () => nowMs, pino({ enabled: false }), ceiling);
+    const usage = new UsageService(store, () => nowMs, new BackgroundTasks(pino({ enabled: false })), ceiling);
     await usage.run(AbortSignal.abort());
     act(usage);
     await usage.run(AbortSignal.abort());

@@ -15,8 +15,9 @@ import {
   findStoredDebt,
   type SpendingCeiling,
 } from '@secagg/routing/internal';
-import { type Logger } from 'pino';
+import { type BackgroundTasks } from '@secagg/host';
 import { type RoutingJobs } from '../host';
+import { TASKS } from '../tasks';
 import { saveRegularly } from './regular-saving';
 
 /** The maximum number of models with a request counter of their own. */
@@ -35,7 +36,7 @@ export class UsageService {
   constructor(
     private readonly store: Pick<RoutingJobs, 'loadUsage' | 'saveUsage'>,
     private readonly now: () => number,
-    private readonly log: Logger,
+    private readonly tasks: BackgroundTasks,
     private readonly ceiling?: SpendingCeiling,
   ) {
     this.ledger = new UsageLedger(ceiling?.ratio);
@@ -87,7 +88,7 @@ export class UsageService {
 
   /** Loads the stored totals, and then saves them regularly and once more when the signal aborts. */
   run(signal: AbortSignal): Promise<void> {
-    return saveRegularly('the routing usage totals', this.log, signal, async () => {
+    return saveRegularly(TASKS.usage, this.tasks, signal, async () => {
       // Saving before restoring would overwrite the stored totals of the current hour.
       if (!this.isRestored) this.restore(await this.store.loadUsage());
       await this.ledger.save((hours) => this.store.saveUsage(hours));
