@@ -1,9 +1,11 @@
 /** Breaks each background task of a node in turn, and reads its status. */
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { Worker } from 'node:worker_threads';
-import { CoordinatorClient } from '@secagg/client';
+import { CoordinatorClient, type RouterNodeStatus } from '@secagg/client';
 import { speedUpFailures } from '@secagg/fixtures/tasks';
 import { SecaggError } from '@secagg/schema';
+import { createPayload, MOCK_KEY, type MockGateway, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
 import { FleetTracker } from '../src/connection/fleet-tracker';
@@ -21,17 +23,25 @@ jest.mock('../../../libs/internal/coordinator-api/src/http/backoff', () => {
   return { ...actual, pause: (ms: number, signal?: AbortSignal) => actual.pause(isFixed(ms) ? 50 : ms, signal) };
 });
 
+const TOKEN = 'a-token-for-this-test-0123456789abcdef';
+const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
+
 let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;
 let nodes: TestNode[];
 let isBroken: boolean;
 let parentUrl: string;
+let gateway: MockGateway;
 
 const parent = createServer((_, response) => response.writeHead(isBroken ? 503 : 204).end());
 beforeAll(async () => {
   parentUrl = await listen(parent);
+  gateway = await startMockGateway();
 });
-afterAll(() => void parent.close());
+afterAll(() => {
+  parent.close();
+  gateway.close();
+});
 
 beforeEach(async () => {
   fleet = new NodeFleet({ routers: 2, committee: { size: 1, threshold: 1 }, minParticipants: 1 });
@@ -87,6 +97,21 @@ function breakRoute(pattern: RegExp): void {
   };
 }
 
+/** Starts a node that compares models. */
+function startComparing(job: string, settings: object): Promise<TestNode> {
+  breakJob(job);
+  writeFileSync(fleet.at('token'), TOKEN, { mode: 0o600 });
+  writeFileSync(fleet.at('gateway.key'), MOCK_KEY, { mode: 0o600 });
+  return startNode('router-0', {
+    SECAGG_TOKEN_FILE: fleet.at('token'),
+    SECAGG_COMPARE_TRAFFIC: 'all',
+    SECAGG_COMPARE_GATEWAY_URL: gateway.url,
+    SECAGG_COMPARE_KEY_FILE: fleet.at('gateway.key'),
+    SECAGG_COMPARE_JUDGE: 'judge',
+    ...settings,
+  });
+}
+
 const withJob = (job: string) => () => (breakJob(job), startNode());
 const withRoute = (pattern: RegExp) => () => (breakRoute(pattern), startNode());
 
@@ -104,6 +129,15 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
   stored_rounds: () => (breakMethod(RoundFeed.prototype, 'learn'), startNode()),
   participation: () => (breakMethod(FleetTracker.prototype, 'untilRefreshed'), startNode()),
   cohort_totals: () => startNode('router-0', { SECAGG_PARENT_URL: parentUrl, SECAGG_PARENT_KEY: 'ab'.repeat(32) }),
+  shared_comparisons: () =>
+    startComparing('describe', { SECAGG_SHARE_MODELS: 'usual,better', SECAGG_SHARE_DAILY_REQUESTS: '50' }),
+  async comparison_state(skip) {
+    const node = await startComparing('saveState', { SECAGG_COMPARE_CANDIDATES: 'better' });
+    const body = JSON.stringify([createPayload(5, 'usual')]);
+    expect((await fetch(`${node.url}/v1/ingest/litellm`, { method: 'POST', headers, body })).ok).toBe(true);
+    skip(10_000);
+    return node;
+  },
   planned_pairs() {
     jest.spyOn(CoordinatorClient.prototype, 'catalogue').mockResolvedValue({ keys: ['m1:t1'], vector: {} } as never);
     return withJob('plan')();
@@ -146,8 +180,10 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
   },
 };
 
+const readStatus = async ({ url }: TestNode) =>
+  (await (await fetch(`${url}/v1/status`, { headers })).json()) as RouterNodeStatus;
 const listFailing = async (node: TestNode) =>
-  ((await node.client.status()).due ?? []).filter(({ reason }) => reason === 'task_failing');
+  ((await readStatus(node)).due ?? []).filter(({ reason }) => reason === 'task_failing');
 
 it('has a case for every task of the core', () => {
   // misbehaviour-tracker.spec.ts covers the evidence.
@@ -163,7 +199,7 @@ it.each(Object.entries(CASES))('names %s while it fails, and then clears it', as
   expect(await listFailing(node)).toEqual([
     expect.objectContaining({ severity: 'due', detail: expect.stringMatching(`task ${name} .*the cause is: \\S`) }),
   ]);
-  expect((await node.client.status()).not_ready).toEqual([]);
+  await eventually('readiness', async () => (await readStatus(node)).not_ready?.length === 0);
 
   isBroken = false;
   await eventually('the end of the condition', async () => {
@@ -187,10 +223,10 @@ describe('when the coordinator responds only with errors', () => {
 describe('when the status has a failing task', () => {
   it('sends the same kinds of requests as a healthy node', async () => {
     const requests = new Set<string>();
-    coordinator.intercept = ({ method, url = '', headers }) => {
+    coordinator.intercept = ({ method, url = '', headers: sent }) => {
       const { pathname, searchParams } = new URL(url, 'http://localhost');
       if (/\/(open|work)$/.test(pathname))
-        requests.add([method, pathname, ...searchParams.keys(), ...Object.keys(headers)].join(' '));
+        requests.add([method, pathname, ...searchParams.keys(), ...Object.keys(sent)].join(' '));
       return false;
     };
     const record = async (): Promise<string[]> => {
