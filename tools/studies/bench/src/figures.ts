@@ -24,6 +24,7 @@ import { batchCpuMs } from './http/reports';
 import { idleBenchmarks } from './idle';
 import { importBenchmarks } from './imports';
 import { ingestionBenchmarks } from './ingestion/benchmarks';
+import { measureSignalBacklog } from './ingestion/signal-backlog';
 import { ownersProofBenchmarks } from './owners-proofs';
 import { ownersRoundBenchmarks } from './owners/benchmarks';
 import { type Floor, type Targets } from './targets';
@@ -132,6 +133,7 @@ export const figures: readonly Benchmark[] = [
   isolated('rank_p99_ms', rankTargets, (bench) => bench.onNode(rankP99Ms)),
   isolated('rank_cpu_ratio', { target: 4, stretch: 2 }, (bench) => bench.onNode(rankCpuRatio)),
   isolated('litellm_batch_cpu_ms', batchTargets, (bench) => bench.onNode(batchCpuMs)),
+  isolated('signal_backlog_cpu_ratio', { target: 1.5, stretch: 1.1 }, measureSignalBacklog),
   ...ingestionBenchmarks,
   ...historyBenchmarks,
   ...verifiedInputBenchmarks,

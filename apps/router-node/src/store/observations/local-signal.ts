@@ -4,6 +4,7 @@
  * the signals that arrived within a short time, and a round claims every row unchanged.
  */
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
@@ -22,6 +23,7 @@ import {
 import { AcceptedSignals } from './accepted-signals';
 import { type PeriodTable, PERIOD_STEPS } from './periods';
 import { SignalRecords } from './signal-records';
+import { type SignalGroup, SignalSummary } from './signal-summary';
 
 /** The totals of one or more consecutive signals. */
 export interface SignalBatch extends SignalTotals {
@@ -88,6 +90,8 @@ export class LocalSignalTable {
   readonly accepted: AcceptedSignals;
   /** Increases with every change to the rows. A rollback does not change it, so read it only outside a transaction. */
   revision = 0;
+  /** Covers only committed rows, and is discarded when one of them changes, so a rollback cannot make it wrong. */
+  private summary = new SignalSummary();
 
   constructor(
     private readonly database: Database,
@@ -116,7 +120,9 @@ export class LocalSignalTable {
     const { terms, claimedMs } = this.periods;
     const arrivedAtMs = this.periods.stamp();
     const openSinceMs = terms ? Math.max(claimedMs, arrivedAtMs - terms.minMs / PERIOD_STEPS) : 0;
-    const rows = this.read();
+    const { lastId, latestArrivalMs, latestEndMs } = this.summary;
+    const affectsSummary = latestArrivalMs >= openSinceMs || this.supersedes(batch, { endMs: latestEndMs });
+    const rows = this.read(affectsSummary ? 0 : lastId);
     const replaced = rows.filter((row) => this.supersedes(batch, row));
     this.delete(replaced);
     const pending = rows.filter((row) => !replaced.includes(row) && isInPeriod(row, openSinceMs));
@@ -127,15 +133,20 @@ export class LocalSignalTable {
 
   /** Returns everything that waits for a round with this catalogue, including the pairs that it does not list. */
   sumWaiting(catalogue?: Catalogue): SignalTotals {
-    const rows = this.read();
+    const rows = this.groupWaiting();
     const hash = catalogue && rows.length > 0 ? hashCatalogue(catalogue) : undefined;
     // The bounds of a row without listed pairs must not withhold the values of later signals.
     return addTotals(rows.map((row) => (row.unlistedIn === hash ? { ...row, bounds: {} } : row)));
   }
 
-  /** Lists the batches that a round has claimed, or the waiting ones. */
-  listBatches(roundKey: string | null): SignalBatch[] {
-    return roundKey === null ? this.read() : this.readAll(roundKey);
+  /**
+   * Lists the totals that a round has claimed, or the waiting ones.
+   * @param boundariesMs rows are combined only if none of these times separates their arrivals
+   */
+  listBatches(roundKey: string | null, boundariesMs: readonly number[]): SignalGroup[] {
+    if (roundKey !== null) return this.readAll(roundKey);
+    if (!isDeepStrictEqual(boundariesMs, this.summary.boundariesMs)) this.summary = new SignalSummary(boundariesMs);
+    return this.groupWaiting();
   }
 
   countByKey(): [key: string, requests: number][] {
@@ -245,7 +256,7 @@ export class LocalSignalTable {
   }
 
   /** With the privacy unit `router`, a signal that may overlap an earlier one is assumed to include it. */
-  private supersedes(later: SignalBatch, earlier: SignalBatch): boolean {
+  private supersedes(later: SignalBatch, earlier: Pick<SignalBatch, 'endMs'>): boolean {
     return !this.scope.isPerRequest && (later.startMs ?? -Infinity) < earlier.endMs;
   }
 
@@ -253,15 +264,24 @@ export class LocalSignalTable {
     return cluster === this.scope.cluster && isPerRequest === this.scope.isPerRequest;
   }
 
-  private read(): Row[] {
-    return this.readAll(null).filter((row) => this.isInScope(row));
+  /** Reads only the rows that the summary lacks. The last row stays outside it, because the next signal may extend that row. */
+  private groupWaiting(): SignalGroup[] {
+    if (this.database.inTransaction) return this.read();
+    const rows = this.read(this.summary.lastId);
+    for (const row of rows.slice(0, -1)) this.summary.add(row);
+    return [...this.summary.listGroups(), ...rows.slice(-1)];
   }
 
-  private readAll(takenBy: string | null): Row[] {
+  private read(afterId = 0): Row[] {
+    return this.readAll(null, afterId).filter((row) => this.isInScope(row));
+  }
+
+  private readAll(takenBy: string | null, afterId = 0): Row[] {
     const rows = this.database.rows<Pick<Row, 'id' | 'unlistedIn' | 'sinceMs'> & { body: SqlValue; unit: number }>(
       `SELECT id, body, is_per_request AS unit, unlisted_in AS unlistedIn, since_ms AS sinceMs FROM local_signal
-       WHERE taken_by IS ? ORDER BY id`,
+       WHERE taken_by IS ? AND id > ? ORDER BY id`,
       takenBy,
+      afterId,
     );
     return rows.map(({ body, unit, ...row }) => {
       const isPerRequest = unit === 1;
@@ -286,10 +306,13 @@ export class LocalSignalTable {
 
   private change(sql: string, ...values: SqlValue[]): void {
     this.revision += 1;
+    this.summary = new SignalSummary(this.summary.boundariesMs);
     this.database.run(sql, ...values);
   }
 
   private delete(rows: readonly Row[]): void {
+    const { summary } = this;
     for (const { id } of rows) this.change('DELETE FROM local_signal WHERE id = ?', id);
+    if (rows.every(({ id }) => id > summary.lastId)) this.summary = summary;
   }
 }

@@ -134,7 +134,7 @@ export class StoredRequests {
 
   private countSignals(roundKey: string | null, timesMs: readonly number[]): KeyCounts[] {
     const spans = createSpans(timesMs);
-    for (const { arrivedAtMs = 0, pairs } of this.tables.localSignal.listBatches(roundKey)) {
+    for (const { arrivedAtMs = 0, pairs } of this.tables.localSignal.listBatches(roundKey, timesMs)) {
       const counts = spans[timesMs.filter((timeMs) => arrivedAtMs >= timeMs).length];
       for (const [key, { requests = 0 }] of Object.entries(pairs)) addCount(counts, key, requests);
     }

@@ -41,22 +41,28 @@ export function useBusyNode<T>(
 ): Promise<T> {
   return new BenchFleet(scripts).use(async (fleet) => {
     const id = `${variant}-${workload.name}`;
-    await startPolicyServer(fleet, id, variant === 'owners');
+    await startPolicyServer(fleet, id, variant === 'owners' ? createRecommendedTerms(PAIRS, PERIOD_MS) : undefined);
     return measure(new BusyNode(fleet, id, workload, variant));
   });
 }
 
-async function startPolicyServer(fleet: BenchFleet, nodeId: string, hasOwners: boolean): Promise<void> {
+/** @param terms the cluster's terms with `--owners` */
+export async function startPolicyServer(
+  fleet: BenchFleet,
+  nodeId: string,
+  terms?: ReturnType<typeof createRecommendedTerms>,
+  pairs: { models: readonly string[]; tasks: readonly string[] } = PAIRS,
+): Promise<void> {
   const candidates = [1, 2, 3, 4].map((i) => fleet.certify(`member-${i}`, ['committee']).id);
   const others = [1, 2, 3, 4].map((i) => fleet.certify(`router-${i}`, ['router']).id);
   const members = [fleet.enrolNode(nodeId, ['router']).id, ...others].sort();
   fleet.writePolicy(
-    { members, min_participants_per_group: 5, ...(hasOwners && createRecommendedTerms(PAIRS, PERIOD_MS)) },
-    { ...(hasOwners && RECOMMENDED_FLEET_TERMS), committee: { candidates, size: 4, threshold: 2 } },
+    { members, min_participants_per_group: 5, ...terms },
+    { ...(terms && RECOMMENDED_FLEET_TERMS), committee: { candidates, size: 4, threshold: 2 } },
   );
   const plan = {
     cluster: fleet.cluster,
-    ...PAIRS,
+    ...pairs,
     minParticipantsPerGroup: 5,
     maxParticipants: 5,
     privacy: { unit: 'request', rho: 0.01 },
