@@ -34,6 +34,15 @@ function runRound(options: object, declarations: object, signal: object = plain(
 }
 
 describe('with signalMeasures', () => {
+  it.each([
+    [{ quality_score: 0, quality_samples: 0 }, []],
+    [{ quality_score: NaN }, [expect.stringContaining(`quality_score of "${PAIR}" was NaN`)]],
+  ])('counts a pair without its empty quality %p', (values, warnings) => {
+    const { node, entry } = runRound(EXACT, { signalMeasures: ALL }, plain(values));
+    expect([entry.total_samples, entry.quality_score]).toEqual([15_000, undefined]);
+    expect([listWarnings(), node.signalReport?.warnings.map(({ detail }) => detail)]).toEqual([warnings, warnings]);
+  });
+
   it.each([{ owners: 'several' }, { unit: 'request' }])('publishes all four values with %j', (options) => {
     const { entry } = runRound(options, { signalMeasures: ALL });
     for (const name of ['success_rate', 'avg_latency', 'quality_score', 'cost_efficiency'] as const)

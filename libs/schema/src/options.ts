@@ -89,13 +89,14 @@ function findMeant(key: Key, known: readonly KnownKey[], aliases: OptionRules['a
   );
 }
 
-function warnOnce(problem: string, advice: string): void {
+/** Emits a process warning, unless this process has already reported the problem. */
+export function warnOnce(problem: string, advice: string, code = 'secagg_unknown_option'): void {
   if (warnings.has(problem) || warnings.size >= MAX_WARNINGS) return;
   warnings.add(problem);
   const message = `${problem}; ${advice}`;
   // Browsers and edge workers have no process.
   const { process: host } = globalThis as { process?: { emitWarning?(text: string, options: object): void } };
-  if (host?.emitWarning) host.emitWarning(message, { code: 'secagg_unknown_option' });
+  if (host?.emitWarning) host.emitWarning(message, { code });
   else console.warn(message);
 }
 

@@ -147,6 +147,11 @@ export const REPORTED_CONDITIONS = [
     'In the last day, a signal had [a name that no catalogue can ' + 'list](connect-your-router.md#check-what-counts).',
   ),
   defineReported(
+    'signal_mean_nan',
+    'due',
+    'In the last day, a signal lost [a quality or cost that was NaN](connect-your-router.md#check-what-counts).',
+  ),
+  defineReported(
     'signal_values_clamped',
     'due',
     "A signal's means exceed their bounds, and probably have the wrong unit.",

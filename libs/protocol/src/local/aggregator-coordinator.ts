@@ -23,6 +23,7 @@ import { type LocalFleet } from './local-fleet';
 import { runCommittee } from './local-member';
 import { type AggregationMetrics, checkMetrics, getAbortCode, getErrorCode } from './metrics';
 import { checkExpiry, type CoordinatorKeys } from './party-keys';
+import { inheritRoundNumber } from './previous-keys';
 import { type SecureAggregationKeys } from './secure-aggregation-keys';
 import { type EncryptedRewardContribution, fromEncryptedContribution } from './contribution-json';
 import { explainEmptySignal, screenResult } from './withheld-advice';
@@ -114,18 +115,34 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
   /**
    * Creates a coordinator whose committee runs in this process.
    * @param options `metrics` is the result of `createMetrics({ app: 'coordinator' })` from `@secagg/metrics`. It
-   * records failures, contributions and completed rounds.
+   * records failures, contributions and completed rounds. `previousKeys` are the coordinator's latest keys from before a
+   * rotation, whose round numbers the new keys continue.
    */
-  constructor(keys: SecureAggregationKeys, options?: { readonly metrics?: AggregationMetrics });
+  constructor(
+    keys: SecureAggregationKeys,
+    options?: { readonly metrics?: AggregationMetrics; readonly previousKeys?: CoordinatorKeys | undefined },
+  );
   /**
    * Creates a coordinator whose committee runs in the nodes.
    * @param options `save` stores the coordinator's keys, so that it never reuses a round number after a restart.
-   * `metrics` records failures, contributions and completed rounds.
+   * `metrics` records failures, contributions and completed rounds. `previousKeys` are the coordinator's latest saved keys
+   * from before a rotation, whose round numbers the new keys continue.
    */
-  constructor(keys: CoordinatorKeys, options: { readonly save: SaveKeys; readonly metrics?: AggregationMetrics });
+  constructor(
+    keys: CoordinatorKeys,
+    options: {
+      readonly save: SaveKeys;
+      readonly metrics?: AggregationMetrics;
+      readonly previousKeys?: CoordinatorKeys | undefined;
+    },
+  );
   constructor(
     keys: SecureAggregationKeys | CoordinatorKeys,
-    options?: { readonly save?: SaveKeys; readonly metrics?: AggregationMetrics },
+    options?: {
+      readonly save?: SaveKeys;
+      readonly metrics?: AggregationMetrics;
+      readonly previousKeys?: CoordinatorKeys | undefined;
+    },
   ) {
     // For a string, the `in` operator would throw an error that quotes the secret keys.
     if (typeof keys === 'object' && keys !== null && 'fleet' in keys) {
@@ -142,9 +159,11 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     checkOptions<NonNullable<typeof options>>('SecureRewardAggregatorCoordinator', options ?? {}, {
       save: 'sensitive',
       metrics: 'plain',
+      previousKeys: 'plain',
     });
     this.metrics = options?.metrics;
     checkMetrics(this.metrics, 'coordinator');
+    if (options?.previousKeys !== undefined) inheritRoundNumber(this.keys, options.previousKeys);
     this.endpoint = new CoordinatorEndpoint(this.keys, this.metrics);
     this.save = createSaver(this.keys, options?.save ?? (() => undefined));
   }
@@ -353,7 +372,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
     const published = withBase64Json(transcriptMessage.encode(transcript));
     const audited = auditTranscript(coordinator.state.view.authorityKey, transcript);
     if (audited.kind === 'opened') {
-      const result = screenResult(audited, this.keys.plan.keys);
+      const result = screenResult(audited, this.keys.plan.keys, this.keys.clusterHash);
       this.recordResult(result, round.verified.config);
       const { implausible } = result;
       if (implausible) return { signal: null, reason: 'implausible', implausible, published };

@@ -28,6 +28,7 @@ import { type PublishedResult } from '../core/result/published-result';
 import { roundKey } from '../core/round/verified-round';
 import { checkRound } from '../core/router/check-round';
 import { sameBytes } from '../core/wire/documents';
+import { getClusterName } from './cluster-name';
 import { type CoordinatorConnection, CoordinatorLink } from './coordinator-link';
 import { readBytes, toBase64 } from './json';
 import { checkMetrics, describeBudget, getAbortCode, getErrorCode, type NodeMetrics } from './metrics';
@@ -35,7 +36,7 @@ import { type AggregatorNodeOptions, checkNodeOptions } from './node-options';
 import { checkExpiry, type RouterKeys } from './party-keys';
 import { inheritFromKeys } from './previous-keys';
 import { type Declarations, encodeLocalSignal, resolveDeclarations } from './signal-encoding';
-import { sleep } from './system';
+import { emitWarningOnce, sleep } from './system';
 import { type EncryptedRewardContribution, toEncryptedContribution } from './contribution-json';
 import { screenResult } from './withheld-advice';
 
@@ -275,11 +276,11 @@ export class SecureRewardAggregatorNode {
     const header = {
       aggregation_round: (this.keys.party.lastSignal?.sequence ?? 0) + 1,
       participant_count: 1,
-      cluster_hash: this.keys.party.state.view.policy.clusters[0].cluster,
+      cluster_hash: this.keys.party.clusterHash ?? getClusterName(this.keys.party),
       timestamp: new Date(this.keys.clock()).toISOString(),
     };
     const input = typeof local === 'object' && local !== null ? { schema_version: 1, ...header, ...local } : local;
-    return parseLocalSignal(input);
+    return parseLocalSignal(input, this.declared);
   }
 
   /**
@@ -293,10 +294,10 @@ export class SecureRewardAggregatorNode {
     return { ...open, epoch_certificate: { body: this.epochBody, signatures } };
   }
 
-  private encrypt({ signal, warning, notes }: ParsedSignal, open: OpenRound): Bytes {
+  private encrypt({ signal, warning, nanWarning, notes }: ParsedSignal, open: OpenRound): Bytes {
     const config = roundConfigMessage.decode(open.announcement.body);
-    checkCluster(signal, this.declared, config.cluster, 'invalid');
     const { party, clock } = this.keys;
+    checkCluster(signal, this.declared, party.clusterHash ?? config.cluster, 'invalid');
     const nowMs = clock();
     const round = checkRound(party.state, party, open, nowMs);
     const isPerRequest = config.privacy.unit === 'request';
@@ -305,7 +306,12 @@ export class SecureRewardAggregatorNode {
     const { vector, report, missing } = encodeLocalSignal(signal, this.declared, config, party.catalogue);
     const bytes = party.build(round, vector, nowMs);
     this.missing = missing;
-    this.report = { ...report, warnings: report.warnings.concat(warning ?? []), notes: [...report.notes, ...notes] };
+    if (nanWarning) emitWarningOnce(`${nanWarning.detail}; ${nanWarning.action}`, `secagg_${nanWarning.code}`);
+    this.report = {
+      ...report,
+      warnings: report.warnings.concat(warning ?? [], nanWarning ?? []),
+      notes: [...report.notes, ...notes],
+    };
     if (isPerRequest)
       party.lastSignal = {
         roundKey: roundKey(config.cluster, config.round),
@@ -349,7 +355,10 @@ export class SecureRewardAggregatorNode {
     this.updateBudgetMetrics();
     const decision = voteBodyMessage.decode(transcript.decision.body);
     if (decision.kind === 'abort') this.metrics?.roundFailed(getAbortCode(decision.reason));
-    const result = settled?.audited.kind === 'opened' ? screenResult(settled.audited, party.catalogue) : undefined;
+    const result =
+      settled?.audited.kind === 'opened'
+        ? screenResult(settled.audited, party.catalogue, party.clusterHash)
+        : undefined;
     if (result?.implausible) this.metrics?.roundImplausible(decision.cluster);
     return result;
   }

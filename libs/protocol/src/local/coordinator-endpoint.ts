@@ -1,16 +1,22 @@
 /** Responds to the messages of nodes in other processes. */
 import {
   type Bytes,
+  contributionMessage,
   epochSignatureMessage,
+  headerMessage,
   type MemberIndex,
   type PartyId,
   SecaggError,
   signedMessage,
+  unlessRefused,
   voteMessage,
   workMessage,
 } from '@secagg/schema';
 import { roundOf } from '../core/coordinator/state';
+import { type FleetView } from '../core/fleet/fleet-view';
 import { roundKey } from '../core/round/verified-round';
+import { isSignedBy } from '../core/wire/documents';
+import { getClusterName } from './cluster-name';
 import { parseJson, readBytes, toBase64 } from './json';
 import { type AggregationMetrics, getErrorCode } from './metrics';
 import { type CoordinatorKeys } from './party-keys';
@@ -23,6 +29,21 @@ const CHECK_INTERVAL_MS = 20;
 const RETAINED_TRANSCRIPTS = 4;
 
 type Response = Omit<TransportResponse, 'revision'>;
+
+/**
+ * Returns the error for a contribution that no party of this fleet has signed. The protocol looks up the round first,
+ * and would report such a contribution as merely late.
+ */
+function findOutsider({ fleet, certificates }: FleetView, contribution: Bytes): SecaggError | undefined {
+  return unlessRefused(() => {
+    const { header } = contributionMessage.view(contribution);
+    const { router: party } = headerMessage.view(header.body);
+    const key = certificates.get(party)?.public_key;
+    if (!key) return new SecaggError('unknown_party', `${party} is not a router of this fleet`, { party });
+    if (isSignedBy(headerMessage, fleet, header, key)) return undefined;
+    return new SecaggError('bad_signature', `the contribution is not signed by this fleet's ${party}`, { party });
+  });
+}
 
 export class CoordinatorEndpoint {
   /** The key of the round that nodes may learn about, from its announcement until its outcome. */
@@ -55,17 +76,18 @@ export class CoordinatorEndpoint {
 
   /** Verifies and adds a contribution, and returns the encoded receipt. The caller counts a rejection. */
   receiveContribution(key: string, contribution: Bytes): Bytes {
-    const { party, clusterHash } = this.keys;
+    const { party } = this.keys;
     const { steps } = party;
     const getSeconds = startStopwatch();
     try {
       const receipt = signedMessage.encode(party.contribute(key, contribution));
       const isRetry = party.steps === steps;
-      if (!isRetry) this.metrics?.contributionAccepted(clusterHash, getSeconds());
+      if (!isRetry) this.metrics?.contributionAccepted(getClusterName(party), getSeconds());
       return receipt;
     } catch (error) {
+      const rejection = (error instanceof SecaggError && findOutsider(party.state.view, contribution)) || error;
       this.metrics?.contributionChecked(getSeconds());
-      throw error;
+      throw rejection;
     }
   }
 

@@ -5,6 +5,7 @@ import { announceRound } from '../core/coordinator/announce-round';
 import { allocatedRho, createDecayAllocation } from '../core/coordinator/ledger';
 import { effectiveBudget } from '../core/round/budget';
 import { roundKey } from '../core/round/verified-round';
+import { getClusterName } from './cluster-name';
 import { type LocalRouter } from './local-router';
 import { type CoordinatorKeys } from './party-keys';
 import { type SecureAggregationOptions } from './secure-aggregation-options';
@@ -31,7 +32,8 @@ export const getDecayedUnits = (decay: number, remainingUnits: number, maxUnits:
  * @throws SecaggError `budget_exhausted` or `policy`.
  */
 export function announceNextRound(keys: CoordinatorKeys, routers: readonly LocalRouter[], nowMs: number): string {
-  const { party, plan, decay, clusterHash: cluster } = keys;
+  const { party, plan, decay } = keys;
+  const cluster = getClusterName(party);
   const rho = decay === undefined ? plan.privacy.rho : chooseRho(keys, decay, routers, nowMs);
   try {
     const privacy = { ...plan.privacy, rho };

@@ -56,6 +56,8 @@ export class LocalRouter extends LocalParty<RouterState, RouterEvent> {
   lastSignal: LastSignal | undefined;
   /** The sorted pairs that the high-level API sends. For a round's other pairs, it sends only noise. */
   catalogue: readonly string[] | undefined;
+  /** The `cluster_hash` of signals and results, if it differs from the cluster's name in messages. */
+  clusterHash: string | undefined;
   /** Set if the coordinator derives each round's cost from its own record of the remaining budget. */
   hasDecay: true | undefined;
   inheritances: readonly Inheritance[] | undefined;

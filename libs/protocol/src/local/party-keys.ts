@@ -43,6 +43,7 @@ export interface RouterKeys {
  * process, use `JSON.stringify` and {@link parseCoordinatorKeys}.
  */
 export interface CoordinatorKeys {
+  /** The option `clusterHash`, unchanged. */
   readonly clusterHash: ClusterHash;
   readonly party: LocalCoordinator;
   readonly plan: Omit<RoundPlan, 'round' | 'cluster'>;
@@ -75,6 +76,7 @@ interface StoredRouter {
   readonly router: unknown;
   readonly lastSignal?: LastSignal;
   readonly catalogue?: readonly string[];
+  readonly clusterHash?: string;
   readonly hasDecay?: true;
   readonly inheritances?: readonly Inheritance[];
   readonly member?: { readonly snapshot: unknown; readonly secrets: [number, EpochSecrets | null][] };
@@ -104,16 +106,18 @@ const computeChecksum = (type: KeysType, secret: Bytes): string => toBase64(doma
 
 /**
  * Returns the lowest version whose readers handle the keys correctly. A reader of version 1 would not bound each request
- * of a signal, a reader of version 2 would send pairs that are not in the catalogue, and a reader of version 3 would
- * ignore a decay.
+ * of a signal, a reader of version 2 would send pairs that are not in the catalogue, a reader of version 3 would
+ * ignore a decay, and a reader of version 4 would take the cluster's hash for its name in messages.
  */
 function chooseVersion(
   { policy }: FleetView,
   state: StoredRouter | StoredCoordinator,
   settings: RouterLimits | CoordinatorSettings,
 ): number {
+  const [{ cluster, layout, privacy_units: units }] = policy.clusters;
+  const { clusterHash = cluster } = { ...state, ...settings } as { readonly clusterHash?: string };
+  if (clusterHash !== cluster) return 5;
   if ('decay' in settings && settings.decay !== undefined) return 4;
-  const [{ layout, privacy_units: units }] = policy.clusters;
   if (layout?.pairs || ('catalogue' in state && state.catalogue)) return 3;
   return units.includes('request') ? 2 : 1;
 }
@@ -150,7 +154,7 @@ function encodeParty<State extends StoredRouter | StoredCoordinator>(
 function decodeParty<State>(type: KeysType, json: unknown): StoredParty<State> & { readonly view: FleetView } {
   const schema = z.object({
     type: z.literal(type),
-    version: z.literal([1, 2, 3, 4]),
+    version: z.literal([1, 2, 3, 4, 5]),
     id: z.string(),
     secret: z.string(),
     checksum: z.string(),
@@ -175,6 +179,7 @@ export function createRouterKeys(party: LocalRouter, member: LocalMember | undef
       router: routerRole(view.authorityKey).snapshot(party.state),
       lastSignal: party.lastSignal,
       catalogue: party.catalogue,
+      clusterHash: party.clusterHash,
       hasDecay: party.hasDecay,
       inheritances: party.inheritances,
       member: member && {
@@ -209,6 +214,7 @@ export function parseRouterKeys(json: unknown, options: ParseKeysOptions = {}): 
   Object.assign(router.state, routerRole(view.authorityKey).restore(state.router));
   router.lastSignal = state.lastSignal;
   router.catalogue = state.catalogue;
+  router.clusterHash = state.clusterHash;
   router.hasDecay = state.hasDecay;
   router.inheritances = state.inheritances;
   if (!state.member) return createRouterKeys(router, undefined, clock);

@@ -1,12 +1,13 @@
-/** Carries a router's privacy state over to new keys, for the option `previousKeys` of the high-level API. */
+/** Carries a router's privacy state and the coordinator's round number over to new keys, for the option `previousKeys`. */
 import { identityPublicKey } from '@secagg/crypto';
 import { inheritCosts } from '@secagg/dp-noise/internal';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { sameBytes } from '../core/wire/documents';
+import { getClusterName } from './cluster-name';
 import { type LocalRouter } from './local-router';
-import { type RouterKeys } from './party-keys';
+import { type CoordinatorKeys, type RouterKeys } from './party-keys';
 
-/** Matches no round. The old key could match an unrelated round, because new keys count from 1 in the same cluster. */
+/** Matches no round. The old key could match an unrelated round, because new keys can count from 1 in the same cluster. */
 const NO_ROUND = '';
 
 const invalid = (problem: string): SecaggError =>
@@ -29,6 +30,20 @@ export function inheritFromKeys({ party: router }: RouterKeys, previous: RouterK
   const { exact } = earlier.state;
   if (exact && exact.atMs > (router.state.exact?.atMs ?? 0)) router.state.exact = exact;
   inheritLastSignal(router, earlier);
+}
+
+/**
+ * Makes the next round of `keys` follow the last round of `previous`. The number never decreases, so the same
+ * `previous` can be passed again after a restart.
+ * @throws SecaggError `invalid`, in which case nothing has changed.
+ */
+export function inheritRoundNumber({ party }: CoordinatorKeys, previous: CoordinatorKeys): void {
+  const earlier = previous?.party?.state?.latestRound;
+  if (!earlier)
+    throw invalid("expected the old keys.coordinator, or the result of parseCoordinatorKeys for the old keys' JSON");
+  const { latestRound } = party.state;
+  const cluster = getClusterName(party);
+  latestRound.set(cluster, Math.max(latestRound.get(cluster) ?? 0, ...earlier.values()));
 }
 
 /** Adds only the costs that the ledger lacks, because the earlier keys may be the same as before, or a later version. */

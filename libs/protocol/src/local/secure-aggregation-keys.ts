@@ -2,6 +2,7 @@
 import { type ClusterHash, createClusterHash, SecaggError } from '@secagg/schema';
 import { checkFunction, DAY_MS } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
+import { toClusterName } from './cluster-name';
 import { checkDecay } from './decay';
 import { createDefaultSetup } from './default-setup';
 import { LocalFleet } from './local-fleet';
@@ -13,6 +14,7 @@ import { systemClock, systemRandom } from './system';
 
 /** The keys of every party in a fleet. */
 export interface SecureAggregationKeys {
+  /** The option `clusterHash`, unchanged. If that is not hexadecimal, `fleet.cluster` has the name in messages. */
   readonly clusterHash: ClusterHash;
   readonly routers: readonly RouterKeys[];
   /** The coordinator alone, for a fleet in which the nodes run the committee. */
@@ -56,12 +58,14 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   checkDecay(options);
   const { catalogue, ...setup } =
     owners === undefined ? createDefaultSetup(n, options) : createRecommendedSetup(n, owners, options);
+  const clusterHash = (options.clusterHash ??
+    createClusterHash('local', Buffer.from(random(16)).toString('hex'))) as ClusterHash;
   const fleet = new LocalFleet({
     routers: n,
     committee: setup.committee,
     random,
     nowMs: clock(),
-    clusterHash: options.clusterHash ?? createClusterHash('local', Buffer.from(random(16)).toString('hex')),
+    clusterHash: toClusterName(clusterHash),
     cluster: { ...setup.cluster, max_groups: 1 },
     // A round stays open until the caller closes it, and routers may contribute at any time before then.
     policy: { ...setup.policy, clock_tolerance_ms: DAY_MS },
@@ -70,6 +74,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   const decay = options.privacy?.decay;
   for (const router of fleet.routers) {
     router.catalogue = catalogue;
+    if (clusterHash !== fleet.cluster) router.clusterHash = clusterHash;
     if (decay !== undefined) router.hasDecay = true;
   }
   const plan: SecureAggregationKeys['plan'] = {
@@ -81,9 +86,9 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
     durationMs: 1,
   };
   return {
-    clusterHash: fleet.cluster,
+    clusterHash,
     routers: fleet.routers.map((party, i) => createRouterKeys(party, fleet.members[i], clock)),
-    coordinator: createCoordinatorKeys({ clusterHash: fleet.cluster, party: fleet.coordinator, plan, decay, clock }),
+    coordinator: createCoordinatorKeys({ clusterHash, party: fleet.coordinator, plan, decay, clock }),
     fleet,
     plan,
     decay,

@@ -1,5 +1,5 @@
 /** The options of `createSecureAggregationKeys`, and the terms of the fleet that follow from them. */
-import { type ClusterHash, type FieldName, type FieldOptions, type RandomBytes } from '@secagg/schema';
+import { type FieldName, type FieldOptions, type RandomBytes } from '@secagg/schema';
 import { checkOptions, LAYOUT_FIELD_NAMES, type OptionList } from '@secagg/schema/internal';
 import { type RoundPlan } from '../core/coordinator/announce-round';
 import { type LocalFleetOptions } from './local-fleet';
@@ -51,8 +51,11 @@ export interface SecureAggregationOptions {
    * noise hides the cost of a cheap model. Pass the same value to `SignalAccumulator`, or the cost is withheld.
    */
   readonly costBoundUsdPerToken?: number;
-  /** Defaults to the hash of a random name. */
-  readonly clusterHash?: ClusterHash;
+  /**
+   * The `cluster_hash` of the routers' signals and of the results: any string of 16 to 64 characters. Defaults to the hash
+   * of a random name. Messages and metrics name the cluster by a digest of this value, unless it is lower-case hexadecimal.
+   */
+  readonly clusterHash?: string;
   /**
    * A t-of-m committee formed from the first m routers. Defaults to 2-of-4, or 2-of-3 with three routers, or 1-of-1
    * with fewer. With `owners`, it is 3-of-7 from 20 routers.

@@ -1,7 +1,8 @@
 /** Validates a signal for a service that stores or forwards it. */
 import { z } from 'zod';
 import { withoutNulls } from '../input';
-import { checkOptions } from '../options';
+import { checkOptions, warnOnce } from '../options';
+import { removeEmptyMeasures } from './empty-measures';
 import { BOUNDED_MEASURES, OPTIONAL_MEASURES, toRecord } from './measures';
 import { isoTimestamp, quantity, wholeNumber } from './numbers';
 import { parseOrRefuse } from './parse';
@@ -30,7 +31,8 @@ let defaultSchema: z.ZodType<RequestSignal> | undefined;
  * Validates an untrusted signal, and removes null and unknown fields. Set `maxKeys` for a larger catalogue.
  *
  * The result retains the declarations of a {@link RequestSignal}, such as `request_bounds`, so that you can pass it to a
- * node. A declaration with an invalid value is removed, as an unknown field is.
+ * node. A declaration with an invalid value is removed, as an unknown field is. So is a quality or cost whose count is 0
+ * or whose mean is NaN. If a NaN has a positive count, the function emits the process warning `secagg_signal_mean_nan`.
  * @throws `invalid`, with the offending field in `details.path` (`''` if the value is not an object).
  * @example
  * ```ts
@@ -51,6 +53,14 @@ export function parseSignal(value: unknown, options: { maxKeys?: number } = {}):
   checkOptions<typeof options>('parseSignal', options, { maxKeys: 'plain' });
   const { maxKeys } = options;
   const schema = maxKeys === undefined ? (defaultSchema ??= createSchema(MAX_SIGNAL_KEYS)) : createSchema(maxKeys);
+  const { input, lost } = removeEmptyMeasures(value);
   // Strip nulls from three levels: the signal, its map and the map's entries.
-  return parseOrRefuse(schema, withoutNulls(value, 3), 'signal');
+  const signal = parseOrRefuse(schema, withoutNulls(input, 3), 'signal');
+  for (const { field } of lost)
+    warnOnce(
+      `parseSignal removed a ${field} of NaN that had a positive count`,
+      'make the router average only the requests that have a value',
+      'secagg_signal_mean_nan',
+    );
+  return signal;
 }

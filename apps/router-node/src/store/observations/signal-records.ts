@@ -13,6 +13,8 @@ interface Records {
   stale: number;
   /** Describes the latest signal that lost requests because of their names. */
   invalidNames: SignalWarning;
+  /** Describes the latest signal that lost a quality or cost because its mean was NaN. */
+  nanMeans: SignalWarning;
   /** The number of requests that later signals replaced. */
   replaced: number;
   /** The end of the latest signal that a round has claimed and not returned. */

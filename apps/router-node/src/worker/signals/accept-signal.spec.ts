@@ -288,7 +288,33 @@ describe('with an unmodified GAP-371 router', () => {
     expect(explain('signal_invalid_names')).toMatch(/^10 requests.*"m:"/);
   });
 
-  it("accepts Python's NaN only in an idle pair", () => {
+  describe.each([
+    ['quality', 'quality_score', 'quality_samples'],
+    ['cost', 'cost_efficiency', 'cost_samples'],
+  ])('with a pair that has no %s', (measure, mean, count) => {
+    it.each([
+      ['null', '0', false, false],
+      ['0', '0', true, false],
+      ['NaN', '0', false, false],
+      ['NaN', 'null', false, false],
+      ['NaN', '4', false, true],
+      ['NaN', 'null', true, true],
+    ])('counts the rest (mean %s, count %s, declared: %s)', (value, samples, isDeclared, warns) => {
+      const text = JSON.stringify(createPlainSignal(1, { empty: 0 })).replace(
+        '"empty":0',
+        `"${mean}":${value},"${count}":${samples}`,
+      );
+      const declared = isDeclared && { signalMeasures: [measure as 'cost'], signalMaxCostUsdPerToken: 1e-4 };
+      expect(acceptSignal(store, { body: Buffer.from(text) }, { ...RULES, ...declared }, nowMs)).toBe(10);
+      expect(store.localSignal.sumWaiting().pairs).toEqual({
+        'm:t': { requests: 10, samples: 10, successes: 9, latency_withheld: 10 },
+      });
+      expect(explain('signal_mean_nan')).toEqual(warns ? expect.stringContaining(`${mean} of "m:t"`) : undefined);
+      expect(explain('signal_fields_ignored')).toBeUndefined();
+    });
+  });
+
+  it('accepts a latency of NaN only in an idle pair', () => {
     const putNaN = (total_samples: number) => {
       const text = JSON.stringify(createPlainSignal(1, { total_samples, avg_latency: NaN })).replace('null', 'NaN');
       return acceptSignal(store, { body: Buffer.from(text) }, RULES, nowMs);

@@ -60,7 +60,12 @@ export function acceptSignal(
 ): number | 'retry' {
   const { localSignal } = tables;
   const { records, scope } = localSignal;
-  const { signal, warning, notes: omissions } = parseLocalSignal(parseBody(submission.body), MAX_LAYOUT_KEYS);
+  const {
+    signal,
+    warning,
+    nanWarning,
+    notes: omissions,
+  } = parseLocalSignal(parseBody(submission.body), rules, MAX_LAYOUT_KEYS);
   checkCluster(signal, rules, scope.cluster, 'policy');
   const digests = localSignal.accepted.computeDigests(submission, signal);
   addDeclaredMeasures(signal, rules);
@@ -95,6 +100,7 @@ export function acceptSignal(
     records.put('latest', { startMs: startMs ?? Math.min(previous?.endMs ?? 0, endMs), notes }, nowMs);
     records.addFalseBounds(falseBounds, nowMs);
     if (warning) records.put('invalidNames', warning, nowMs);
+    if (nanWarning) records.put('nanMeans', nanWarning, nowMs);
     const requests = sumPairs(reported, 'requests');
     if (requests > 0) tables.account.recordArrival(nowMs);
     if (!totals) {
@@ -110,7 +116,7 @@ export function acceptSignal(
   });
 }
 
-/** Python writes the undefined mean of an idle pair as a bare `NaN`. */
+/** Python writes the undefined mean of an idle or unscored pair as a bare `NaN`. */
 function parseBody(body: Uint8Array): unknown {
   return parseJson(decodeText(quoteBareNumbers(body)), 'the body', MAX_LAYOUT_KEYS);
 }

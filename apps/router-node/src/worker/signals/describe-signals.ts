@@ -101,9 +101,10 @@ function describeRouterErrors(records: SignalRecords, nowMs: number): Condition[
   const warnings: Condition[] = [];
   const rejected = records.get('rejected', nowMs - RECENT_MS);
   if (rejected) warnings.push(signalRejected(rejected));
-  const invalidNames = records.get('invalidNames', nowMs - RECENT_MS);
-  if (invalidNames)
-    warnings.push(fromWarning({ ...invalidNames, action: `${invalidNames.action}; this warning lasts a day` }));
+  for (const name of ['invalidNames', 'nanMeans'] as const) {
+    const warning = records.get(name, nowMs - RECENT_MS);
+    if (warning) warnings.push(fromWarning({ ...warning, action: `${warning.action}; this warning lasts a day` }));
+  }
   const stale = records.get('stale', nowMs - RECENT_MS);
   if (stale) warnings.push(signalExpired({ requests: stale }));
   const bounds = records.get('falseBounds', nowMs - FALSE_BOUND_MS);

@@ -1,0 +1,48 @@
+/** Treats the quality or cost of a pair as absent if its count is 0, or if its mean is NaN, the result of 0 / 0. */
+import { type DeclaredMeasures } from './declared-measures';
+import { OPTIONAL_MEASURES } from './measures';
+
+type Fields = Record<string, unknown>;
+type OptionalMeasure = (typeof OPTIONAL_MEASURES)[number];
+
+/** A mean of NaN that should have had a value, according to its count or to the owner's declaration. */
+export interface LostMean {
+  readonly key: string;
+  readonly field: OptionalMeasure['mean'];
+}
+
+export const isRecord = (value: unknown): value is Fields =>
+  Object.prototype.toString.call(value) === '[object Object]';
+
+/** JSON has no NaN, so Python's bare word arrives as a string. */
+const isNotANumber = (value: unknown): boolean => value === 'NaN' || Number.isNaN(value);
+
+const isEmpty = (entry: Fields, { mean, count }: OptionalMeasure): boolean =>
+  entry[count] === 0 || isNotANumber(entry[mean]);
+
+/**
+ * Removes the mean and the count of each empty measure from an unvalidated signal, which it does not modify. The mean
+ * must not remain, because a declaration would give a placeholder such as 0 the weight of all requests.
+ */
+export function removeEmptyMeasures(
+  value: unknown,
+  declared: DeclaredMeasures['signalMeasures'] = [],
+): { readonly input: unknown; readonly lost: readonly LostMean[] } {
+  const lost: LostMean[] = [];
+  if (!isRecord(value) || !isRecord(value.reward_signals)) return { input: value, lost };
+  const changed: [string, Fields][] = [];
+  for (const [key, entry] of Object.entries(value.reward_signals)) {
+    if (!isRecord(entry)) continue;
+    const empty = OPTIONAL_MEASURES.filter((measure) => isEmpty(entry, measure));
+    if (empty.length === 0) continue;
+    for (const { mean, count, policyName } of empty) {
+      const samples = entry[count];
+      const isExpected = (typeof samples === 'number' && samples > 0) || declared.includes(policyName);
+      if (isExpected && isNotANumber(entry[mean])) lost.push({ key, field: mean });
+    }
+    const removed = new Set<string>(empty.flatMap(({ mean, count }) => [mean, count]));
+    changed.push([key, Object.fromEntries(Object.entries(entry).filter(([name]) => !removed.has(name)))]);
+  }
+  if (changed.length === 0) return { input: value, lost };
+  return { input: { ...value, reward_signals: { ...value.reward_signals, ...Object.fromEntries(changed) } }, lost };
+}
