@@ -169,7 +169,7 @@ const nodeLayers = [
   ['routes'],
   ['startup'],
   ['features/main', 'features/worker', 'service'],
-  ['main', 'observations-worker', 'span-count-worker'],
+  ['main', 'observations-worker', 'source-check-worker'],
 ];
 const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
   const higher = nodeLayers.slice(index + 1).flat();

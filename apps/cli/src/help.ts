@@ -19,7 +19,7 @@ const SUMMARIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     routers: 'invite, approve, list and revoke routers',
     cluster: "change a cluster's models, schedule and plan",
     litellm: 'connect a LiteLLM proxy to its node',
-    'check-source': 'check how a node counts the spans of your libraries',
+    'check-source': 'check how a node counts your spans or signals',
     names: "check a node's model and task names against the catalogue",
     privacy: 'calculate privacy costs and plan budgets',
     budget: "inspect a node's privacy budget",

@@ -35,6 +35,7 @@ export {
   SIGNED_MEASURES,
   type HistogramMeasureName,
   MEASURES,
+  OPTIONAL_MEASURES,
   type MeasureSpec,
   readMeasure,
   toRecord,

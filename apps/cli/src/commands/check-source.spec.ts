@@ -1,5 +1,16 @@
 import { secagg } from '../../test/support/secagg';
 
+it.each([
+  ['', 'pass either a command'],
+  ['--signals file -- python', 'pass either a command'],
+  ['--routers 6 -- python', 'require --signals'],
+  ['--signals file --record spans', 'cannot be used with'],
+  ['--signals file --routers 2', 'from 3 to 1000'],
+])('rejects the arguments "%s"', async (args, message) => {
+  const result = await secagg('check-source', ...args.split(' ').filter(Boolean));
+  expect(result).toMatchObject({ status: 2, err: expect.stringContaining(message) });
+});
+
 describe('the arguments after --', () => {
   const startMissingProgram = async (argument: string) =>
     (await secagg('check-source', '--', './missing-program', argument)).err;

@@ -1,21 +1,32 @@
-/** The `check-source` command, which shows how a node would count the spans of the owner's own libraries. */
+/** The `check-source` command, which shows how a node would count the owner's own spans or signals. */
+import { type Command as Commander } from 'commander';
 import { command } from '../command';
-import { parseOutputFile, positiveCount, rejectValue } from '../parse';
+import { UsageError } from '../output';
+import { oneOf, parseOutputFile, parseText, positive, positiveCount, rejectValue } from '../parse';
 import { checkSource } from '../source-check/check-source';
+import { checkSignals } from '../source-check/signals/check-signals';
 
 const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 3600;
+const DEFAULT_ROUTERS = 6;
+const MIN_ROUTERS = 3;
+const MAX_ROUTERS = 1000;
 
 const DETAILS = `
-The check runs the command seven times against a mock provider, and needs no node.
-It sets OPENAI_BASE_URL, ANTHROPIC_BASE_URL and the OTLP variables, replaces
-those providers' keys, and removes other keys and exporters from the environment.
+For spans, the check runs the command seven times against a mock provider, and
+needs no node. It sets OPENAI_BASE_URL, ANTHROPIC_BASE_URL and the OTLP
+variables, replaces those providers' keys, and removes other keys and exporters
+from the environment.
 To test timeouts, set your client's timeout to CHECK_SOURCE_TIMEOUT_S seconds.
 
 The check is not a sandbox. The command can still read your files and reach the
 network, so use a throwaway script that loads no keys or URLs of its own.
 
-To write the script, copy ask.py or ask.mjs from node_modules/secagg/examples.`;
+To write the script, copy ask.py or ask.mjs from node_modules/secagg/examples.
+
+With --signals, the check uses no network. It prints the commands for a fleet
+that fits the signals, what the node would count, and the errors to expect.
+The report contains private values, so do not share it.`;
 
 const parseTimeout = (text: string): number =>
   positiveCount(text) <= MAX_TIMEOUT_S ? Number(text) : rejectValue(`at most ${MAX_TIMEOUT_S}`);
@@ -23,13 +34,53 @@ const parseTimeout = (text: string): number =>
 /** Replaces the default parser, which rejects the quotes and white space that a script or prompt can contain. */
 const appendVerbatim = (word: string, previous: string[] = []): string[] => [...previous, word];
 
-export const checkSourceCommand = () =>
-  command(
+function parseRouters(text: string): number {
+  const routers = positiveCount(text);
+  return routers >= MIN_ROUTERS && routers <= MAX_ROUTERS
+    ? routers
+    : rejectValue(`from ${MIN_ROUTERS} to ${MAX_ROUTERS}`);
+}
+
+export function checkSourceCommand(): Commander {
+  const check = command(
     'check-source',
-    'check how a node counts the spans of your libraries. Exits with status 1 unless every tested case counts as defined',
+    "check how a node counts the spans of your libraries, or your router's signals. Exits with status 1 unless they count as defined",
   )
-    .argument('<command...>', 'command that makes one instrumented model call, after --', appendVerbatim)
+    .argument('[command...]', 'command that makes one instrumented model call, after --', appendVerbatim)
     .option('--record <file>', 'save the spans for a bug report; they can contain prompts', parseOutputFile)
     .option('--timeout-s <n>', 'time limit of each run, in seconds', parseTimeout, DEFAULT_TIMEOUT_S)
+    .option(
+      '--signals <file>',
+      "instead of running a command, check a sample of one router's signals, as JSON lines or an array",
+      parseText,
+    )
+    .option(
+      '--routers <n>',
+      `with --signals, the number of similar routers (default: ${DEFAULT_ROUTERS})`,
+      parseRouters,
+    )
+    .option(
+      '--owners <number>',
+      'with --signals, one or several: how many organisations own the routers (default: several)',
+      oneOf('one', 'several'),
+    )
+    .option('--max-latency-s <s>', 'with --signals, the longest latency of a request (default: 60)', positive)
+    .option(
+      '--max-usd-per-million-tokens <usd>',
+      'with --signals, the highest cost of a request (default: 100)',
+      positive,
+    )
+    .option('--every-s <n>', 'with --signals, seconds between rounds (default: 6 hours)', positiveCount)
     .addHelpText('after', DETAILS)
-    .action(checkSource);
+    .action((words = [], { signals, record, timeoutS, json: _json, ...choices }, output) => {
+      if ((signals === undefined) === (words.length === 0))
+        throw new UsageError('pass either a command after --, to check its spans, or --signals FILE');
+      if (signals !== undefined)
+        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices });
+      if (Object.keys(choices).length > 0)
+        throw new UsageError('--routers, --owners, --every-s and the bounds require --signals');
+      return checkSource(words, { record, timeoutS }, output);
+    });
+  check.options.find((option) => option.name() === 'signals')?.conflicts(['record', 'timeoutS']);
+  return check;
+}

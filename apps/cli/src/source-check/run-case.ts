@@ -1,17 +1,12 @@
 /** Runs one case with its own provider, recorder and store, so that a late span cannot affect another case. */
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { Worker } from 'node:worker_threads';
-import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
+import { type SpanCount } from '@secagg/gateway-formats/span-count';
 import { type ExportRequest } from '@secagg/mock-services/otlp';
 import { startProvider } from '@secagg/mock-services/provider';
 import { type ReceivedExport, startSpanRecorder } from '@secagg/mock-services/span-recorder';
-import { requireProgram } from '../programs';
 import { type Case, TIMEOUT } from './cases';
 import { buildEnvironment } from './environment';
+import { countSpans } from './node-thread';
 import { type CommandRun, runCommand } from './run-command';
 import { deferStopSignals } from './stop-signals';
 
@@ -78,16 +73,5 @@ function waitForClose(socket: Socket): Promise<boolean> {
   });
 }
 
-async function countWithNode(received: readonly ReceivedExport[]): Promise<SpanCount> {
-  const script = join(dirname(requireProgram('router-node')), 'span-count-worker.js');
-  const dataDir = mkdtempSync(join(tmpdir(), 'secagg-check-'));
-  try {
-    const workerData: SpanCountRequest = { dataDir, exports: received.map(({ format, body }) => ({ format, body })) };
-    const worker = new Worker(script, { workerData });
-    // Windows cannot remove the database until the thread has exited.
-    const [messages] = await Promise.all([once(worker, 'message'), once(worker, 'exit')]);
-    return messages[0] as SpanCount;
-  } finally {
-    rmSync(dataDir, { recursive: true, force: true, maxRetries: 5 });
-  }
-}
+const countWithNode = (received: readonly ReceivedExport[]): Promise<SpanCount> =>
+  countSpans({ exports: received.map(({ format, body }) => ({ format, body })) });

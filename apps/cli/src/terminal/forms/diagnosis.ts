@@ -27,7 +27,13 @@ function chooseStep(status: Fields, invocation: Invocation): Step {
 
 export const DIAGNOSIS_FORMS: TerminalForms = {
   status: (status, invocation) => ({ next: chooseStep(status, invocation) }),
-  'check-source': () => ({ next: ["export your application's spans to your node, and run `secagg names`"] }),
+  'check-source': ({ commands }) => ({
+    next: [
+      commands
+        ? 'check the names and the promises, and run the commands above'
+        : "export your application's spans to your node, and run `secagg names`",
+    ],
+  }),
   doctor: ({ well }) => ({
     next: well
       ? ['monitor the running service with `secagg status`']

@@ -1,0 +1,208 @@
+/**
+ * Finds the declarations that a sample of signals does not refute. Nothing here may yield a bound, a limit or a
+ * schedule, because the fleet publishes those, and epsilon does not cover their choice.
+ */
+import { type RequestSignal, splitSignalKey, unlessRefused } from '@secagg/schema';
+import { checkEntries, GENERAL_TASK, isWatchKey, OPTIONAL_MEASURES } from '@secagg/schema/internal';
+import { list } from '../../parse';
+
+type SignalEntry = RequestSignal['reward_signals'][string];
+
+/** Something that the sample shows. A contradiction means that the router must change, or the fleet's options. */
+export interface Finding {
+  readonly code: string;
+  readonly isContradiction: boolean;
+  readonly detail: string;
+}
+
+export interface Evidence {
+  readonly clusterHash: string;
+  readonly models: readonly string[];
+  /** Excludes the task that every fleet has. */
+  readonly tasks: readonly string[];
+  /** The measures that the fleet can publish, apart from success. */
+  readonly measures: readonly string[];
+  /** The measures that the signals do not declare themselves. */
+  readonly declaredMeasures: readonly string[];
+  readonly rateDecimals: number | undefined;
+  readonly senders: 'dated' | 'disjoint' | 'several';
+  readonly findings: readonly Finding[];
+}
+
+/** With this many decimal places, an ordinary signal is exact enough for the node. */
+const HARMLESS_DECIMALS = 5;
+const MAX_DECIMALS = 15;
+const EPSILON = 1e-9;
+/** Independent counts rise this often in a row with a probability of 1 in 360,000. */
+const CONVINCING_RISES = 8;
+/** A single sender's counter or totals fall only when it restarts. */
+const MAX_RESTART_SHARE = 0.1;
+
+const note = (code: string, detail: string): Finding => ({ code, isContradiction: false, detail });
+const contradict = (code: string, detail: string): Finding => ({ code, isContradiction: true, detail });
+
+/** @param signals valid signals without retries, in the order of their timestamps */
+export function gatherEvidence(signals: readonly RequestSignal[]): Evidence {
+  const clusterHash = findCommonest(signals.map((signal) => signal.cluster_hash));
+  const own = signals.filter((signal) => signal.cluster_hash === clusterHash);
+  const findings: Finding[] = [];
+  const rateDecimals = findRounding(own, findings);
+  const measures = rateDecimals === undefined ? findMeasures(own, findings) : { measures: [], declaredMeasures: [] };
+  const senders = findSenders(own, findings);
+  checkRunningTotals(own, findings);
+  if (own.some((signal) => signal.participant_count > 1))
+    findings.push(
+      note(
+        'several_participants',
+        "A participant_count exceeds 1. Check that these are one router's own signals, and not aggregated results.",
+      ),
+    );
+  return { clusterHash, ...listNames(own), ...measures, rateDecimals, senders, findings };
+}
+
+function findCommonest(values: readonly string[]): string {
+  const counts = new Map<string, number>();
+  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
+  return [...counts].sort(([, a], [, b]) => b - a)[0][0];
+}
+
+const listEntries = (signals: readonly RequestSignal[]): SignalEntry[] =>
+  signals.flatMap((signal) => Object.values(signal.reward_signals));
+
+const listSteps = (signals: readonly RequestSignal[]): [RequestSignal, RequestSignal][] =>
+  signals.slice(1).map((signal, index) => [signals[index], signal]);
+
+/** Returns false for a name that an option would split or change, such as one with a comma. */
+function canBeListed(name: string): boolean {
+  try {
+    return list(name)[0] === name;
+  } catch {
+    return false;
+  }
+}
+
+function listNames(signals: readonly RequestSignal[]): Pick<Evidence, 'models' | 'tasks'> {
+  const keys = new Set(signals.flatMap((signal) => Object.keys(signal.reward_signals)));
+  const pairs = [...keys].filter((key) => !isWatchKey(key)).map(splitSignalKey);
+  const collect = (part: 'model' | 'task'): string[] =>
+    [...new Set(pairs.map((pair) => pair[part]))].filter(canBeListed).sort();
+  return { models: collect('model'), tasks: collect('task').filter((task) => task !== GENERAL_TASK) };
+}
+
+const getDistanceFromWhole = (value: number): number => Math.abs(value - Math.round(value));
+
+/** Returns the decimal places to declare, or undefined if the rates need no declaration or none would be true. */
+function findRounding(signals: readonly RequestSignal[], findings: Finding[]): number | undefined {
+  const entries = listEntries(signals);
+  const getError = ({ success_rate: rate, total_samples: total }: SignalEntry): number =>
+    getDistanceFromWhole(rate * total) / total;
+  const maxError = entries.reduce((max, entry) => Math.max(max, getError(entry)), 0);
+  if (maxError < EPSILON) return undefined;
+  const decimals = Array.from({ length: MAX_DECIMALS }, (_, index) => index + 1).find((places) =>
+    entries.every(({ success_rate: rate }) => Number(rate.toFixed(places)) === rate),
+  );
+  const isAccepted = entries.every(({ success_rate, total_samples }) => {
+    const signal = { ...signals[0], reward_signals: { pair: { success_rate, total_samples, avg_latency: 0 } } };
+    return unlessRefused(() => checkEntries(signal, {}) ?? true);
+  });
+  if (isAccepted && (decimals ?? Infinity) >= HARMLESS_DECIMALS) {
+    findings.push(
+      note(
+        'rates_nearly_exact',
+        'The success rates are slightly rounded. The node accepts those of the sample, but can reject a signal with more requests, so send exact rates if you can.',
+      ),
+    );
+    return undefined;
+  }
+  if (decimals === undefined || maxError >= 10 ** -decimals) {
+    findings.push(
+      contradict(
+        'rates_not_exact',
+        'Some success rates are not the successes divided by total_samples, and rounding does not explain that. Make the router send plain rates, without smoothing or weights.',
+      ),
+    );
+    return undefined;
+  }
+  findings.push(
+    note(
+      'rates_rounded',
+      `The success rates are rounded to ${decimals} decimal places, so the fleet can publish only counts and success rates. For the other measures, make the router send unrounded values.`,
+    ),
+  );
+  return decimals;
+}
+
+function findMeasures(
+  signals: readonly RequestSignal[],
+  findings: Finding[],
+): Pick<Evidence, 'measures' | 'declaredMeasures'> {
+  const entries = listEntries(signals);
+  const measures = ['latency'];
+  const declaredMeasures = ['latency'];
+  for (const { policyName, mean, count, bound } of OPTIONAL_MEASURES) {
+    const present = entries.filter((entry) => entry[mean] !== undefined);
+    if (present.length === 0) continue;
+    const hasCounts = present.every((entry) => entry[count] !== undefined);
+    if (!hasCounts && present.length < entries.length) {
+      findings.push(
+        note(
+          `${policyName}_incomplete`,
+          `Only ${present.length} of ${entries.length} entries have a ${mean}, so not every request has a ${policyName}, and the commands omit that measure. To include it, make the router send ${count}.`,
+        ),
+      );
+      continue;
+    }
+    measures.push(policyName);
+    const lacksBound = bound && signals.some((signal) => signal.request_bounds?.[bound.declared] === undefined);
+    if (!hasCounts || lacksBound) declaredMeasures.push(policyName);
+  }
+  return { measures, declaredMeasures };
+}
+
+/** `dated` means that the signals' own periods show them to be disjoint. */
+function findSenders(signals: readonly RequestSignal[], findings: Finding[]): Evidence['senders'] {
+  const steps = listSteps(signals);
+  const overlaps = steps.filter(
+    ([earlier, { period_start: start }]) => start !== undefined && Date.parse(start) < Date.parse(earlier.timestamp),
+  );
+  if (overlaps.length === 0 && signals.every((signal) => signal.period_start !== undefined)) return 'dated';
+  const restarts = steps.filter(([earlier, later]) => later.aggregation_round < earlier.aggregation_round);
+  const hasTie = steps.some(
+    ([earlier, later]) =>
+      later.aggregation_round === earlier.aggregation_round ||
+      Date.parse(later.timestamp) === Date.parse(earlier.timestamp),
+  );
+  const isSingle = !hasTie && restarts.length <= Math.max(1, MAX_RESTART_SHARE * steps.length);
+  if (!isSingle) {
+    findings.push(
+      note(
+        'several_senders',
+        'The values of aggregation_round or timestamp repeat or alternate, as with several workers. If one sender repeats its requests instead, the promise of --several-senders is false.',
+      ),
+    );
+    return 'several';
+  }
+  if (overlaps.length > 0)
+    findings.push(
+      contradict(
+        'periods_overlap',
+        `${overlaps.length} signals begin before the previous one ends, although aggregation_round suggests a single sender. Make the router send each request in only one signal.`,
+      ),
+    );
+  return 'disjoint';
+}
+
+function checkRunningTotals(signals: readonly RequestSignal[], findings: Finding[]): void {
+  const hasMore = (a: RequestSignal, b: RequestSignal): boolean =>
+    Object.entries(a.reward_signals).some(
+      ([key, entry]) => entry.total_samples > (b.reward_signals[key]?.total_samples ?? 0),
+    );
+  const steps = listSteps(signals);
+  const falls = steps.filter(([earlier, later]) => hasMore(earlier, later)).length;
+  const rises = steps.filter(([earlier, later]) => !hasMore(earlier, later) && hasMore(later, earlier)).length;
+  if (rises < 2 || falls > MAX_RESTART_SHARE * rises) return;
+  const detail =
+    `The counts rise ${rises} times and fall ${falls} times, which suggests running totals. Those would count each ` +
+    'request many times, so the router must reset its counts after each signal. If traffic only grew, check a longer sample.';
+  findings.push((rises >= CONVINCING_RISES ? contradict : note)('running_totals', detail));
+}

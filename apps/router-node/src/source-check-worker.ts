@@ -1,0 +1,10 @@
+/** The thread in which `secagg check-source` counts spans or replays signals. A running node never loads it. */
+import { parentPort, workerData } from 'node:worker_threads';
+import { type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
+import { type SpanCountRequest } from '@secagg/gateway-formats/span-count';
+import { countSpans } from './worker/ingest/count-spans';
+import { replaySignals } from './worker/signals/replay-signals';
+
+const request = workerData as SpanCountRequest | SignalReplayRequest;
+if ('signals' in request) parentPort?.postMessage(replaySignals(request));
+else void countSpans(request).then((count) => parentPort?.postMessage(count));

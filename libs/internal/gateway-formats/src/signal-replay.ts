@@ -1,0 +1,38 @@
+/** The messages with which `secagg check-source --signals` has the node's code replay a sample of signals. */
+import {
+  type DeclaredMeasures,
+  type SignalDeclarations,
+  type SignalLayout,
+  type SignalTotals,
+  type SignalWarning,
+  type SignedLayout,
+} from '@secagg/schema/internal';
+
+export interface SignalReplayRequest {
+  /** An empty directory for the store. */
+  readonly dataDir: string;
+  /** The JSON text of each signal and the time of its arrival, in ascending order. */
+  readonly signals: readonly { readonly body: string; readonly atMs: number }[];
+  /** The settings that `secagg join` would write. */
+  readonly settings: SignalDeclarations & DeclaredMeasures & { readonly severalSenders?: boolean | undefined };
+  readonly cluster: string;
+  readonly periodMs: number;
+  readonly signedLayout: SignedLayout;
+  /** The layout of the rounds that follows from `signedLayout`. */
+  readonly roundLayout: SignalLayout;
+}
+
+/** What the node did with one signal. */
+export type SignalOutcome = 'accepted' | 'retry' | { readonly rejection: string };
+
+export interface SignalReplay {
+  /** The outcome of each signal, in the order of the request. */
+  readonly outcomes: readonly SignalOutcome[];
+  /** The sums of the listed pairs over all rounds, before the limit per pair applies. */
+  readonly totals: SignalTotals;
+  /** The number of requests that the rounds count. */
+  readonly counted: number;
+  /** Each warning and note of the node's status, from the first round that has it. */
+  readonly warnings: readonly SignalWarning[];
+  readonly notes: readonly SignalWarning[];
+}
