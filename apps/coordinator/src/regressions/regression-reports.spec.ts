@@ -1,4 +1,7 @@
-import { findUsualInterval } from './regression-reports';
+import { createTasks } from '@secagg/fixtures/tasks';
+import { RegressionFollower } from '@secagg/regressions';
+import { until } from '@secagg/test-support/wait';
+import { findUsualInterval, RegressionReports } from './regression-reports';
 
 it.each([
   ['a pause after the first round', [0, 53], 0],
@@ -6,3 +9,27 @@ it.each([
   ['two pauses', [0, 100, 106, 112, 300], 6],
   ['daily rounds in any order', [72, 0, 48, 24], 24],
 ])('finds the usual interval with %s', (_, times, expected) => expect(findUsualInterval(times)).toBe(expected));
+
+describe('when the checkpoint cannot be written', () => {
+  afterEach(() => jest.restoreAllMocks());
+
+  it('serves the report while the task retries the write', async () => {
+    const checkpoint = { round: 1 };
+    const updated = { done: true, value: { report: { rounds: [1] }, checkpoint } };
+    jest.spyOn(RegressionFollower.prototype, 'update').mockReturnValue({ next: () => updated } as never);
+    const fault = new Error('the database is read-only');
+    const writeCheckpoint = jest.fn().mockRejectedValue(fault);
+    const summaries = { listRounds: async () => [], readCheckpoint: async () => undefined, writeCheckpoint };
+    const errors: unknown[] = [];
+    const runtime = { store: { summaries }, tasks: createTasks(errors) };
+    const reports = new RegressionReports(runtime as never, { warn: jest.fn() });
+
+    expect(await reports.get('ab')).toMatchObject({ rounds: [1] });
+    await until(() => errors.includes(fault));
+    expect(await reports.get('ab')).toMatchObject({ rounds: [1] });
+
+    writeCheckpoint.mockClear().mockResolvedValue(undefined);
+    await until(() => writeCheckpoint.mock.calls.length > 0);
+    expect(writeCheckpoint).toHaveBeenCalledWith('ab', checkpoint);
+  });
+});

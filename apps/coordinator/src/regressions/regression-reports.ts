@@ -8,7 +8,7 @@ import { type StoredRound } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { type RuntimeState } from '../runtime-state';
 import { isUnavailable } from '../store/store-failures';
-import { NO_SUMMARY, type SummaryStore } from '../store/summary-store';
+import { NO_SUMMARY } from '../store/summary-store';
 import { TASKS } from '../tasks';
 import { recoverSummary, runSteps, type StoredSummary } from './round-summaries';
 
@@ -18,8 +18,6 @@ interface CachedReport {
   readonly follower: RegressionFollower;
   readonly summaries: ReadonlyMap<number, LoadedSummary>;
   readonly report: FleetRegressions;
-  /** The latest checkpoint, until it is stored. */
-  unsaved: Parameters<SummaryStore['writeCheckpoint']>[1] | undefined;
 }
 
 export class RegressionReports implements Part {
@@ -103,7 +101,7 @@ export class RegressionReports implements Part {
     const before = this.cached.get(cluster);
     const rounds = await store.listRounds(cluster);
     const added = rounds.filter((round) => !before?.summaries.has(round));
-    if (before?.summaries.size === rounds.length && added.length === 0) return this.saveCheckpoint(cluster, before);
+    if (before?.summaries.size === rounds.length && added.length === 0) return before.report;
     const summaries = new Map<number, LoadedSummary>();
     for (const round of rounds) summaries.set(round, before?.summaries.get(round) ?? (await this.load(cluster, round)));
     // If other replicas have published several rounds, this replica's state can be older than the retained rounds.
@@ -112,15 +110,14 @@ export class RegressionReports implements Part {
     const updated = await runSteps(follower.update(listUsable(summaries)), signal);
     const unavailable = rounds.filter((round) => summaries.get(round) === 'unavailable');
     const report = { ...updated.report, unavailable_rounds: unavailable };
-    const cached = { follower, summaries, report, unsaved: updated.checkpoint ?? before?.unsaved };
-    this.cached.set(cluster, cached);
-    return this.saveCheckpoint(cluster, cached);
-  }
-
-  private async saveCheckpoint(cluster: string, cached: CachedReport): Promise<FleetRegressions> {
-    if (cached.unsaved) await this.runtime.store.summaries.writeCheckpoint(cluster, cached.unsaved);
-    cached.unsaved = undefined;
-    return cached.report;
+    this.cached.set(cluster, { follower, summaries, report });
+    const { checkpoint } = updated;
+    if (checkpoint) {
+      // The task retries a failed write, so that readers still receive the report.
+      const write = () => store.writeCheckpoint(cluster, checkpoint);
+      await this.runtime.tasks.runUntilDone(TASKS.regressionReport, write, `checkpoint of ${cluster}`);
+    }
+    return report;
   }
 
   private async load(cluster: string, round: number): Promise<LoadedSummary> {
