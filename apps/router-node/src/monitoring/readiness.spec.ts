@@ -1,4 +1,5 @@
 /** Tests that the unauthenticated readiness check is cheap and does not reveal how busy the store is. */
+import { SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { type RouterParts } from '../rounds/router-parts';
@@ -32,4 +33,19 @@ it('reports the result of the previous check', async () => {
   looks[0].reject(new Error('the disk is full'));
   await until(() => readiness.storeProblems().length > 0);
   expect(readiness.storeProblems()).toMatchObject([{ reason: 'store_unwritable' }]);
+});
+
+describe('when the node declines rounds because of its own limits', () => {
+  it('does not treat a failed request as part of an outage', () => {
+    const config = { standalone: false };
+    const router = { config, log: pino({ level: 'silent' }), metrics: { notReady: () => undefined } };
+    const readiness = new Readiness(router as unknown as RouterParts, false, { declined: undefined });
+    const listConditions = jest.spyOn(readiness, 'listConditions');
+    const error = new SecaggError('unavailable', 'the parent did not respond', { unreachable: true });
+
+    listConditions.mockReturnValue([{ reason: 'own_limits' }] as never);
+    expect(readiness.explains(error)).toBe(false);
+    listConditions.mockReturnValue([{ reason: 'own_limits' }, { reason: 'coordinator_unreachable' }] as never);
+    expect(readiness.explains(error)).toBe(true);
+  });
 });

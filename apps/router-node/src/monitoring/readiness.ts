@@ -105,8 +105,10 @@ export class Readiness {
 
   /** Returns whether a reason why this node is not ready explains the error of a background task. */
   explains(error: unknown): boolean {
-    // A node that is not ready may be unable to reach the coordinator, or may not be allowed to read from it.
-    return isFromRequest(error) ? this.listConditions().length > 0 : !this.isWritable;
+    if (!isFromRequest(error)) return !this.isWritable;
+    // A node that is not ready may be unable to reach the coordinator, or may not be allowed to read from it. Its own
+    // limits explain no failed request, and they can apply indefinitely.
+    return this.listConditions().some(({ reason }) => reason !== ownLimits.declaration.reason);
   }
 
   /** Checks whether a task's error comes from a full disk, which would otherwise be detected only by a probe. */
