@@ -15,6 +15,7 @@ export const TASKS = {
   retention: { name: 'retention', impact: 'expired rounds are not deleted' },
   regressionReport: { name: 'regression_report', impact: 'regressions are not detected' },
   evidence: { name: 'evidence', impact: 'evidence of misbehaviour is not stored' },
+  scores: { name: 'suspicion_scores', impact: 'a quarantined router may still contribute' },
   contacts: { name: 'contacts', impact: 'a restart forgets when each node was last seen' },
   readiness: { name: 'readiness', impact: 'changes of readiness are not logged', remedy: 'read the error in the log' },
 
@@ -35,5 +36,4 @@ export const TASKS = {
   },
   sharedPolls: { name: 'shared_polls', impact: 'rounds do not count the routers that wait at other replicas' },
   sharedActivity: { name: 'shared_activity', impact: 'the status omits the nodes that poll other replicas' },
-  sharedScores: { name: 'shared_scores', impact: 'this replica may admit a quarantined router' },
 } as const satisfies Record<string, Task>;

@@ -117,6 +117,7 @@ const ON_SQLITE: Record<string, Case> = {
   ...ON_BOTH,
   retention: { fault: breakMethod(RoundStore.prototype, 'pruneRecords') },
   round_record: { fault: breakMethod(RoundStore.prototype, 'finishRound'), act: fillRound },
+  suspicion_scores: { fault: breakMethod(Scores.prototype, 'refresh'), act: fillRound },
 };
 const ON_POSTGRES: Record<string, Case> = {
   ...ON_BOTH,
@@ -133,7 +134,7 @@ const ON_POSTGRES: Record<string, Case> = {
   journal_notifications: { fault: rejectListen },
   shared_polls: { fault: rejectStatement('INSERT ON waiting_routers', 'length(NEW.cluster) > 10'), plan: scheduled },
   shared_activity: { fault: rejectStatement('INSERT ON waiting_routers', "NEW.cluster = 'members'") },
-  shared_scores: { fault: breakMethod(Scores.prototype, 'refresh') },
+  suspicion_scores: { fault: breakMethod(Scores.prototype, 'refresh') },
   shared_clusters: {
     fault: async () => {
       const spy = jest.spyOn(ReplicaStore.prototype, 'sharedClusters').mockRejectedValue(new Error('planted fault'));

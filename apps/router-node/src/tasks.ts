@@ -8,7 +8,11 @@ export const TASKS = {
   storedRounds: { name: 'stored_rounds', impact: 'priors and regressions lack the rounds from before the restart' },
   periodTerms: { name: 'period_terms', impact: "this node cannot join rounds under the policy's latest terms" },
   participation: { name: 'participation', impact: 'this node cannot complete a round' },
-  results: { name: 'round_results', impact: 'this node lacks the results of rounds that it did not join' },
+  results: {
+    name: 'round_results',
+    impact: 'this node lacks the results of rounds that it did not join',
+    remedy: "check this node's data directory, and whether the coordinator's status reports a failing task",
+  },
   claims: { name: 'claim_settlement', impact: "a finished round's observations are neither deleted nor used again" },
   trialPriors: { name: 'trial_priors', impact: 'the trial relies on earlier rounds' },
   evidence: { name: 'evidence', impact: 'evidence of misbehaviour is not stored' },

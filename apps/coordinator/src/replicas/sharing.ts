@@ -191,7 +191,7 @@ export function followScores(
   const refreshAll = async (): Promise<void> => {
     for (const { cluster } of journal.state.view.policy.clusters) await refresh(cluster);
   };
-  const timer = tasks.every(TASKS.sharedScores, SCORES_EVERY_MS, refreshAll);
+  const timer = tasks.every(TASKS.scores, SCORES_EVERY_MS, refreshAll);
   return {
     ...timer,
     start: () => {

@@ -8,6 +8,7 @@ import { RoundDriver } from '../rounds/round-driver';
 import { RoundFinisher } from '../rounds/round-finisher';
 import { type RouteParts } from '../routes/route';
 import { type RuntimeState } from '../runtime-state';
+import { TASKS } from '../tasks';
 import { type SharedParts } from './shared-parts';
 
 export interface RoundParts extends Pick<
@@ -27,7 +28,8 @@ export function createRoundParts({ runtime, presence, scores, logger, metrics, o
   };
   const finisher = new RoundFinisher(runtime, presence, async (record, round, result) => {
     regressions.refresh([record.cluster]);
-    if (record.phase === 'published') await refreshScores(record.cluster);
+    if (record.phase === 'published')
+      await runtime.tasks.runUntilDone(TASKS.scores, () => refreshScores(record.cluster), record.cluster);
     observer.roundFinished(record, round, result);
   });
   return {
