@@ -314,7 +314,11 @@ export class CoordinatorJournal {
         if (nonce && (used.includes(nonce) || batch.nonces.some((other) => sameNonce(other, nonce)))) {
           throw new SecaggError('duplicate', 'this request was already processed', { party: nonce.operator });
         }
-        step = early?.version === this.version ? early.step : pending.decide(this.state);
+        // The estimate of the database's clock may have moved back since, so decide again before closing a round.
+        const isReusable =
+          early?.version === this.version &&
+          !(transaction.shared && roundsClosedBy(early.step.events, this.state).length > 0);
+        step = isReusable ? early.step : pending.decide(this.state);
       } catch (error) {
         settle.push(() => pending.reject(error));
         continue;

@@ -54,6 +54,7 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
 (server ? describe : describe.skip)('shared journal', () => {
   const fleet = new LocalFleet({ routers: 4, committee: { size: 4, threshold: 2 }, random: randomBytes, nowMs: now });
   const { documents } = fleet.coordinator.state.view;
+  const published = history(fleet);
   const opened: Replica[] = [];
   let url: string;
 
@@ -251,8 +252,19 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
     expect(await getErrorCode(two.journal.commit(nothing, nonce(3)))).toBe('done');
   });
 
+  it('leaves a round open if the clock moves back before its deadline', async () => {
+    const { key, events } = published;
+    const { journal } = await open();
+    const announced = events.findIndex(({ type }) => type === 'round-announced');
+    for (const event of events.slice(0, announced + 1)) await journal.record(() => [event]);
+    // Only the decision before the transaction, which reads the database's clock again, finds the round due.
+    const closing = events.filter(({ type }) => type === 'round-closed');
+    await journal.recordIfDue(() => closing.splice(0));
+    expect(journal.state.rounds.get(key)?.phase).toBe('collecting');
+  });
+
   it("restores a released round's ledger on a replica that missed it", async () => {
-    const { key, events } = history(fleet);
+    const { key, events } = published;
     const [active, idle] = await Promise.all([open(), open()]);
     // Keep the second replica from following the journal until the round is released.
     const follow = jest.spyOn(PostgresLog.prototype, 'newer').mockRejectedValue(new Error('held up'));
