@@ -44,8 +44,6 @@ export interface Life {
   /** The number of routers that renew their certificates each week. */
   readonly renewals: number;
   readonly fromMs: number;
-  /** Skips the contributions and committee work in all rounds but the last. */
-  readonly isQuick?: boolean;
 }
 
 /** Opens a fleet's coordinator database, as startup does. */
@@ -68,7 +66,7 @@ export const openFor = (fleet: LocalFleet, config: object, nowMs: number): Promi
 export async function simulateWeeks(
   fleet: LocalFleet,
   backend: StorageBackend,
-  { weeks, roundsAWeek, renewals, fromMs, isQuick = false }: Life,
+  { weeks, roundsAWeek, renewals, fromMs }: Life,
 ) {
   const { coordinator, members, routers } = fleet;
   const { journal, store, replica } = backend;
@@ -96,40 +94,26 @@ export async function simulateWeeks(
     await write();
     for (let i = 0; i < roundsAWeek; i++) {
       const nowMs = startMs + (i * WEEK_MS) / roundsAWeek;
-      const isLast = week === weeks - 1 && i === roundsAWeek - 1;
       const { key } = fleet.announce(plan, nowMs);
-      if (isQuick && !isLast) giveUp(coordinator, key, nowMs + 1000);
-      else {
-        for (const router of active.slice(0, 3))
-          router.send(coordinator, key, router.contribution(coordinator, key, new Float64Array(3), nowMs));
-        runCommittee(coordinator, members, nowMs + 1000);
-        await write();
-      }
+      for (const router of active.slice(0, 3))
+        router.send(coordinator, key, router.contribution(coordinator, key, new Float64Array(3), nowMs));
+      runCommittee(coordinator, members, nowMs + 1000);
+      await write();
       const { verified, phase, accepted } = roundOf(coordinator.state, key);
       const { cluster, round } = verified.config;
       await store.finishRound(
         { key, cluster, round, phase, contributions: accepted.size, finishedAtMs: nowMs + 1000 },
-        { transcript: phase === 'published' ? coordinator.publish(key) : new Uint8Array(10_000), signal: '{}' },
+        { transcript: coordinator.publish(key), signal: '{}' },
       );
       if (before !== undefined) {
         coordinator.commit({ events: [{ type: 'round-released', key: before }], reply: undefined });
         fleet.forget(before);
-        if (!isQuick || isLast) await write();
+        await write();
       }
       before = key;
     }
   }
 }
-
-const giveUp = (coordinator: LocalFleet['coordinator'], key: string, atMs: number): void =>
-  coordinator.commit({
-    events: [
-      { type: 'round-closed', key, atMs },
-      { type: 'abort-proposed', key, reason: 'no_valid_proposal' },
-      { type: 'round-undecided', key },
-    ],
-    reply: undefined,
-  });
 
 /** Converts an event to the replicas' format, in which the journal lists contributions instead of storing them. */
 const besideJournal = (event: CoordinatorEvent): CoordinatorEvent =>

@@ -14,12 +14,12 @@ const POLL_MS = 20;
 let slotCount = 0;
 
 /** Reads V8's call sites (https://v8.dev/docs/stack-trace-api), because formatting a stack for every timer is slow. */
-function isCalledFrom(functionName) {
+function listCallers() {
   const { prepareStackTrace } = Error;
   Error.prepareStackTrace = (_error, callSites) => callSites;
   const callSites = new Error().stack;
   Error.prepareStackTrace = prepareStackTrace;
-  return callSites.some((callSite) => callSite.getFunctionName() === functionName);
+  return callSites.map((callSite) => callSite.getFunctionName());
 }
 
 function replace(owner, name, value) {
@@ -74,7 +74,8 @@ function patchTimers(scope, file) {
     slots.set(timer, { path, poll });
     return timer;
   };
-  const apply = (_target, _this, args) => (isCalledFrom(SLOT_FUNCTION) ? setSlotTimer(...args) : setTimeout(...args));
+  const apply = (_target, _this, args) =>
+    listCallers().includes(SLOT_FUNCTION) ? setSlotTimer(...args) : setTimeout(...args);
   return [
     replace(scope, 'setTimeout', new Proxy(setTimeout, { apply })),
     replace(scope, 'clearTimeout', cancel),
@@ -110,4 +111,4 @@ function patchClock(file, scopes) {
   syncBuiltinESMExports();
 }
 
-module.exports = { patchClock, restoreClock };
+module.exports = { listCallers, patchClock, restoreClock };
