@@ -17,6 +17,7 @@ import { type Config, configSchema, named, type RouterNodeSettings } from './con
 import { startFeatures } from './features/main';
 import { type RouterNode } from './handle';
 import { createNode } from './node';
+import { repairKeyFiles } from './recovery/key-backup';
 import { openStores, type WorkerOptions } from './recovery/open-stores';
 import { enforceRetention } from './rounds/retention';
 import { createDirectCalls, type DirectCalls } from './routes/direct-calls';
@@ -50,7 +51,8 @@ async function openNode(context: ServiceContext<Config>, options: WorkerOptions)
 
   // Open the keys, the traces, the client for the coordinator, and the databases. A part that has only `stop` frees
   // its resource at shutdown, or if a later step fails.
-  const files = await readStartFiles(config, environment, (problem) => logger.warn(problem));
+  const warn = (problem: string): void => logger.warn(problem);
+  const files = await readStartFiles(config, environment, warn, (storeKey) => repairKeyFiles(config, storeKey, warn));
   await start({ stop: () => wipeStoreKey(files.storeKey) });
   const traces = await startTraces('router-node', config.id, logger, environment);
   await start(traces);

@@ -63,6 +63,35 @@ it('names the command that gives a committee member a new seat', async () =>
     /lost its seat.*`secagg epoch start`/,
   ));
 
+describe('when the backup lacks the signing key', () => {
+  it('names the files of a node without a store key', () => {
+    const database = new Libsql(at('from/router.db'));
+    database.exec("CREATE TABLE signing_key AS SELECT 0 AS position, '/keys/own.key' AS file, NULL AS sealed");
+    database.close();
+    expect(makeBackup(at('from'), at('again')).warnings).toEqual([
+      expect.stringContaining('no store key; save /keys/own.key and any /keys/own.key.next'),
+    ]);
+  });
+
+  it('warns about a node of an earlier release', () => {
+    expect(makeBackup(at('from'), at('again')).warnings).toEqual([expect.stringContaining('identity.key.next')]);
+  });
+});
+
+it("retains the time but not the assumption of a restored database's marker", () => {
+  const readMarker = (file: string): unknown => {
+    const database = new Libsql(at(file));
+    const rows = database.prepare('SELECT made_at_ms, assumed_units FROM backup_mark').raw().all([]);
+    database.close();
+    return rows;
+  };
+  restoreBackup(at('backup'), at('to'), { units: 1 });
+  const clock = jest.spyOn(Date, 'now').mockReturnValue(Date.now() + 1000);
+  makeBackup(at('to'), at('again'));
+  clock.mockRestore();
+  expect(readMarker('again')).toEqual(readMarker('backup'));
+});
+
 const asRoot = process.getuid?.() === 0 ? it : it.skip;
 
 asRoot("gives the restored file to the data directory's owner", () => {

@@ -8,7 +8,7 @@
 import { closeSync, copyFileSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'libsql';
-import { shellQuote } from '@secagg/host';
+import { nextIdentityFile, shellQuote } from '@secagg/host';
 import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../files';
 import { CommandError, UsageError } from '../output';
 
@@ -19,10 +19,10 @@ type SqliteDatabase = InstanceType<typeof Database>;
  */
 type DraftDatabase = Pick<SqliteDatabase, 'exec'>;
 
-/** Each service's database, with a table that identifies it. */
+/** Each service's database, with a table that identifies it, and the marker's column for the operator's assumption. */
 const kinds = [
-  { service: 'coordinator', file: 'coordinator.db', table: 'journal' },
-  { service: 'router-node', file: 'router.db', table: 'ledger_entry' },
+  { service: 'coordinator', file: 'coordinator.db', table: 'journal', assumption: 'assumed_numbers' },
+  { service: 'router-node', file: 'router.db', table: 'ledger_entry', assumption: 'assumed_units' },
 ] as const;
 type Kind = (typeof kinds)[number];
 
@@ -73,21 +73,48 @@ export function makeBackup(dataDir: string, file: string) {
       `${dataDir} must contain exactly one of ${kinds.map((kind) => kind.file).join(' and ')}, but ` +
         `contains ${found.length === 0 ? 'neither' : 'both'}`,
     );
-  const [{ service, file: name }] = found;
+  const [{ service, file: name, assumption }] = found;
   const madeAtMs = Date.now();
+  const warnings: string[] = [];
   makeDurably(file, (draft) => {
     // Never write or checkpoint here: before SQLite 3.51.3, a second connection that does so can corrupt the database.
-    withDatabase(join(dataDir, name), (source) => source.prepare('VACUUM INTO ?').run([draft]));
+    withDatabase(join(dataDir, name), (source) => {
+      source.prepare('VACUUM INTO ?').run([draft]);
+      if (service === 'router-node') warnings.push(...describeMissingKeys(source));
+    });
     updateDurably(draft, (backup) => {
       backup.exec(CREATE_BACKUP_MARK_TABLE);
+      // A restored database has a marker until its service starts. The data is still as old as that marker, but the
+      // operator's assumption covered only the time until that restore.
       backup.exec(
         `INSERT INTO backup_mark (id, made_at_ms) VALUES (1, ${madeAtMs}) ` +
-          'ON CONFLICT (id) DO UPDATE SET made_at_ms = excluded.made_at_ms',
+          `ON CONFLICT (id) DO UPDATE SET ${assumption} = NULL`,
       );
     });
   });
-  return { service, file, bytes: statSync(file).size };
+  return { service, file, bytes: statSync(file).size, ...(warnings.length > 0 && { warnings }) };
 }
+
+/** Names the key files that the owner must save, because the node's database has no sealed copy of them. */
+function describeMissingKeys(source: SqliteDatabase): string[] {
+  const describe = (reason: string, files: string): string[] => [
+    `the backup does not contain the node's signing key, because ${reason}; save ${files} now and after every renewal`,
+  ];
+  if (!listTables(source).includes('signing_key'))
+    return describe('the node runs an earlier release', 'identity.key and any identity.key.next');
+  const files = selectColumn(source, 'SELECT file FROM signing_key WHERE sealed IS NULL ORDER BY position');
+  if (files.length === 0) return [];
+  return describe(
+    'the node has no store key',
+    files.length > 1 ? files.join(' and ') : `${files[0]} and any ${nextIdentityFile(files[0])}`,
+  );
+}
+
+const selectColumn = (database: SqliteDatabase, query: string): string[] =>
+  (database.prepare(query).raw().all([]) as unknown as [string][]).flat();
+
+const listTables = (database: SqliteDatabase): string[] =>
+  selectColumn(database, "SELECT name FROM sqlite_master WHERE type = 'table'");
 
 const SITS_OUT =
   'the node assumes that it has spent its whole privacy budget, so it will skip all rounds for its budget window (30 ' +
@@ -109,7 +136,7 @@ export function restoreBackup(backup: string, dataDir: string, assumed: RestoreA
       `${left} already exists; restore into an empty data directory. Delete any old committee.db, which ` +
         'must never be reused',
     );
-  const { service, file: name } = withDatabase(backup, identifyService);
+  const { service, file: name } = identifyBackup(backup);
   checkAssumed(service, assumed);
   const file = join(dataDir, name);
   makeDurably(file, (draft) => {
@@ -155,11 +182,12 @@ export function detectBackupFormat(backup: string): 'sqlite' | 'postgres' | unde
 }
 
 /** Identifies the service that a backup belongs to. Throws if the file is corrupted or is not a backup. */
+export const identifyBackup = (file: string): Kind => withDatabase(file, identifyService);
+
 function identifyService(backup: SqliteDatabase): Kind {
   const [check] = backup.prepare('PRAGMA quick_check(1)').raw().all([]) as unknown as [string][];
   if (check[0] !== 'ok') throw new CommandError(`the backup is damaged: ${check[0]}`);
-  const names = backup.prepare("SELECT name FROM sqlite_master WHERE type = 'table'").raw().all([]);
-  const tables = (names as unknown as [string][]).flat();
+  const tables = listTables(backup);
   const kind = kinds.find(({ table }) => tables.includes(table));
   if (!kind || tables.includes('epoch_secret'))
     throw new CommandError('the file is not a backup of a coordinator or a router-node');

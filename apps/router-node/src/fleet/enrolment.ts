@@ -4,7 +4,7 @@ import { pause } from '@secagg/client';
 import { identityPublicKey } from '@secagg/crypto';
 import { JOINING_MS } from '@secagg/host';
 import { askToRenew, certificateProblem, type FleetView, ownKey, renewsAt, sameBytes } from '@secagg/protocol';
-import { type EnrolmentRequest, enrolmentRequestMessage, type NotReady } from '@secagg/schema';
+import { type EnrolmentRequest, enrolmentRequestMessage, type NotReady, SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
@@ -54,17 +54,15 @@ export class Enrolment {
     }
   }
 
-  /** Returns undefined if this process cannot write a new key file. The node then continues with its current key. */
+  /** Returns undefined if this process cannot store a new key. The node then continues with its current key. */
   private nextKey(view: FleetView): Uint8Array | undefined {
     try {
       return this.node.identity.keyAfter(view);
     } catch (error) {
       if (typeof (error as NodeJS.ErrnoException).code !== 'string') throw error;
       const { identityKeyFile } = this.node.config;
-      this.logOnce(
-        'info',
-        `renewing with the same key, because a new key cannot be written next to ${identityKeyFile}`,
-      );
+      const place = error instanceof SecaggError ? 'to router.db' : `next to ${identityKeyFile}`;
+      this.logOnce('info', `renewing with the same key, because a new key cannot be written ${place}`);
       return undefined;
     }
   }

@@ -18,6 +18,7 @@ import { type Participation } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { named } from '../config';
 import { type StartFiles } from '../secrets/key-files';
+import { KeyBackup } from './key-backup';
 import { detectLostLedger, maintainLedgerMarker } from './lost-ledger';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
@@ -63,10 +64,17 @@ export async function openStores(
     closers.unshift(() => store.close());
     // Detect an unwritable database now, rather than at the first event.
     store.check();
+    // A standalone node has no certificate, and its key is sealed for another id when it joins a fleet.
+    const keyBackup = config.standalone
+      ? undefined
+      : new KeyBackup(store.signingKeys, config, storeKey?.sealing, (text) => log.warn(text));
+    if (keyBackup) node.identity.restoreFrom(keyBackup);
     const wasStoreLost = detectLostObservations(node, store);
     const observations = await openObservations(node, { storeKey, aliases }, worker, host);
     closers.unshift(() => observations.close());
     if (wasStoreLost) await observations.recordLostStore();
+    // The other stores have now rejected a wrong store key, under which this would seal the signing key.
+    if (keyBackup) node.identity.backUpTo(keyBackup);
     endStoreKeyChange(storeKey, config, (text) => log.warn(text));
     const restoreFlag = store.restoreFlag ?? detectLostLedger(node, store);
     if (restoreFlag && seats && storeKey) {

@@ -13,11 +13,11 @@ import {
   parseJsonFile,
   promoteNextIdentity,
   readIdentityFile,
-  readOwnKeys,
   readPublicKey,
   readTokenFile,
   type StoreKey,
   systemRandom,
+  takeStoreKey,
   toVariableName,
   createCertificateReader,
   writeNextIdentity,
@@ -26,6 +26,7 @@ import {
 import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from '../config';
+import { type KeyBackup, type KeyList } from '../recovery/key-backup';
 import { createLoginReader } from './token-file';
 
 export interface StartFiles {
@@ -41,16 +42,18 @@ export interface StartFiles {
 
 /**
  * Reads all start-up files and removes the store key from the environment. Throws one error that lists every problem.
+ * @param repair may replace key files that the store key cannot decrypt
  */
 export async function readStartFiles(
   config: Config,
   environment: Record<string, string | undefined>,
   warn: (problem: string) => void = () => undefined,
+  repair?: (storeKey: AtRest) => void,
 ): Promise<StartFiles> {
   const { authorityKeyFile, coordinatorCaFile, tokenFile, parentTokenFile } = config;
   const faults = new Faults();
   // Read both keys together, because a sealed identity key cannot be checked without the store key.
-  const keys = await faults.attempt(() => readOwnKeys(config, environment, warn));
+  const keys = await faults.attempt(() => readKeys(config, environment, warn, repair));
   const authorityKey = await faults.attempt(() =>
     // A standalone node trusts no authority. The private half of this key is discarded, so no document verifies.
     authorityKeyFile === undefined
@@ -76,6 +79,28 @@ export async function readStartFiles(
     listLogins,
     aliases: aliases as AliasRules,
   };
+}
+
+function readKeys(
+  { id, identityKeyFile, storeKeyFile, groupAccess }: Config,
+  environment: Record<string, string | undefined>,
+  warn: (problem: string) => void,
+  repair: ((storeKey: AtRest) => void) | undefined,
+): Pick<StartFiles, 'identity' | 'storeKey'> {
+  const storeKey = takeStoreKey(environment, named('storeKeyFile'), storeKeyFile, groupAccess, warn);
+  const read = () => readIdentityFile(named('identityKeyFile'), identityKeyFile, id, storeKey?.sealing, groupAccess);
+  try {
+    return { identity: read(), storeKey };
+  } catch (error) {
+    if (!storeKey || !repair) throw error;
+    try {
+      repair(storeKey.sealing);
+    } catch {
+      // Report the problem with the key file, which the owner must now solve.
+      throw error;
+    }
+    return { identity: read(), storeKey };
+  }
 }
 
 /** @throws {@link ConfigError} if the file cannot be read or does not contain valid aliases */
@@ -105,6 +130,8 @@ const SEED_BYTES = 32;
 export class OwnIdentity implements Identity {
   secretKey: Uint8Array;
   nextKey?: Uint8Array;
+  private readonly isSealed: boolean;
+  private backup: KeyBackup | undefined;
 
   /** @param storeKey seals the next key if the current key is sealed */
   constructor(
@@ -115,13 +142,29 @@ export class OwnIdentity implements Identity {
   ) {
     this.secretKey = secretKey;
     if (nextKey) this.nextKey = nextKey;
+    this.isSealed = sealed;
     this.seal = (seed) => (sealed && storeKey ? sealIdentityKey(storeKey, seed, id) : seed);
   }
 
   private readonly seal: (seed: Uint8Array) => Uint8Array;
 
+  /** Adopts the keys in the database if the key files are outdated. Call this before anything uses the keys. */
+  restoreFrom(backup: KeyBackup): void {
+    const [secretKey, nextKey] = backup.reconcile(this.listKeys(), this.isSealed);
+    this.secretKey = secretKey;
+    if (nextKey) this.nextKey = nextKey;
+    else delete this.nextKey;
+  }
+
+  /** Copies the keys to the database, now and at every renewal. */
+  backUpTo(backup: KeyBackup): void {
+    this.backup = backup;
+    backup.save(this.listKeys());
+  }
+
   /**
-   * Returns the key for the next certificate, after storing it durably. Throws the file system's error if that fails.
+   * Returns the key for the next certificate, after storing it durably in its file and in the database. Throws the file
+   * system's error or `unavailable` if that fails.
    * Returns the current key if the files no longer contain it, because they may then belong to a replacement.
    */
   keyAfter(view: FleetView): Uint8Array {
@@ -136,7 +179,12 @@ export class OwnIdentity implements Identity {
       writeNextIdentity(this.path, this.seal(seed));
       this.nextKey = seed;
     }
+    this.backup?.save(this.listKeys());
     return this.nextKey;
+  }
+
+  private listKeys(): KeyList {
+    return this.nextKey ? [this.secretKey, this.nextKey] : [this.secretKey];
   }
 
   /**

@@ -132,7 +132,10 @@ export function endStoreKeyChange(
       if (seed) replaceKeyFile(file, sealIdentityKey(storeKey.sealing, seed, id));
       wipe(seed);
     }
-    notify(`${id} no longer needs the previous store key: delete ${previous}`);
+    notify(
+      `${id} no longer needs the previous store key: delete ${previous}. Save a copy of the new ${storeKeyFile} and ` +
+        `of ${identityKeyFile}, because later backups need them`,
+    );
   } catch (error) {
     const reason = (error as NodeJS.ErrnoException).code ?? 'unknown error';
     notify(

@@ -30,7 +30,10 @@ export const OPERATION_FORMS: TerminalForms = {
   }),
   'identity change-store-key': () => ({
     title: 'Rotated the store key.',
-    next: ['restart the service, and delete the previous key when its log reports that this is safe'],
+    next: [
+      'restart the service, save a copy of the new store key with your other key files, and delete the previous key ' +
+        'when the log reports that this is safe',
+    ],
   }),
   'identity show': () => ({
     title: 'You can share this public key.',

@@ -192,4 +192,10 @@ export const routerMigrations: readonly Migration[] = [
       -- Keyed digests of the tokens that the node has accepted.
       CREATE TABLE accepted_token (id INTEGER PRIMARY KEY, digest BLOB NOT NULL);
     `,
+  `
+      -- The node's signing keys, sealed under the store key. Without a store key, only their paths are stored.
+      CREATE TABLE signing_key (position INTEGER PRIMARY KEY, file TEXT NOT NULL, sealed BLOB);
+      -- The public keys that the node has had, and the digests of its sealed key files.
+      CREATE TABLE key_fingerprint (fingerprint BLOB NOT NULL PRIMARY KEY);
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -11,6 +11,7 @@ import { DecidedRoundTable } from './decided-rounds';
 import { EvidenceTable, MisbehaviourTable } from './evidence';
 import { AggregateTable, CountedRounds, RoundHistory } from './round-history';
 import { routerMigrations } from './router-migrations';
+import { SigningKeyTable } from './signing-keys';
 import { VectorResultTable } from './vector-results';
 
 export type RouterStore = ReturnType<typeof openRouterStore>;
@@ -44,6 +45,7 @@ const createStore = (database: Database, journal: RouterJournal) => ({
   misbehaviour: new MisbehaviourTable(database),
   decided: new DecidedRoundTable(database),
   acceptedTokens: new AcceptedTokenTable(database),
+  signingKeys: new SigningKeyTable(database),
   budgetHistory: journal.history,
   /** Set if this store was restored from a backup. Handle it before doing anything else. */
   restoreFlag: readRestoreFlag(database),
