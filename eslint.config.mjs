@@ -232,6 +232,7 @@ const impureModules = [
     'pino',
     'prom-client',
     '@secagg/host',
+    '@secagg/journal/postgres',
     '@secagg/journal/sqlite',
   ]);
 

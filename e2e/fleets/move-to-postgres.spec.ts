@@ -1,4 +1,4 @@
-/** Follows docs/reference/storage.md, "Move from a file to PostgreSQL". */
+/** Moves a coordinator to an empty PostgreSQL database without a backup. e2e/recovery has the move with one. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { eventually } from '@secagg/test-support/wait';
 import { Fleet } from '../support/fleet';

@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
+import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import {
   type Bytes,
@@ -385,6 +386,28 @@ interface Ended {
     expect(existsSync(join(fleet.folder, 'nothing.backup'))).toBe(false);
   });
 
+  it('rejects a database with an unsuitable encoding', async () => {
+    await query(source.replace('backed_up:', 'secagg:'), "CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0");
+    const latin = source.replace(/\w+$/, 'latin');
+    expect(await expectFailure(['restore', '--postgres', 'coordinator.backup'], { DATABASE_URL: latin })).toContain(
+      'encoding is LATIN1, expected UTF8',
+    );
+  });
+
+  it('backs up and restores through a Unix socket', async () => {
+    const empty = await createOwnedDatabase('restored');
+    const socket = await forwardUnixSocket(source);
+    try {
+      const [from, to] = [source, empty].map((url) => ({ DATABASE_URL: `${socket.rewrite(url)}&connect_timeout=60` }));
+      expect(await secagg(['backup', '--postgres', 'socket.backup'], from)).toMatchObject({ code: 0, err: '' });
+      expect(await secagg(['restore', '--postgres', 'socket.backup'], to)).toMatchObject({ code: 0, err: '' });
+      const journal = 'SELECT id FROM journal ORDER BY id';
+      expect(await query(empty, journal)).toEqual(await query(source, journal));
+    } finally {
+      socket.close();
+    }
+  });
+
   it('reports URL and pg_dump problems without revealing the password', async () => {
     const backup = ['backup', '--postgres', 'new.backup'];
     expect(await expectFailure(backup)).toContain('DATABASE_URL is not set');
@@ -398,14 +421,9 @@ interface Ended {
     expect(await expectFailure(backup, { DATABASE_URL: source.replace('postgres://', 'mysql://') })).toContain(
       'not a postgres:// URL',
     );
-    expect(await expectFailure(backup, { DATABASE_URL: source.replace('127.0.0.1', '[') })).toContain(
-      'not a postgres:// URL',
-    );
-    expect(await expectFailure(backup, { DATABASE_URL: source.replace('backed_up:', 'backed_up:%') })).toContain(
-      'percent-encoded',
-    );
-    expect(await expectFailure(backup, { DATABASE_URL: `${source}?password=${PASSWORD}` })).toContain(
-      'parameter other than',
+    expect(await expectFailure(backup, { DATABASE_URL: source.replace('127.0.0.1', '[') })).toContain('invalid URL');
+    expect(await expectFailure(backup, { DATABASE_URL: source.replace('@', '@127.0.0.1,') })).toContain(
+      'several hosts are not supported',
     );
     expect(await expectFailure(backup, { DATABASE_URL: source, PATH: join(fleet.folder, 'data') })).toContain(
       'pg_dump is not on PATH',

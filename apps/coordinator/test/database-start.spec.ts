@@ -4,11 +4,13 @@ import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
+import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
 import { toStartupFault } from '@secagg/host';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { pino } from 'pino';
 import { kyselyOn, openPool } from '../src/replicas/connect';
+import { openPool } from '../src/replicas/connect';
 import { startCoordinator } from '../src/service';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 import { CoordinatorFleet } from './support/fleet';
@@ -109,6 +111,26 @@ describeOnPostgres('on a database whose default isolation is serializable', () =
   });
 });
 
+describeOnPostgres('with a URL that psql accepts', () => {
+  it('connects through a Unix socket', async () => {
+    const url = postgres.createDatabase();
+    const socket = await forwardUnixSocket(url);
+    expect(await start(`${socket.rewrite(url)}&connect_timeout=60`).finally(socket.close)).toBe('started');
+  });
+
+  it('applies a timeout that has a unit', async () => {
+    const pool = openPool(`${postgres.createDatabase()}?statement_timeout=30s&connect_timeout=60`, 1);
+    const { rows } = await pool.query('SHOW statement_timeout').finally(() => pool.end());
+    expect(rows).toEqual([{ statement_timeout: '30s' }]);
+    expect(pool.options).toMatchObject({ query_timeout: 31_000, connectionTimeoutMillis: 60_000 });
+  });
+
+  it('states that several hosts are not supported', async () => {
+    const url = postgres.createDatabase();
+    expect(await start(url.replace('@', `@${new URL(url).host},`))).toMatch(/^78: .*several hosts are not supported/);
+  });
+});
+
 describeOnPostgres('on a standby', () => {
   let url: string;
   beforeAll(() => {
@@ -144,7 +166,12 @@ describeOnPostgres('on a server that requires TLS, with a certificate for anothe
       'server.crt': readFileSync(certificate, 'utf8'),
       'server.key': readFileSync(key, 'utf8'),
       'postgresql.auto.conf': 'ssl = on',
-      'pg_hba.conf': 'hostssl all guarded all scram-sha-256\nhostssl all all all trust',
+      'pg_hba.conf': [
+        'hostssl all guarded all scram-sha-256',
+        'host all bound all scram-sha-256',
+        'hostssl all plain all password',
+        'hostssl all all all trust',
+      ].join('\n'),
     });
   });
 
@@ -177,6 +204,25 @@ describeOnPostgres('on a server that requires TLS, with a certificate for anothe
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     const key = fleet.write('other.key', privateKey.export({ type: 'pkcs8', format: 'pem' }));
     expect(await start(`${url}?sslcert=${certificate}&sslkey=${key}`)).toMatch(/^78: .*client certificate/);
+  });
+
+  describe('with channel_binding=require', () => {
+    const connectAs = (user: string, mode: string) =>
+      start(`${url.replace('//secagg:', `//${user}:`)}?sslmode=${mode}&channel_binding=require`);
+    beforeAll(async () => {
+      for (const user of ['bound', 'plain'])
+        await query(`${url}?sslmode=no-verify`, `CREATE ROLE ${user} LOGIN SUPERUSER PASSWORD '${PASSWORD}'`);
+    });
+
+    it('starts with TLS and SCRAM', async () => expect(await connectAs('bound', 'no-verify')).toBe('started'));
+
+    it.each([
+      ['SCRAM without TLS', 'bound', 'disable'],
+      ['a cleartext password', 'plain', 'no-verify'],
+      ['no authentication', 'secagg', 'no-verify'],
+    ])('rejects %s', async (_name, user, mode) => {
+      expect(await connectAs(user, mode)).toMatch(/^78: .*channel_binding=require needs TLS/);
+    });
   });
 
   it.each([

@@ -24,10 +24,19 @@ it('passes the decoded URL to the tools without conflicting variables', () => {
     LC_ALL: 'C',
     TZ: 'UTC',
   });
-  expect(getEnvironment('postgresql:///db?host=/run/postgresql', { PGPASSWORD: 'kept' })).toEqual({
+});
+
+it('passes a Unix socket and the parameters of a hosted service', () => {
+  const url =
+    'postgresql://u:p@:5433/db?host=/run/postgresql&connect_timeout=1min&channel_binding=require&keepalives=1';
+  expect(getEnvironment(url)).toEqual({
     PGHOST: '/run/postgresql',
+    PGPORT: '5433',
+    PGUSER: 'u',
+    PGPASSWORD: 'p',
     PGDATABASE: 'db',
-    PGPASSWORD: 'kept',
+    PGCONNECT_TIMEOUT: '60',
+    PGCHANNELBINDING: 'require',
     LC_ALL: 'C',
     TZ: 'UTC',
   });
@@ -37,12 +46,13 @@ it('passes the decoded URL to the tools without conflicting variables', () => {
 it.each([
   ['sslmode=disable', 'disable'],
   ['sslmode=no-verify', 'require'],
+  ['ssl=true', 'verify-full'],
   ['sslmode=prefer', 'verify-full'],
   ['sslmode=require', 'verify-full'],
   ['sslmode=verify-ca', 'verify-full'],
   ['sslmode=verify-full', 'verify-full'],
   ['sslmode=require&uselibpqcompat=true', 'require'],
-  ['uselibpqcompat=true&sslmode=verify-ca', 'verify-ca'],
+  ['uselibpqcompat=true&sslmode=prefer', 'prefer'],
 ])('translates %s to %s for libpq', (query, mode) => {
   expect(getEnvironment(`postgres://h/db?${query}`).PGSSLMODE).toBe(mode);
 });
@@ -50,4 +60,9 @@ it.each([
 it('redacts the plain and percent-encoded password from messages', () => {
   const { withoutPassword } = postgresUrl({ DATABASE_URL: 'postgres://u:p%40ss@h/db' });
   expect(withoutPassword('wrong: p@ss, or p%40ss')).toBe('wrong: (password), or (password)');
+});
+
+it('hides a message that may contain a piece of an unencoded password', () => {
+  const { withoutPassword } = postgresUrl({ DATABASE_URL: 'postgres://u:p@piece/s@h/db' });
+  expect(withoutPassword('getaddrinfo ENOTFOUND piece')).toMatch(/^(?!.*piece).*percent-encode/);
 });

@@ -1,46 +1,39 @@
 /** The PostgreSQL connection settings from `DATABASE_URL`, for this process and for PostgreSQL's client tools. */
-import { ConfigError, HostFault } from '@secagg/host';
+import { ConfigError } from '@secagg/host';
+import {
+  checkDatabaseUrl,
+  type ClientOptions,
+  type DatabaseUrl,
+  ENCODING_ADVICE,
+  PostgresClient,
+} from '@secagg/journal/postgres';
 
 export interface PostgresUrl {
   readonly url: string;
+  readonly options: ClientOptions;
   /** The environment for `pg_dump` and `pg_restore`. Command-line arguments would be visible to all local users. */
   readonly environment: Readonly<Record<string, string>>;
-  /** Redacts the password from a server message. */
+  /** Redacts the password from a message of the server, the driver or a tool. */
   withoutPassword(message: string): string;
 }
 
-/** Maps URL parameters to libpq's environment variables. */
-const parameters: Readonly<Record<string, string>> = {
-  host: 'PGHOST',
-  port: 'PGPORT',
-  sslmode: 'PGSSLMODE',
+/** Maps the parameters that the driver and libpq read in the same way to libpq's environment variables. */
+const VARIABLES: Readonly<Record<string, string>> = {
   sslrootcert: 'PGSSLROOTCERT',
   sslcert: 'PGSSLCERT',
   sslkey: 'PGSSLKEY',
+  sslnegotiation: 'PGSSLNEGOTIATION',
   application_name: 'PGAPPNAME',
   options: 'PGOPTIONS',
+  connect_timeout: 'PGCONNECT_TIMEOUT',
+  channel_binding: 'PGCHANNELBINDING',
 };
 
-/**
- * Variables that are passed on because the coordinator's driver also reads them. Variables that could select a
- * different database than the URL does are excluded.
- */
-const inherited = [
-  'PATH',
-  'HOME',
-  'PGHOST',
-  'PGPORT',
-  'PGUSER',
-  'PGPASSWORD',
-  'PGPASSFILE',
-  'PGDATABASE',
-  'PGSSLMODE',
-  'PGSSLROOTCERT',
-  'PGSSLCERT',
-  'PGSSLKEY',
-];
+/** Variables that are passed on. Those that could select a different database than the driver does are excluded. */
+const INHERITED = ['PATH', 'HOME', 'PGPASSFILE', 'PGSSLMODE', 'PGSSLROOTCERT', 'PGSSLCERT', 'PGSSLKEY'];
 
 /**
+ * The tools receive the address that the driver has parsed, so they always reach the coordinator's database.
  * @throws HostFault if the URL is missing or invalid. The message omits the URL, because any part of a mistyped URL may
  * belong to the password.
  */
@@ -48,61 +41,37 @@ export function postgresUrl(environment: Readonly<Record<string, string | undefi
   const url = environment.DATABASE_URL;
   if (url === undefined || url === '')
     throw new ConfigError("DATABASE_URL is not set; set it to the URL of the coordinator's database");
-  const named = toLibpqEnvironment(url);
-  const kept = inherited.flatMap((name) =>
-    environment[name] === undefined ? [] : [[name, environment[name]] as const],
-  );
-  const whole: Record<string, string> = { ...Object.fromEntries(kept), ...named, LC_ALL: 'C', TZ: 'UTC' };
-  const passwords = [whole.PGPASSWORD ?? '', parseUrl(url).password].filter((text) => text !== '');
+  const { options, parameters, mayExposePassword } = checkDatabaseUrl('DATABASE_URL', url);
+  const { host, port, user, password, database } = new PostgresClient(options);
+  const variables: [name: string, value: string | undefined][] = [
+    ...INHERITED.map((name): [string, string | undefined] => [name, environment[name]]),
+    ...Object.entries(VARIABLES).map(([name, variable]): [string, string | undefined] => [
+      variable,
+      parameters.get(name),
+    ]),
+    ...Object.entries({ PGHOST: host, PGPORT: String(port), PGUSER: user, PGPASSWORD: password, PGDATABASE: database }),
+    ['PGSSLMODE', toLibpqSslMode(parameters)],
+  ];
+  const given = Object.fromEntries(variables.flatMap(([name, value]) => (value ? [[name, value]] : [])));
+  const passwords = password ? [password, encodeURIComponent(password)] : [];
   return {
     url,
-    environment: whole,
+    options,
+    environment: { ...given, LC_ALL: 'C', TZ: 'UTC' },
     withoutPassword: (message) =>
-      passwords.reduce((text, password) => text.replaceAll(password, '(password)'), message),
+      mayExposePassword
+        ? `the URL has an @ after its host, so the details are hidden; ${ENCODING_ADVICE}`
+        : passwords.reduce((text, secret) => text.replaceAll(secret, '(password)'), message),
   };
-}
-
-function parseUrl(url: string): URL {
-  // The error of `new URL` would contain the URL.
-  const found = URL.canParse(url) ? new URL(url) : undefined;
-  if (found && ['postgres:', 'postgresql:'].includes(found.protocol)) return found;
-  throw new ConfigError('DATABASE_URL is not a postgres:// URL');
-}
-
-function toLibpqEnvironment(url: string): Record<string, string> {
-  const { hostname, port, username, password, pathname, searchParams } = parseUrl(url);
-  try {
-    const parts = {
-      PGHOST: hostname.replace(/^\[(.*)\]$/, '$1'),
-      PGPORT: port,
-      PGUSER: username,
-      PGPASSWORD: password,
-      PGDATABASE: pathname.slice(1),
-    };
-    const given = Object.entries(parts)
-      .filter(([, text]) => text !== '')
-      .map(([name, text]) => [name, decodeURIComponent(text)]);
-    return { ...Object.fromEntries(given), ...settings(searchParams) } as Record<string, string>;
-  } catch (error) {
-    throw error instanceof HostFault ? error : new ConfigError('DATABASE_URL is not correctly percent-encoded');
-  }
-}
-
-function settings(searchParams: URLSearchParams): Record<string, string> {
-  const { uselibpqcompat, ...given } = Object.fromEntries(searchParams);
-  const known = Object.entries(given).map(([name, value]) => {
-    if (!Object.hasOwn(parameters, name))
-      throw new ConfigError(
-        `DATABASE_URL has a parameter other than ${Object.keys(parameters).join(', ')} and uselibpqcompat`,
-      );
-    return [parameters[name], name === 'sslmode' && uselibpqcompat !== 'true' ? toLibpqSslMode(value) : value];
-  });
-  return Object.fromEntries(known) as Record<string, string>;
 }
 
 /**
  * For the same sslmode, the coordinator's driver verifies certificates more strictly than libpq. Backups use the
  * stricter behaviour.
  */
-const toLibpqSslMode = (mode: string): string =>
-  mode === 'disable' ? mode : mode === 'no-verify' ? 'require' : 'verify-full';
+function toLibpqSslMode(parameters: DatabaseUrl['parameters']): string | undefined {
+  const [mode, ssl] = [parameters.get('sslmode'), parameters.get('ssl')];
+  if (!mode) return !ssl ? undefined : ssl === '0' ? 'disable' : ssl === 'no-verify' ? 'require' : 'verify-full';
+  if (parameters.get('uselibpqcompat') === 'true' || mode === 'disable') return mode;
+  return mode === 'no-verify' ? 'require' : 'verify-full';
+}

@@ -1,12 +1,25 @@
-/** Backs up and restores a coordinator's PostgreSQL database with `pg_dump` and `pg_restore`. */
+/**
+ * Backs up and restores a coordinator's PostgreSQL database with `pg_dump` and `pg_restore`, and moves a backup of the
+ * embedded database to PostgreSQL.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type pg from 'pg';
 import { getErrorMessage, shellQuote } from '@secagg/host';
+import { CREATE_DATABASE, describeUnsuitableEncoding, PostgresClient } from '@secagg/journal/postgres';
 import { makeDurably } from '../files';
 import { CommandError } from '../output';
+import { requireProgram } from '../programs';
 import { cliSettings } from '../settings';
-import { type RestoreAssumptions, checkAssumed, detectBackupFormat, CREATE_BACKUP_MARK_TABLE } from './data-directory';
+import {
+  type RestoreAssumptions,
+  checkAssumed,
+  detectBackupFormat,
+  CREATE_BACKUP_MARK_TABLE,
+  identifyBackup,
+} from './data-directory';
 import { type PostgresUrl, postgresUrl } from './postgres-url';
 
 const getConfiguredDatabase = (): PostgresUrl =>
@@ -44,13 +57,45 @@ export async function backUpPostgres(file: string) {
 export async function restorePostgres(backup: string, assumed: RestoreAssumptions) {
   checkAssumed('coordinator', assumed);
   const database = getConfiguredDatabase();
-  if (detectBackupFormat(backup) === 'sqlite')
+  const isEmbedded = detectBackupFormat(backup) === 'sqlite';
+  if (isEmbedded && identifyBackup(backup).service !== 'coordinator')
     throw new CommandError(
-      `${backup} is a backup of a data directory; run secagg restore ${shellQuote(backup)} <dataDir>, ` +
-        'without --postgres',
+      `${backup} is a backup of a router-node; run secagg restore ${shellQuote(backup)} <dataDir>, without --postgres`,
     );
-  const { server, objects, currentSchema, acknowledgesEarly } = await inspectDatabase(database);
-  if (objects > 0) throw new CommandError('the database in DATABASE_URL is not empty; restore into an empty database');
+  const content = await inspectDatabase(database);
+  if (content.objects > 0)
+    throw new CommandError('the database in DATABASE_URL is not empty; restore into an empty database');
+  const problem = describeUnsuitableEncoding(content.encoding);
+  if (problem) throw new CommandError(`DATABASE_URL: ${problem}; create the database with: ${CREATE_DATABASE}`);
+  const tables = await (isEmbedded
+    ? moveEmbedded(backup, database, assumed)
+    : restoreDump(backup, database, content, assumed));
+  return { service: 'coordinator', store: 'postgres', tables };
+}
+
+/** The exports of apps/coordinator/src/import-backup.ts. */
+interface Importer {
+  importBackup(url: string, file: string, assumedRounds?: number): Promise<number>;
+}
+
+/** Copies a backup of the embedded database, and returns the number of tables. */
+async function moveEmbedded(backup: string, database: PostgresUrl, { rounds }: RestoreAssumptions): Promise<number> {
+  const script = join(dirname(requireProgram('coordinator')), 'import-backup.js');
+  const importer = (await import(pathToFileURL(script).href)) as Importer;
+  try {
+    return await importer.importBackup(database.url, backup, rounds);
+  } catch (error) {
+    throw new CommandError(`cannot restore ${backup}: ${database.withoutPassword(formatConnectionError(error))}`);
+  }
+}
+
+/** Restores the output of `pg_dump`, and returns the number of tables. */
+async function restoreDump(
+  backup: string,
+  database: PostgresUrl,
+  { server, currentSchema, acknowledgesEarly }: Content,
+  assumed: RestoreAssumptions,
+): Promise<number> {
   requireClientTool('pg_restore', server, database);
   const { tables, madeAtMs } = listBackupContents(backup, database);
   const schema = tables.get('journal');
@@ -66,11 +111,14 @@ export async function restorePostgres(backup: string, assumed: RestoreAssumption
   const args = ['--single-transaction', ...COMMON_ARGS, '--dbname=postgresql://', '--', backup];
   runPostgres('pg_restore', args, database, options);
   const values = `1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'}`;
-  const statements = `${CREATE_BACKUP_MARK_TABLE}; INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})`;
+  // A dump of a restored database that no coordinator has started has a marker, whose earlier time still applies.
+  const statements = `${CREATE_BACKUP_MARK_TABLE};
+    INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})
+    ON CONFLICT (id) DO UPDATE SET assumed_numbers = excluded.assumed_numbers`;
   await withConnection(database, (client) =>
     client.query(`BEGIN; SET LOCAL synchronous_commit = on; ${statements}; COMMIT`),
   );
-  return { service: 'coordinator', store: 'postgres', tables: tables.size };
+  return tables.size;
 }
 
 /**
@@ -142,6 +190,7 @@ const selectUserObjects = (catalog: string, namespace: string, which = 'true'): 
 interface Content {
   /** The server's major version. */
   readonly server: number;
+  readonly encoding: string;
   /** The schema that contains the coordinator's tables, or null if there are none. */
   readonly schema: string | null;
   /** The schema in which tables with unqualified names are created. */
@@ -158,6 +207,7 @@ interface Content {
 const INSPECT_QUERY = `
   SELECT
     current_setting('server_version_num')::int / 10000 AS server,
+    current_setting('server_encoding') AS encoding,
     (SELECT space.nspname::text FROM pg_class AS journal JOIN pg_namespace AS space ON space.oid = journal.relnamespace
       WHERE journal.oid = to_regclass('journal') AND to_regclass('schema_migrations') IS NOT NULL) AS schema,
     current_schema()::text AS "currentSchema",
@@ -174,17 +224,15 @@ const inspectDatabase = (database: PostgresUrl): Promise<Content> =>
   withConnection(database, async (client) => (await client.query<Content>(INSPECT_QUERY)).rows[0]);
 
 async function withConnection<T>(
-  { url, withoutPassword }: PostgresUrl,
+  { options, withoutPassword }: PostgresUrl,
   use: (client: pg.Client) => Promise<T>,
 ): Promise<T> {
-  // Load the driver on demand, because it would slow down the start of every other command.
-  const { Client } = (await import('pg')).default;
   try {
-    const client = new Client({
-      connectionString: url,
+    const client = new PostgresClient({
       application_name: 'secagg-backup',
       connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
       query_timeout: QUERY_TIMEOUT_MS,
+      ...options,
     });
     // Losing an idle connection emits an error event, which would otherwise crash the process.
     client.on('error', () => undefined);

@@ -2,10 +2,12 @@
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { InvalidArgumentError } from 'commander';
 import { makeBackup, restoreBackup } from '../backup/data-directory';
-import { backUpPostgres, restorePostgres } from '../backup/postgres';
 import { command } from '../command';
 import { UsageError } from '../output';
 import { count, nonNegative } from '../parse';
+
+/** Loads the driver on demand, because it would slow down the start of every other command. */
+const loadPostgres = () => import('../backup/postgres');
 
 export const backupCommand = () =>
   command(
@@ -16,9 +18,9 @@ export const backupCommand = () =>
     .usage('<dataDir> <file>  |  backup --postgres <file>')
     .argument('<paths...>', "the service's data directory, and the backup file to create (mode 0600)")
     .option('--postgres', 'back up the PostgreSQL database in DATABASE_URL; requires pg_dump on PATH')
-    .action((paths, { postgres }) =>
+    .action(async (paths, { postgres }) =>
       postgres
-        ? backUpPostgres(...requirePaths(['file'], paths))
+        ? (await loadPostgres()).backUpPostgres(...requirePaths(['file'], paths))
         : makeBackup(...requirePaths(['dataDir', 'file'], paths)),
     );
 
@@ -30,7 +32,10 @@ export const restoreCommand = () =>
   )
     .usage('<file> <dataDir>  |  restore --postgres <file>')
     .argument('<paths...>', "a file written by secagg backup, and the service's data directory")
-    .option('--postgres', 'restore into the empty PostgreSQL database in DATABASE_URL; requires pg_restore on PATH')
+    .option(
+      '--postgres',
+      "restore a coordinator's backup of either database into the empty PostgreSQL database in DATABASE_URL; a backup of PostgreSQL requires pg_restore on PATH",
+    )
     .option(
       '--assume-spent-rho <rho>',
       'router-node only: maximum rho spent since the backup (default: the whole budget)',
@@ -42,11 +47,11 @@ export const restoreCommand = () =>
         'elapsed time allows)',
       parseRoundLimit,
     )
-    .action((paths, { postgres, assumeSpentRho: rho, assumeRounds: rounds }) => {
+    .action(async (paths, { postgres, assumeSpentRho: rho, assumeRounds: rounds }) => {
       // Convert to the ledger's units, rounding up.
       const units = rho === undefined || rho === 0 ? rho : rhoToBudgetUnits(rho) + 1;
       return postgres
-        ? restorePostgres(...requirePaths(['file'], paths), { units, rounds })
+        ? (await loadPostgres()).restorePostgres(...requirePaths(['file'], paths), { units, rounds })
         : restoreBackup(...requirePaths(['file', 'dataDir'], paths), { units, rounds });
     });
 

@@ -1,4 +1,5 @@
 /** PostgreSQL connections: timeouts and type conversion. */
+import { type ClientOptions, type DatabaseUrl, parseDatabaseUrl, PostgresClient } from '@secagg/journal/postgres';
 import { SecaggError } from '@secagg/schema';
 import { Kysely, PostgresDialect, type PostgresPool, type PostgresPoolClient } from 'kysely';
 import pg from 'pg';
@@ -45,14 +46,23 @@ export const NO_LIMITS: SessionLimits = {
   idle_in_transaction_session_timeout: 0,
 };
 
-export const clientOptions = (url: string): pg.ClientConfig => ({
-  connectionString: url,
-  application_name: 'secagg-coordinator',
-  connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
-  query_timeout: STATEMENT_TIMEOUT_MS + 1000,
-  keepAlive: true,
-  types: { getTypeParser },
-});
+export const SETTING = 'databaseUrl (DATABASE_URL)';
+
+export const parseUrl = (url: string): DatabaseUrl => parseDatabaseUrl(SETTING, url);
+
+export function clientOptions(url: string): ClientOptions {
+  const { options, parameters } = parseUrl(url);
+  // The driver must wait longer than the server, or it would cut short a longer timeout in the URL.
+  const statementMs = Math.max(STATEMENT_TIMEOUT_MS, Number(parameters.get('statement_timeout') ?? 0));
+  return {
+    application_name: 'secagg-coordinator',
+    connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
+    query_timeout: statementMs + 1000,
+    keepAlive: true,
+    types: { getTypeParser },
+    ...options,
+  };
+}
 
 /**
  * Configures a new session. Timeouts are set by a query because PgBouncer rejects or drops them as connection
@@ -67,7 +77,7 @@ export async function beginSession(
   url: string,
   others: Partial<SessionLimits> = {},
 ): Promise<void> {
-  const named = new URL(url).searchParams;
+  const named = parseUrl(url).parameters;
   const limits = Object.entries({ ...SESSION_LIMITS, ...others }).filter(([name]) => !named.has(name));
   await client.query(
     `${limits.map(([name, ms]) => `SET ${name} = ${ms};`).join(' ')}
@@ -99,7 +109,7 @@ export function openPool(url: string, connections: number, limits: Partial<Sessi
 }
 
 /** A connection that detects when it has become unusable, for example after a server failover. */
-class Session extends pg.Client {
+class Session extends PostgresClient {
   isUsable = true;
 
   override query(...args: unknown[]): never {

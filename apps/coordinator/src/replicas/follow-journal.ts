@@ -1,6 +1,6 @@
 /** Follows the entries that other replicas append to the journal, through notifications and by polling. */
 import { type BackgroundTasks } from '@secagg/host';
-import pg from 'pg';
+import { PostgresClient } from '@secagg/journal/postgres';
 import { type CoordinatorJournal } from '../journal';
 import { createUnavailableError } from '../store/store-failures';
 import { TASKS } from '../tasks';
@@ -46,11 +46,11 @@ export function followJournal(
  */
 export function listenForAppends(url: string, tasks: BackgroundTasks, onAppended: () => void): () => Promise<void> {
   let stopped = false;
-  let client: pg.Client | undefined;
+  let client: PostgresClient | undefined;
   let timer: NodeJS.Timeout | undefined;
 
   const connect = async (): Promise<void> => {
-    const next = new pg.Client(clientOptions(url));
+    const next = new PostgresClient(clientOptions(url));
     client = next;
     const again = () => {
       if (client !== next || stopped) return;

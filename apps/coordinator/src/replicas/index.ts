@@ -1,6 +1,6 @@
 /**
  * Runs the coordinator as a replica on a PostgreSQL database that others may share: migrates the schema, rebuilds the
- * state from the journal, and shares the work. This file is the directory's only entry point.
+ * state from the journal, and shares the work. This file is the service's only way into the directory.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -21,7 +21,7 @@ import { ClusterShare, followScores, shareActivity, shareWaiting } from './shari
 import { isTransient, toConnectionFault, toDatabaseFault } from './startup-errors';
 import { TaskRunner } from './tasks';
 
-export { checkDatabaseUrl } from './startup-errors';
+export { checkDatabaseUrl } from '@secagg/journal/postgres';
 
 /** Connections for journal transactions and reads. */
 const JOURNAL_CONNECTIONS = 2;

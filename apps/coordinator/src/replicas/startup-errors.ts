@@ -1,47 +1,8 @@
 /** Explains why the coordinator cannot start on a PostgreSQL database. No message contains any part of a password. */
-import {
-  ConfigError,
-  exitCodes,
-  getErrorMessage,
-  HostFault,
-  isTlsCode,
-  readCertificates,
-  readPublicFile,
-} from '@secagg/host';
+import { exitCodes, getErrorMessage, HostFault, isTlsCode } from '@secagg/host';
+import { type DatabaseUrl, ENCODING_ADVICE } from '@secagg/journal/postgres';
 import { SecaggError } from '@secagg/schema';
-import pg from 'pg';
-
-const SETTING = 'databaseUrl (DATABASE_URL)';
-const ENCODING_ADVICE = 'in a password, percent-encode / ? # % and @ as %2F %3F %23 %25 and %40';
-
-/**
- * Throws a HostFault if the URL is unusable. The message never quotes it, because a typo can put the password anywhere.
- */
-export function checkDatabaseUrl(setting: string, url: string): void {
-  const reject = (why: string): never => {
-    throw new ConfigError(`${setting}: ${why}`);
-  };
-  if (!URL.canParse(url)) reject(`invalid URL; ${ENCODING_ADVICE}`);
-  const parameters = new URL(url).searchParams;
-  for (const name of ['sslrootcert', 'sslcert', 'sslkey']) {
-    const path = parameters.get(name);
-    if (!path) continue;
-    if (path === 'system')
-      reject(`${name}=system is not supported; omit it to use the Node.js root certificates and NODE_EXTRA_CA_CERTS`);
-    if (name === 'sslkey') readPublicFile(`${setting}, ${name}`, path);
-    else readCertificates(`${setting}, ${name}`, path);
-  }
-  if (usesLibpqModes(parameters) && parameters.get('sslmode') === 'verify-ca' && !parameters.get('sslrootcert'))
-    reject("sslmode=verify-ca requires sslrootcert, the file with the certificate of the server's authority");
-  try {
-    new pg.Client({ connectionString: url });
-  } catch {
-    // Discard the driver's message, because it may contain parts of the URL.
-    reject('invalid URL; check that it is percent-encoded and has only PostgreSQL connection parameters');
-  }
-}
-
-const usesLibpqModes = (parameters: URLSearchParams): boolean => parameters.get('uselibpqcompat') === 'true';
+import { parseUrl, SETTING } from './connect';
 
 const getErrorCode = (error: unknown): string =>
   typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
@@ -114,13 +75,13 @@ function explainTlsError(error: unknown, url: string): string | undefined {
     code === 'ERR_TLS_CERT_ALTNAME_INVALID'
       ? "the server's TLS certificate names another host; use that name in the URL"
       : "the server's TLS certificate is not trusted; check sslrootcert";
-  return why + describeStricterMode(new URL(url).searchParams);
+  return why + describeStricterMode(parseUrl(url).parameters);
 }
 
 /** Explains why psql can connect with the same URL. The driver checks more than libpq in three modes. */
-function describeStricterMode(parameters: URLSearchParams): string {
+function describeStricterMode(parameters: DatabaseUrl['parameters']): string {
   const mode = parameters.get('sslmode') ?? '';
-  if (usesLibpqModes(parameters) || !['prefer', 'require', 'verify-ca'].includes(mode)) return '';
+  if (parameters.get('uselibpqcompat') === 'true' || !['prefer', 'require', 'verify-ca'].includes(mode)) return '';
   return `. The driver treats sslmode=${mode} as verify-full; add uselibpqcompat=true for the weaker checks of psql`;
 }
 
@@ -129,9 +90,8 @@ function describeStricterMode(parameters: URLSearchParams): string {
  * pieces of a password with an unencoded delimiter, so the message and the cause are omitted.
  */
 function createFault(exitCode: HostFault['exitCode'], why: string, error: unknown, url: string): HostFault {
-  const { pathname, search, hash } = new URL(url);
   const code = getErrorCode(error);
-  if (`${pathname}${search}${hash}`.includes('@'))
+  if (parseUrl(url).mayExposePassword)
     return new HostFault(exitCode, `${SETTING}: ${why} (${code || 'no error code'}); ${ENCODING_ADVICE}`);
   // If a host has several addresses, Node.js reports an error without a message.
   return new HostFault(exitCode, `${SETTING}: ${why} (${getErrorMessage(error) || code})`, { cause: error });

@@ -47,13 +47,7 @@ export async function migrate(db: Kysely<Tables>, types: ColumnTypes, migrations
   const had = new Set(
     (await records.selectFrom('schema_migrations').select('version').execute()).map(({ version }) => Number(version)),
   );
-  const known = new Set(migrations.map(({ version }) => version));
-  const unknown = [...had].filter((version) => !known.has(version));
-  if (unknown.length > 0)
-    throw new ConfigError(
-      `the database has schema version ${Math.max(...unknown)}, which this release does not support ` +
-        `(latest known version: ${Math.max(0, ...known)}); run a newer release`,
-    );
+  rejectUnknownVersions(had, migrations);
   for (const { version, up } of [...migrations].sort((a, b) => a.version - b.version)) {
     if (had.has(version)) continue;
     failpoint('before-durable:migration');
@@ -64,6 +58,17 @@ export async function migrate(db: Kysely<Tables>, types: ColumnTypes, migrations
     });
     failpoint('after-durable:migration');
   }
+}
+
+/** @throws ConfigError if a database with these versions was migrated by a newer release */
+export function rejectUnknownVersions(applied: ReadonlySet<number>, migrations: readonly Migration[]): void {
+  const known = new Set(migrations.map(({ version }) => version));
+  const unknown = [...applied].filter((version) => !known.has(version));
+  if (unknown.length > 0)
+    throw new ConfigError(
+      `the database has schema version ${Math.max(...unknown)}, which this release does not support ` +
+        `(latest known version: ${Math.max(0, ...known)}); run a newer release`,
+    );
 }
 
 const journal: Migration = {

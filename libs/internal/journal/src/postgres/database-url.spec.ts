@@ -1,0 +1,92 @@
+import fc from 'fast-check';
+import { PostgresClient } from './client';
+import { checkDatabaseUrl } from './database-url';
+
+const parse = (url: string) => checkDatabaseUrl('DATABASE_URL', url);
+
+/** Returns the address that the driver would connect to. */
+function resolve(url: string): unknown[] {
+  const { host, port, user, password, database } = new PostgresClient(parse(url).options);
+  return [host, port, user, password, database];
+}
+
+it.each([
+  ['postgresql://u:p@/db?host=/run/postgresql&port=5433', ['/run/postgresql', 5433, 'u', 'p', 'db']],
+  ['postgresql://u:p@:5433/db?host=/run/postgresql', ['/run/postgresql', 5433, 'u', 'p', 'db']],
+  ['postgresql://u:p@%2Frun%2Fpostgresql:5433/db', ['/run/postgresql', 5433, 'u', 'p', 'db']],
+  ['postgresql://u:p@?host=/run/postgresql&port=5433&dbname=db', ['/run/postgresql', 5433, 'u', 'p', 'db']],
+  [
+    'postgresql://?hostaddr=10.0.0.1&port=1&user=u@corp&password=p@ss&dbname=db',
+    ['10.0.0.1', 1, 'u@corp', 'p@ss', 'db'],
+  ],
+  ['postgres://u:p%40,s@[::1]:6000/db?dbname=db\n', ['::1', 6000, 'u', 'p@,s', 'db']],
+])('reads the address in %j as psql does', (url, address) => {
+  expect(resolve(url)).toEqual(address);
+  expect(parse(url).mayExposePassword).toBe(false);
+});
+
+it.each(['a:1,b:2/db', 'a,b/db', '/db?host=a,b', 'a/db?port=1,2'])('rejects the several hosts in %s', (rest) => {
+  expect(() => parse(`postgresql://u:p@${rest}`)).toThrow(/^DATABASE_URL: several hosts are not supported[^%]*$/);
+});
+
+it.each([
+  ['30s', '30000'],
+  ['2%20min', '120000'],
+  ['1.5h', '5400000'],
+  ['1d', '86400000'],
+  ['250ms', '250'],
+  ['1us', '1'],
+  ['700', '700'],
+  ['0', '0'],
+])('converts the timeout %s to %s milliseconds', (text, ms) => {
+  expect(parse(`postgres://h/db?lock_timeout=${text}`).parameters.get('lock_timeout')).toBe(ms);
+});
+
+it.each([
+  ['10', 10_000],
+  ['1min', 60_000],
+  ['0', 0],
+  ['-1', 0],
+])('reads connect_timeout=%s in seconds', (text, ms) => {
+  expect(parse(`postgres://h/db?connect_timeout=${text}`).options.connectionTimeoutMillis).toBe(ms);
+});
+
+it.each([
+  ['statement_timeout=30sec', 'invalid statement_timeout'],
+  ['statement_timeout=25d', 'invalid statement_timeout'],
+  ['connect_timeout=soon', 'invalid connect_timeout'],
+  ['channel_binding=yes', 'invalid channel_binding'],
+  ['dbname=other', 'different databases'],
+])('names the cause for %s', (query, cause) => expect(() => parse(`postgres://h/db?${query}`)).toThrow(cause));
+
+it('does not blame the password for an invalid port', () => {
+  expect(() => parse('postgres://u:p@h:port/db')).toThrow(/^(?!.*password).*check its host, port/);
+});
+
+describe('for any password', () => {
+  const passwords = fc.string({ unit: fc.constantFrom(...'/?#%@:,&= 1aé') }).map((text) => `Q${text}Z`);
+
+  it('reads the percent-encoded form', () => {
+    fc.assert(
+      fc.property(passwords, (password) => {
+        const url = `postgres://u:${encodeURIComponent(password)}@h:1/db?statement_timeout=1s`;
+        expect(resolve(url)).toEqual(['h', 1, 'u', password, 'db']);
+      }),
+    );
+  });
+
+  it('never exposes a piece of the unencoded form', () => {
+    fc.assert(
+      fc.property(passwords, (password) => {
+        const url = `postgres://u:${password}@h:1/db`;
+        let visible: string;
+        try {
+          visible = parse(url).mayExposePassword ? '' : resolve(url).toSpliced(3, 1).join();
+        } catch (error) {
+          visible = (error as Error).message;
+        }
+        expect(visible).not.toMatch(/[QZ]/);
+      }),
+    );
+  });
+});

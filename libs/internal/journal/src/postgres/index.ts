@@ -1,0 +1,3 @@
+export { type ClientOptions, PostgresClient } from './client';
+export { checkDatabaseUrl, type DatabaseUrl, ENCODING_ADVICE, parseDatabaseUrl } from './database-url';
+export { CREATE_DATABASE, describeUnsuitableEncoding } from './encoding';
