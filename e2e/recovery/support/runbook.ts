@@ -1,0 +1,32 @@
+/** Reads the commands in docs/guide/recover.md. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export type Machine = 'server' | 'maintainer' | 'node';
+
+export interface Step {
+  readonly machine: Machine;
+  readonly line: string;
+}
+
+const page = readFileSync(join(__dirname, '../../../docs/guide/recover.md'), 'utf8');
+
+/** Returns the shell examples under a heading, up to the next heading of any level. */
+export function readExamples(heading: string): Step[][] {
+  const section = page.split(/^#{2,} /m).find((text) => text.startsWith(`${heading}\n`));
+  const blocks = [...(section ?? '').matchAll(/^```sh\n(.*?)\n```$/gms)];
+  if (blocks.length === 0) throw new Error(`the runbook has no commands under "${heading}"`);
+  return blocks.map(([, block]) => parseExample(block));
+}
+
+/** Each command runs on the machine that the latest comment names. */
+function parseExample(block: string): Step[] {
+  const steps: Step[] = [];
+  let machine: Machine | undefined;
+  for (const line of block.split('\n')) {
+    if (line.startsWith('#')) machine = /^# On the (server|maintainer|node)/.exec(line)?.[1] as Machine | undefined;
+    else if (machine) steps.push({ machine, line });
+    else throw new Error(`no comment names the machine for: ${line}`);
+  }
+  return steps;
+}
