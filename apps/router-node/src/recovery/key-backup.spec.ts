@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sealIdentityKey } from '@secagg/crypto';
+import { identityPublicKey, sealIdentityKey } from '@secagg/crypto';
 import { createStoreKey, readIdentityFile } from '@secagg/host';
 import { Database } from '@secagg/journal/sqlite';
 import { type PartyId } from '@secagg/schema';
@@ -62,18 +62,25 @@ describe('after two renewals', () => {
     ["a replacement's key", [fourth], [fourth]],
   ])('selects the latest keys if the files have %s', (_name, inFiles, expected) => {
     writeFiles(inFiles);
-    expect(openBackup(storeKey).reconcile(inFiles, true)).toEqual(expected);
+    expect(openBackup(storeKey).reconcile(inFiles, true, identityPublicKey(third))).toEqual(expected);
     expect(readFiles()).toEqual(expected);
+  });
+
+  it('retains the right key after a start with a wrong one', () => {
+    openBackup(storeKey).save([fourth]);
+    writeFiles([second, third]);
+    expect(openBackup(storeKey).reconcile([second, third], true, identityPublicKey(third))).toEqual([second, third]);
+    expect(readFiles()).toEqual([second, third]);
   });
 
   it('uses the stored keys if the files cannot be replaced', () => {
     mkdirSync(`${path}.new`);
-    expect(openBackup(storeKey).reconcile([first], true)).toEqual([second, third]);
+    expect(openBackup(storeKey).reconcile([first], true, identityPublicKey(third))).toEqual([second, third]);
     expect(warnings).toEqual([expect.stringContaining('cannot be replaced')]);
   });
 
   it('reports keys that are sealed under another store key', () => {
-    expect(openBackup(laterStoreKey).reconcile([first], true)).toEqual([first]);
+    expect(openBackup(laterStoreKey).reconcile([first], true, identityPublicKey(third))).toEqual([first]);
     expect(warnings).toEqual([expect.stringContaining('another store key')]);
   });
 

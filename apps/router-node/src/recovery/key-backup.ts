@@ -44,8 +44,9 @@ export class KeyBackup {
   /**
    * Returns the keys that the node must use. If those in the files are outdated, this replaces the files.
    * @param isSealed whether the key files are encrypted
+   * @param certified the node's public key in the roster that the database has, if any
    */
-  reconcile(inFiles: KeyList, isSealed: boolean): KeyList {
+  reconcile(inFiles: KeyList, isSealed: boolean, certified: Uint8Array | undefined): KeyList {
     const stored = this.openKeys();
     if (!stored) {
       this.warn(
@@ -55,7 +56,10 @@ export class KeyBackup {
       return inFiles;
     }
     const isKnown = inFiles.every((key) => this.table.hasFingerprint(identityPublicKey(key)));
-    if (stored.length === 0 || !isKnown || endsWith(stored, inFiles)) return inFiles;
+    const losesNoKey = inFiles.every((key) => stored.some((other) => sameBytes(key, other)));
+    // The stored keys are not later ones if the node was last started with a wrong key file.
+    const isCertified = certified !== undefined && stored.some((key) => sameBytes(identityPublicKey(key), certified));
+    if (!isKnown || !(losesNoKey || isCertified) || endsWith(stored, inFiles)) return inFiles;
     try {
       this.writeFiles(stored, isSealed);
     } catch (error) {

@@ -68,7 +68,7 @@ export async function openStores(
     const keyBackup = config.standalone
       ? undefined
       : new KeyBackup(store.signingKeys, config, storeKey?.sealing, (text) => log.warn(text));
-    if (keyBackup) node.identity.restoreFrom(keyBackup);
+    if (keyBackup) node.identity.restoreFrom(keyBackup, store.journal.hasBegun ? store.journal.state.view : undefined);
     const wasStoreLost = detectLostObservations(node, store);
     const observations = await openObservations(node, { storeKey, aliases }, worker, host);
     closers.unshift(() => observations.close());

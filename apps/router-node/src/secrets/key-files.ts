@@ -149,8 +149,9 @@ export class OwnIdentity implements Identity {
   private readonly seal: (seed: Uint8Array) => Uint8Array;
 
   /** Adopts the keys in the database if the key files are outdated. Call this before anything uses the keys. */
-  restoreFrom(backup: KeyBackup): void {
-    const [secretKey, nextKey] = backup.reconcile(this.listKeys(), this.isSealed);
+  restoreFrom(backup: KeyBackup, view: FleetView | undefined): void {
+    const certified = view?.certificates.get(this.id)?.public_key;
+    const [secretKey, nextKey] = backup.reconcile(this.listKeys(), this.isSealed, certified);
     this.secretKey = secretKey;
     if (nextKey) this.nextKey = nextKey;
     else delete this.nextKey;

@@ -24,6 +24,8 @@ export class SigningKeyTable {
       for (const fingerprint of fingerprints)
         this.database.insert('key_fingerprint', { fingerprint }, 'ON CONFLICT DO NOTHING');
     });
+    // Erase the copies of a retired key, and those that a previous store key decrypts.
+    this.database.checkpoint();
   }
 
   hasFingerprint(fingerprint: Uint8Array): boolean {
