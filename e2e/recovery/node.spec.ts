@@ -127,5 +127,9 @@ it('is replaced after losing everything', async () => {
   };
   await rehearsal.follow('Replace a node', { afterCommand: sendInvitation });
   await fleet.operate('fleet maintain --once');
+  // A waiting node polls for its admission, and must not still be waiting when the test skips a period.
+  await fleet.stopNode(NODE);
+  await fleet.startNode(NODE);
+  await eventually('its certificate', async () => Boolean((await fleet.status(NODE)).certificate));
   await expectRecovered();
 });

@@ -10,7 +10,6 @@ import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { pino } from 'pino';
 import { kyselyOn, openPool } from '../src/replicas/connect';
-import { openPool } from '../src/replicas/connect';
 import { startCoordinator } from '../src/service';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
 import { CoordinatorFleet } from './support/fleet';

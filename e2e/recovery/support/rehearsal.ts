@@ -133,7 +133,7 @@ export class Rehearsal {
     expect((await fleet.readResult(round)).participants).toEqual(fleet.ids);
     const [status, audit, evidence] = await this.follow('Check the recovery');
     expect(status).toMatch(/^fleet acme: well/);
-    expect(audit).toMatch(new RegExp(`verified.*\\b${round}\\b`, 's'));
+    expect(audit).toContain(`VERIFIED round ${round} `);
     expect(JSON.parse(evidence)).toMatchObject({ evidence: [] });
     expect(signed.hasAnnouncement(fleet.cluster, round)).toBe(true);
     expect(signed.listReused()).toEqual([]);
