@@ -134,7 +134,7 @@ export class Rehearsal {
     const [status, audit, evidence] = await this.follow('Check the recovery');
     expect(status).toMatch(/^fleet acme: well/);
     expect(audit).toContain(`VERIFIED round ${round} `);
-    expect(JSON.parse(evidence)).toMatchObject({ evidence: [] });
+    expect(evidence).toBe('');
     expect(signed.hasAnnouncement(fleet.cluster, round)).toBe(true);
     expect(signed.listReused()).toEqual([]);
     return round;

@@ -12,13 +12,13 @@ it('passes the decoded URL to the tools without conflicting variables', () => {
     PGSSLROOTCERT: 'system',
     SECRET: 'of somebody',
   };
-  expect(getEnvironment('postgres://se%20c:p%40s%2Fs@[::1]:6000/db%3D1?application_name=x', rest)).toEqual({
+  expect(getEnvironment('postgres://se%20c:p%40s%2Fs@[::1]:6000/db%201?application_name=x', rest)).toEqual({
     PATH: '/bin',
     PGHOST: '::1',
     PGPORT: '6000',
     PGUSER: 'se c',
     PGPASSWORD: 'p@s/s',
-    PGDATABASE: 'db=1',
+    PGDATABASE: 'db 1',
     PGAPPNAME: 'x',
     PGSSLROOTCERT: 'system',
     LC_ALL: 'C',
