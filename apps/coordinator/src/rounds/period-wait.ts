@@ -2,16 +2,27 @@
  * Delays a due round for absent routers, which would lose their period (docs/reference/rounds.md, "Periods").
  *
  * A due round starts as soon as all the routers that its period expects are waiting. Otherwise it starts at the end of
- * a limited wait ({@link findWaitEnd}). The wait is stored, so that nodes cannot restart it by changing their marks.
+ * a limited wait ({@link findWaitEnd}). It also waits for a limited time while an abort of the previous round could
+ * still return that round's period to the nodes ({@link PeriodWaits.findSettlementEnd}). The waits are stored, so that
+ * nodes cannot restart them by changing their marks.
  */
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type ClusterPlan } from '../cluster-config';
 import { ACTIVE_WINDOW_MS } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';
-import { findNextPeriod, hasPeriods, type Marks, type NextPeriod } from './periods';
+import {
+  findNextPeriod,
+  hasPeriods,
+  listRoundTimesInProgress,
+  type Marks,
+  MAX_WAIT_MS,
+  type NextPeriod,
+} from './periods';
 
 /** The time that the remaining nodes get to reconnect once an overdue round has enough nodes. */
 const RECONNECT_MS = 45_000;
+/** The time that a node gets to verify an abort, and to report its earlier mark in its next long poll. */
+const SETTLE_MS = 120_000;
 
 interface Wait {
   /** The latest announced round when the wait was last seen. */
@@ -20,6 +31,8 @@ interface Wait {
   readonly dueMs: number;
   /** When the due round first had enough routers. After an outage, that is later than `dueMs`. */
   readonly readyAtMs: number;
+  /** Like `readyAtMs`, but never carried over from the wait for an earlier round. */
+  readonly beganAtMs: number;
   /** When the round last had enough routers. */
   readonly seenAtMs: number;
 }
@@ -74,11 +87,13 @@ export class PeriodWaits {
       afterRound: announced,
       dueMs: Math.min(waitStartMs, ongoingWait?.dueMs ?? Infinity),
       readyAtMs: Math.min(nowMs, recentWait?.readyAtMs ?? Infinity),
+      beganAtMs: Math.min(nowMs, ongoingWait?.beganAtMs ?? Infinity),
       seenAtMs: nowMs,
     };
     this.waits.set(cluster, wait);
-    if (this.areExpectedRoutersWaiting(cluster, period)) return dueMs;
-    return Math.max(dueMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
+    const earliestMs = Math.max(dueMs, this.findSettlementEnd(state, cluster, wait.beganAtMs));
+    if (this.areExpectedRoutersWaiting(cluster, period)) return earliestMs;
+    return Math.max(earliestMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
   }
 
   /**
@@ -90,11 +105,32 @@ export class PeriodWaits {
     const { cluster } = plan;
     const period = findNextPeriod(state, plan, this.listMarks(cluster));
     if (!period) return Infinity;
-    if (this.areExpectedRoutersWaiting(cluster, period)) return period.dueMs;
-    const wait = this.findWait(cluster, this.now());
-    if (wait?.afterRound === pastRounds(state, cluster).announced)
-      return Math.max(period.dueMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
-    return period.isMoved ? findWaitEnd(period, period.dueMs, this.startedAtMs) : period.dueMs;
+    const recentWait = this.findWait(cluster, this.now());
+    const wait = recentWait?.afterRound === pastRounds(state, cluster).announced ? recentWait : undefined;
+    const settledMs = this.findSettlementEnd(state, cluster, wait?.beganAtMs ?? this.startedAtMs);
+    const earliestMs = Math.max(period.dueMs, settledMs);
+    if (this.areExpectedRoutersWaiting(cluster, period)) return earliestMs;
+    if (wait) return Math.max(earliestMs, findWaitEnd(period, wait.dueMs, wait.readyAtMs));
+    return period.isMoved ? Math.max(earliestMs, findWaitEnd(period, period.dueMs, this.startedAtMs)) : earliestMs;
+  }
+
+  /**
+   * Returns until when a round waits for the outcome of earlier ones, or 0 if it need not wait.
+   *
+   * A node reports a round's time as its mark until it has verified that the round was aborted. After an outage of
+   * more than one period, a round that starts at that mark is due immediately, and its publication would expire all the
+   * requests that the abort returns. Members that return late can still abort an undecided round.
+   */
+  private findSettlementEnd(state: CoordinatorState, cluster: string, beganAtMs: number): number {
+    const { firstAtMs = 0, announcedAtMs, period: published, aborted } = pastRounds(state, cluster);
+    const publishedMs = published?.endMs ?? 0;
+    if (announcedAtMs <= publishedMs) return 0;
+    const limitMs = beganAtMs + MAX_WAIT_MS;
+    if (listRoundTimesInProgress(state, cluster).includes(announcedAtMs)) return limitMs;
+    // Finished rounds soon leave memory, so every mark counts that could be the time of an unpublished round.
+    const mayReturn = (markMs = -1): boolean => markMs > publishedMs && markMs >= firstAtMs && markMs <= announcedAtMs;
+    if (![...this.listMarks(cluster).values()].some((markMs) => mayReturn(markMs))) return 0;
+    return Math.min(limitMs, Math.max(beganAtMs, aborted?.atMs ?? 0) + SETTLE_MS);
   }
 
   private areExpectedRoutersWaiting(cluster: string, { routers, expected }: NextPeriod): boolean {

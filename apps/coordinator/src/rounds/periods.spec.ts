@@ -7,6 +7,7 @@ import { type ClusterPlan } from '../cluster-config';
 import { RouterActivity } from '../fleet/router-activity';
 import { WaitingRouters } from '../fleet/waiting-routers';
 import { type RuntimeState } from '../runtime-state';
+import { PeriodWaits } from './period-wait';
 import { findNextPeriod, type NextPeriod, withPeriodMinimum } from './periods';
 import { RoundTriggers } from './start-rounds';
 
@@ -201,6 +202,47 @@ describe('when a newcomer could replace the absent one of four founders', () => 
 
   it('advises no start before the period is long enough', () => {
     expect(createSchedule()(HOUR_MS, [...FOUNDERS, 0]).manualMs).toBe(5 * HOUR_MS);
+  });
+});
+
+describe('when nodes return long after an aborted round', () => {
+  const ABORTED_MS = 6 * HOUR_MS;
+  const RETURN_MS = 24 * HOUR_MS;
+
+  /** Returns a function that connects four routers with one mark, and returns the delays of both kinds of start. */
+  function createSchedule() {
+    const { cluster, coordinator, routers } = createFleet();
+    const announcedAtMs = START_MS + ABORTED_MS;
+    const aborted = { atMs: announcedAtMs + 60_000, contributions: 0, followsFailure: false };
+    const past = { announced: 1, firstAtMs: announcedAtMs, announcedAtMs, ended: 1, fruitless: 1, aborted };
+    coordinator.state.pastRounds.set(cluster, past);
+    const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
+    const waiting = new WaitingRouters();
+    let marks = new Map<string, number>();
+    let nowMs = START_MS;
+    const waits = new PeriodWaits(
+      () => nowMs,
+      waiting,
+      () => marks,
+    );
+    return (elapsedMs: number, markMs: number): number[] => {
+      nowMs = START_MS + RETURN_MS + elapsedMs;
+      marks = new Map(routers.map(({ identity }) => [identity.id, START_MS + markMs]));
+      waiting.setElsewhere(cluster, [...marks.keys()]);
+      const scheduledMs = waits.findScheduledStart(coordinator.state, plan, announcedAtMs + 6 * HOUR_MS);
+      return [scheduledMs, waits.findManualStart(coordinator.state, plan)].map((atMs) => Math.max(0, atMs - nowMs));
+    };
+  }
+
+  it('starts as soon as they have verified the abort', () => {
+    const connect = createSchedule();
+    expect(connect(0, ABORTED_MS)).toEqual([120_000, 120_000]);
+    expect(connect(20_000, 0)).toEqual([0, 0]);
+  });
+
+  it('waits only two minutes for marks that never return', () => {
+    const connect = createSchedule();
+    expect([0, 60_000, 120_000].map((ms) => connect(ms, ABORTED_MS)[0])).toEqual([120_000, 60_000, 0]);
   });
 });
 

@@ -15,7 +15,7 @@ import { eligibleRouters, findCluster } from '../fleet/routers';
 import { isFinal } from './live-rounds';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
-const MAX_WAIT_MS = 600_000;
+export const MAX_WAIT_MS = 600_000;
 
 /** The connected routers, each with its mark if it has reported one. */
 export type Marks = ReadonlyMap<string, number | undefined>;
@@ -93,7 +93,7 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
 }
 
 /** The period of a round ends at the round's time, so a new period must not start before any of these times. */
-function listRoundTimesInProgress({ rounds }: CoordinatorState, cluster: string): number[] {
+export function listRoundTimesInProgress({ rounds }: CoordinatorState, cluster: string): number[] {
   return [...rounds.values()]
     .filter(({ phase, verified }) => verified.config.cluster === cluster && !isFinal(phase))
     .map(({ verified }) => verified.config.round_time_ms);

@@ -255,6 +255,13 @@ export const mutations: readonly Mutation[] = [
     find: '(routers - 1) * requests * scale',
     replace: '(routers - 3) * requests * scale',
   },
+  {
+    name: 'a round does not wait for the outcome of an interrupted round',
+    file: 'apps/coordinator/src/rounds/period-wait.ts',
+    find: 'if (announcedAtMs <= publishedMs) return 0;',
+    replace: 'return 0;',
+    scene: 'period-outages',
+  },
   ...SYMPTOMS.map(disableSymptom),
   HIDDEN_ENCRYPTION,
 ];

@@ -45,6 +45,10 @@ describe('the recommended fleet', () => {
   it('publishes every period through restarts and aborts', async () => {
     expect((await run({ seed: 1, scene: 'period-schedule' })).problems).toEqual([]);
   });
+
+  it('publishes the period of a round that an outage interrupted', async () => {
+    expect((await run({ seed: 1, scene: 'period-outages' })).problems).toEqual([]);
+  });
 });
 
 describe('when a coordinator tries to isolate a router', () => {

@@ -7,9 +7,9 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { BATCH, ROUTERS } from '@secagg/testbed/periods/period-fleet';
 import { type Stage } from '../stage';
 import { runIsolation } from './isolation';
-import { PERIOD_MS, startFleet } from './start-fleet';
+import { runOutages } from './outages';
+import { PERIOD_MS, SCHEDULE, startFleet } from './start-fleet';
 
-const SCHEDULE = { trigger: { kind: 'interval', everyMs: PERIOD_MS }, adaptiveMinimum: true };
 const ROUNDS_WITH_FAULTS = 4;
 
 /** Checks that crashes and lost messages make no observation count twice or vanish. */
@@ -94,5 +94,6 @@ export const periodScenes: Readonly<Partial<Record<string, (stage: Stage) => Pro
   'isolation-without-pairs': (stage) => runIsolation(stage, 'without-pairs'),
   'isolation-basic': (stage) => runIsolation(stage, 'basic'),
   'period-faults': runWithFaults,
+  'period-outages': runOutages,
   'period-schedule': runSchedule,
 };

@@ -2,6 +2,8 @@ import { PeriodFleet, type PeriodPolicy } from '@secagg/testbed/periods/period-f
 import { type Stage } from '../stage';
 
 export const PERIOD_MS = 40_000;
+/** The part of a plan that starts a round in every period. */
+export const SCHEDULE = { trigger: { kind: 'interval', everyMs: PERIOD_MS }, adaptiveMinimum: true };
 
 interface FleetOptions {
   readonly policy?: PeriodPolicy;
