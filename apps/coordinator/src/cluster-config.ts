@@ -57,6 +57,8 @@ export interface ClusterPlan extends Omit<RoundPlan, 'round' | 'privacy'> {
     readonly rho: RoundPlan['privacy']['rho'] | Allocation;
     /** The configuration field under `privacy` that `rho` was computed from. */
     readonly givenAs?: 'epsilon' | 'rho' | 'allocation.epsilon' | 'allocation.rho';
+    /** True if the operator has requested `rho` for one round. The policy's limit then rejects it, instead of lowering it. */
+    readonly isRequested?: true;
     /** The typical number of contributing routers per group. Used by the allocation. */
     readonly expectedParticipants?: number;
   };

@@ -91,6 +91,8 @@ export function withOverrides(plan: ClusterPlan, overrides: RoundOverrides): Clu
     ...(min_participants_per_group !== undefined && { adaptiveMinimum: false }),
     maxParticipants: max_participants ?? plan.maxParticipants,
     ...(max_participants !== undefined && { followsRoster: false }),
-    privacy: rho_units === undefined ? plan.privacy : { ...plan.privacy, rho: unitsToRho(rho_units), givenAs: 'rho' },
+    ...(rho_units !== undefined && {
+      privacy: { ...plan.privacy, rho: unitsToRho(rho_units), givenAs: 'rho', isRequested: true },
+    }),
   };
 }

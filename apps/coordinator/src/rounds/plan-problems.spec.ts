@@ -4,7 +4,8 @@ import { LocalFleet } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, defaultFields } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
-import { planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
+import { buildBudgetReport } from './budget';
+import { listWarnings, planProblems, planProblemText, assertPlanAllowed } from './plan-problems';
 
 const createFleet = (cluster: Partial<ClusterPolicy> = {}) =>
   new LocalFleet({
@@ -84,20 +85,39 @@ it.each<[string, Partial<ClusterPolicy>, ClusterPlan]>([
     createPlan(),
   ],
   ['durationMs: ', {}, createPlan({ durationMs: 400 * 86_400_000 })],
-  [
-    'privacy.epsilon: a round would cost epsilon',
-    { max_round_rho_units: 2 ** 20 },
-    createPlan({}, { givenAs: 'epsilon' }),
-  ],
-  [
-    'privacy.allocation.rho: a round would cost epsilon',
-    { max_round_rho_units: 2 ** 20 },
-    createPlan({}, { rho: { kind: 'fixed', units: rhoToBudgetUnits(0.001) }, givenAs: 'allocation.rho' }),
-  ],
+  ['privacy.rho: a round would cost epsilon', { max_round_rho_units: 2 ** 20 }, createPlan({}, { isRequested: true })],
 ])('reports the field, value and limit: %s', (start, policy, plan) => {
   expect(texts(policy, plan)).toEqual([expect.stringContaining(start)]);
   const { view, cluster } = createFleet(policy);
   expect(() => assertPlanAllowed(view, { ...plan, cluster })).toThrow(start);
+});
+
+describe.each<[string, Partial<ClusterPolicy>]>([
+  ['limit per round', { max_round_rho_units: 2 ** 28 }],
+  ['limit per request', { max_round_rho_units: 2 ** 28, budget_protects: 'event', privacy_units: ['request'] }],
+  ['whole budget', { budget_rho_units: 2 ** 28 }],
+])("when the policy's %s is below the planned cost", (_, policy) => {
+  const { cluster, coordinator, view } = createFleet(policy);
+  const trigger = { kind: 'manual' } as const;
+
+  describe.each<[string, ClusterPlan['privacy']['rho']]>([
+    ['a number', 0.001],
+    ['a fixed allocation', { kind: 'fixed', units: rhoToBudgetUnits(0.001) }],
+  ])('and that cost is %s', (_kind, rho) => {
+    const plan = createPlan({ cluster }, { rho });
+
+    it('plans the next round at the limit', () => {
+      expect(planProblems(view, plan)).toEqual([]);
+      const report = buildBudgetReport(coordinator.state, { plan, trigger }, [], Date.UTC(2026, 0, 1));
+      expect(report).toMatchObject({ next_round_rho: 2 ** -12, refusal: null });
+    });
+
+    it('warns that the plan has a higher cost', () => {
+      expect(listWarnings(coordinator.state, { plan, trigger })).toEqual([
+        expect.stringMatching(/rounds cost .*rho 0\.0002441.* instead of the planned .*rho 0\.001/),
+      ]);
+    });
+  });
 });
 
 it('skips ledger-based allocations and reports an unknown cluster', () => {

@@ -20,7 +20,7 @@ import { summarise } from '../conditions/render';
 import { rosterTooSmall } from '../conditions/router-conditions';
 import { scheduleExceedsBudget, type ScheduleMisfit } from '../conditions/schedule-conditions';
 import { eligibleRouters, findCluster, requireCluster } from '../fleet/routers';
-import { estimateCost, getTargetUnits } from './round-cost';
+import { estimateCost, getConfiguredUnits, getTargetUnits } from './round-cost';
 import { getActiveDuration } from './duration';
 import { withRosterLimit } from './participant-limit';
 import { withPeriodMinimum } from './periods';
@@ -205,7 +205,7 @@ function listNoiseRequirements({ view, plan, policy, policyName }: PlanContext):
   ];
 }
 
-/** Reports a round that would cost more than the policy allows, or that cannot be planned at all. */
+/** Reports a requested round that would cost more than the policy allows, or a round that cannot be planned at all. */
 function listCostProblems({ view, plan, policy, policyName }: PlanContext): PlanProblem[] {
   const { privacy } = plan;
   const field = `privacy.${privacy.givenAs ?? 'rho'}`;
@@ -276,10 +276,22 @@ export function scheduleWarnings(state: CoordinatorState, triggered: TriggeredCl
   const needed = plan.groups * plan.minParticipantsPerGroup;
   return [
     ...(routers < needed && !isJoining ? [rosterTooSmall({ needed, admitted: routers }).detail] : []),
+    ...warnAboutLoweredCost(state.view, plan),
     ...listSamplingWarnings(state.view, triggered.plan)
       .map(summarise)
       .map(({ detail, action }) => `${detail}; ${action}`),
     ...checkBudget(state, triggered).map(({ detail, options }) => (options ? `${detail}. ${options}` : detail)),
+  ];
+}
+
+function warnAboutLoweredCost(view: FleetView, plan: ClusterPlan): string[] {
+  const { givenAs = 'rho', deltaInverse } = plan.privacy;
+  const configuredUnits = getConfiguredUnits(plan.privacy) ?? 0;
+  const units = getTargetUnits(view, plan) ?? 0;
+  if (units === configuredUnits) return [];
+  return [
+    `privacy.${givenAs}: rounds cost ${formatCost(units, deltaInverse)}, which is the limit of the policy ` +
+      `(version ${view.policy.version}), instead of the planned ${formatCost(configuredUnits, deltaInverse)}`,
   ];
 }
 
@@ -311,7 +323,7 @@ function checkBudget(state: CoordinatorState, { plan, trigger }: TriggeredCluste
       ];
     return rho.kind === 'horizon' && rho.rounds < maxRounds ? checkHorizon(rho.rounds, budget, everyMs) : [];
   }
-  const units = getTargetUnits(plan.privacy) ?? 0;
+  const units = getTargetUnits(state.view, plan) ?? 0;
   try {
     const cost = estimateCost(state.view, plan, units, clusterLedger(state, plan.cluster).settled);
     const advice = findScheduleProblem({ budget, unit, delta: 1 / deltaInverse, ...cost, everyMs });

@@ -2,7 +2,8 @@
  * Predicts the privacy cost of a cluster's next round. Costs are in budget units, each of which is 2^-40 of zCDP's rho.
  *
  * A round has three costs:
- * - The target comes from the plan. It is either fixed, or allocated from the remaining budget.
+ * - The target comes from the plan. It is either fixed, or allocated from the remaining budget. The policy limits it,
+ *   so that the authority can lower epsilon without access to the coordinator's configuration.
  * - The charge is booked before any contribution is sent. It assumes the worst case, in which only the minimum number
  *   of routers contribute and the assumed colluders among them add no noise. It never exceeds the target.
  * - The final cost replaces the charge once the round is published. It is lower if more routers added their noise.
@@ -15,10 +16,12 @@ import {
   type NoisePlan,
   planNoise,
   rhoToBudgetUnits,
+  unitsToRho,
 } from '@secagg/dp-noise';
 import { amplifiedUnits, sumDays } from '@secagg/dp-noise/internal';
 import {
   allocatedRho,
+  clusterBudget,
   clusterLedger,
   clusterPolicy,
   type CoordinatorState,
@@ -37,10 +40,29 @@ import { getSamplingPpm, withActiveFields } from './sampling';
  * Returns a plan's fixed target, which is a number or an allocation of the kind `fixed`. Returns undefined if there is
  * no noise, or if the target depends on the remaining budget, in which case it never exceeds the policy's limit.
  */
-export function getTargetUnits({ rho }: ClusterPlan['privacy']): number | undefined {
+export function getConfiguredUnits({ rho }: ClusterPlan['privacy']): number | undefined {
   if (rho === 'unsafe-none') return undefined;
   if (typeof rho === 'number') return rhoToBudgetUnits(rho);
   return rho.kind === 'fixed' ? rho.units : undefined;
+}
+
+/**
+ * Lowers a plan's fixed target to what the policy allows for one round. A cost that the operator has requested for a
+ * single round stays unchanged, so that the request is rejected instead.
+ */
+export function getTargetUnits(view: FleetView, { cluster, privacy }: ClusterPlan): number | undefined {
+  const units = getConfiguredUnits(privacy);
+  if (units === undefined || privacy.isRequested) return units;
+  const policy = clusterPolicy(view, cluster);
+  return Math.min(units, policy.max_round_rho_units, clusterBudget(policy).units);
+}
+
+/** Returns the plan's `rho` with the result of {@link getTargetUnits}. */
+function limitTarget(view: FleetView, plan: ClusterPlan): ClusterPlan['privacy']['rho'] {
+  const { rho } = plan.privacy;
+  const units = getTargetUnits(view, plan);
+  if (units === undefined || units === getConfiguredUnits(plan.privacy)) return rho;
+  return typeof rho === 'number' ? unitsToRho(units) : { kind: 'fixed', units };
 }
 
 /** Returns the number of colluders that the plan assumes, which defaults to the fewest that the policy allows. */
@@ -53,7 +75,8 @@ export function getAssumedColluders(view: FleetView, plan: ClusterPlan): number 
  * @throws SecaggError `budget_exhausted` if the allocation is used up, or `policy` if the cluster is unknown
  */
 export function withTargetCost(state: CoordinatorState, plan: ClusterPlan, nowMs: number): Omit<RoundPlan, 'round'> {
-  const { rho: target, expectedParticipants, ...otherSettings } = plan.privacy;
+  const { expectedParticipants, ...otherSettings } = plan.privacy;
+  const target = limitTarget(state.view, plan);
   const privacy = { ...otherSettings, samplingPpm: getSamplingPpm(state.view, plan) };
   // A number and 'unsafe-none' are announced as they are. An object is a rule that allocates the target. Even the rule
   // `fixed` goes through `allocatedRho`, which checks the remaining budget and applies the policy's limit.
@@ -178,9 +201,10 @@ export function estimateNextCost(state: CoordinatorState, plan: ClusterPlan): Es
   const cached = cachedEstimates.get(plan);
   if (cached?.policy === policy && cached.settled === settled) return cached.cost;
 
-  const targetUnits = getTargetUnits(plan.privacy);
-  const cost =
-    targetUnits === undefined ? undefined : unlessRefused(() => estimateCost(state.view, plan, targetUnits, settled));
+  const cost = unlessRefused(() => {
+    const targetUnits = getTargetUnits(state.view, plan);
+    return targetUnits === undefined ? undefined : estimateCost(state.view, plan, targetUnits, settled);
+  });
   cachedEstimates.set(plan, { policy, settled, cost });
   return cost;
 }

@@ -75,7 +75,7 @@ export function predictRoundSize(view: FleetView, requested: ClusterPlan): Round
  * @param clipNorm Replaces the sensitivity that follows from the plan's layout.
  */
 function predictNoise(view: FleetView, plan: ClusterPlan, clipNorm: number | undefined): RoundNoise | undefined {
-  const targetUnits = getTargetUnits(plan.privacy);
+  const targetUnits = getTargetUnits(view, plan);
   if (targetUnits === undefined) return undefined;
   return planRoundNoise(plan, targetUnits, getAssumedColluders(view, plan), getSamplingPpm(view, plan), clipNorm);
 }

@@ -34,11 +34,6 @@ export function testPlans(store: Store): void {
       { minParticipantsPerGroup: 2 },
       /clusters\.0\.minParticipantsPerGroup: 2: .*version 1.* at least 3/,
     ],
-    [
-      'epsilon',
-      { privacy: { epsilon: 3 } },
-      /clusters\.0\.privacy\.epsilon: .*epsilon 3 at .*allows at most epsilon \d/,
-    ],
     ['noise', { privacy: { rho: 'unsafe-none' } }, /clusters\.0\.privacy\.rho: unsafe-none: .*without noise/],
   ])('exits with 78 for invalid %s, as does --check-config', async (field, plan, text) => {
     const fleet = new CoordinatorFleet({
@@ -53,6 +48,11 @@ export function testPlans(store: Store): void {
     const checked = checkConfig(fleet, fleet.config({}, config));
     expect(checked).toMatch(/^exit 78: /);
     expect(checked).toMatch(text);
+  });
+
+  it("starts with a plan whose epsilon exceeds the policy's limit", async () => {
+    const fleet = new CoordinatorFleet({ store, ...recommended, policy });
+    expect(await tryStart(fleet, { minParticipantsPerGroup: 3, privacy: { epsilon: 3 } })).toBe('it has started');
   });
 
   it('checks the stored policy at startup and lists every violation', async () => {
