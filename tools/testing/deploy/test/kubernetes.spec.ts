@@ -125,6 +125,12 @@ const PODS = {
     expect(warning.match(/secagg\/[\w-]+/g) ?? []).toEqual(images);
   });
 
+  it.each(['member', 'maintainer'])('tells the user of %s.yaml to delete an unready pod', (file) => {
+    const install = `helm install trial deploy/helm/secagg --dry-run=client -f deploy/helm/${file}.yaml`;
+    const [, notes] = kubernetes.sh(`${install} --set image.registry=registry.example`).split(/^NOTES:$/m);
+    expect(notes).toMatch(/delete any pod .* not ready[^]*kubectl delete pod/);
+  });
+
   it('passes strict server-side field validation', () => {
     const check = 'kubectl create --dry-run=server --validate=strict -n strict -f -';
     kubernetes.sh('kubectl create namespace strict');
