@@ -24,6 +24,7 @@ import {
   syncPath,
   decodeTextFile,
 } from '@secagg/host';
+import { decodeHexKey } from '@secagg/schema/internal';
 import Database from 'libsql';
 import { CommandError } from './output';
 
@@ -47,12 +48,14 @@ export function writeSecret(path: string, bytes: Uint8Array): void {
   replaceSecret(path, bytes);
 }
 
-/** Reads a 32-byte Ed25519 seed from a file that only its owner may read. */
+/** Reads a 32-byte Ed25519 seed, raw or in hexadecimal, from a file that only its owner may read. */
 export function readSecret(path: string): Uint8Array {
   const bytes = readKeyFile('private key', path);
-  if (bytes.length !== 32)
-    throw new CommandError(`${path} is not a private key: it has ${bytes.length} bytes instead of 32`);
-  return bytes;
+  const key = bytes.length === 32 ? bytes : decodeHexKey(bytes);
+  if (key) return key;
+  throw new CommandError(
+    `${path} is not a private key: expected 32 bytes or 64 hexadecimal digits, got ${bytes.length} bytes`,
+  );
 }
 
 /** Atomically replaces a file that only its owner can read. */

@@ -1,7 +1,8 @@
 /** Parsers for option values. Each rejects invalid input with a description of what it expects. */
 import { parseServiceUrl } from '@secagg/client';
-import { expandHome, HEX_KEY, InvalidValueError, plainText } from '@secagg/host';
+import { expandHome, InvalidValueError, plainText, splitList } from '@secagg/host';
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
+import { decodeHexKey } from '@secagg/schema/internal';
 import { InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { UsageError } from './output';
@@ -11,15 +12,17 @@ export const rejectValue = (what: string): never => {
   throw new InvalidArgumentError(`It must be ${what}.`);
 };
 
-/** The default parser, used for names and paths. */
-export const parseText = (text: string): string => {
+function asArgument<Value>(parse: () => Value): Value {
   try {
-    return expandHome(plainText(text));
+    return parse();
   } catch (error) {
     if (error instanceof InvalidValueError) throw new InvalidArgumentError(`It ${error.message}.`);
     throw error;
   }
-};
+}
+
+/** The default parser, used for names and paths. */
+export const parseText = (text: string): string => asArgument(() => expandHome(plainText(text)));
 
 /** Commander also passes the previous value to a parser, so these parsers must accept only one argument. */
 export const number = (text: string): number => {
@@ -68,26 +71,44 @@ export const delta = (text: string): number => {
   return value > 0 && value <= 0.5 ? value : rejectValue('a number above 0 and at most 0.5');
 };
 
+/** Parses one list of names, which can contain spaces. Options use a `collect` parser, because they can be repeated. */
 export const list = (text: string): string[] => {
   // Spreadsheets and other locales suggest these separators, which would silently become part of one name.
   if (/[;\uFF0C\uFF1B\u3001]/.test(text)) rejectValue('a list, separated by ordinary commas, such as a,b');
-  const entries = text
-    .split(',')
-    .map((entry) => parseText(entry.trim()))
+  const entries = asArgument(() => splitList(text))
+    .map(parseText)
     .filter((entry) => entry !== '');
   return entries.length > 0 ? entries : rejectValue('a list, separated by commas');
 };
 
-/** Combines the lists of a repeated option, which may overlap. */
-export const collectList = (text: string, before: string[] = []): string[] => [
+/** Appends the entries that are not in the lists of the same option's earlier uses. */
+const combine = <Entry>(before: readonly Entry[], entries: readonly Entry[]): Entry[] => [
   ...before,
-  ...list(text).filter((entry) => !before.includes(entry)),
+  ...entries.filter((entry) => !before.includes(entry)),
 ];
 
-export const modelList = (text: string): string[] => [...new Set(list(text))];
+/** Combines the lists of a repeated option whose entries are models or tasks. */
+export const collectNames = (text: string, before: string[] = []): string[] => [
+  ...new Set(combine(before, list(text))),
+];
 
-/** Combines the lists of a repeated option. */
-export const collectModels = (text: string, before: string[] = []): string[] => modelList([...before, text].join());
+/** Combines the lists of a repeated option whose entries cannot contain white space, which therefore separates them. */
+export const collectWords = (text: string, before: string[] = []): string[] =>
+  combine(
+    before,
+    list(text).flatMap((entry) => entry.split(/\s+/)),
+  );
+
+/** Like {@link collectWords}, for entries from a fixed set. */
+export const collectChoices =
+  <T extends string>(...choices: readonly T[]) =>
+  (text: string, before: T[] = []): T[] => [...new Set(collectWords(text, before).map(oneOf(...choices)))];
+
+/** Parses the arguments of a command as one list, because a shell splits `[a, b]` into two arguments. */
+export const parseNameArguments = (args: readonly string[]): string[] =>
+  args.length > 1 && /^[[{]/.test(args[0]) && !/[\]}]$/.test(args[0])
+    ? collectNames(args.join())
+    : [...new Set(args.flatMap(list))];
 
 export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
 
@@ -95,20 +116,20 @@ export const oneModel = (text: string): string => (list(text).length === 1 ? lis
  * Parses a member list. The policy represents "all routers" as an empty list, but the user must write `*`, because an
  * empty argument usually comes from an unset shell variable.
  */
-export const membersOrAll = (text: string): string[] => {
-  if (text.trim() === '*') return [];
-  return text.trim() === ''
-    ? rejectValue("a list, separated by commas, or '*' for every router of the roster")
-    : list(text);
-};
+export function membersOrAll(text: string, before?: string[]): string[] {
+  const isAll = text.trim() === '*';
+  const wasAll = before?.length === 0;
+  if (text.trim() === '' || (before && isAll !== wasAll))
+    rejectValue("a list, separated by commas, or '*' for every router of the roster");
+  return isAll ? [] : collectWords(text, before);
+}
 
 export const oneOf =
   <T extends string>(...choices: readonly T[]) =>
   (text: string): T =>
     choices.find((choice) => choice === text) ?? rejectValue(`one of ${choices.join(', ')}`);
 
-export const publicKey = (text: string): Uint8Array =>
-  HEX_KEY.test(text) ? new Uint8Array(Buffer.from(text, 'hex')) : rejectValue('64 hexadecimal digits');
+export const publicKey = (text: string): Uint8Array => decodeHexKey(text) ?? rejectValue('64 hexadecimal digits');
 
 const isoTime = z.union([z.iso.date(), z.iso.datetime({ offset: true, local: true })]);
 

@@ -166,3 +166,4 @@ export {
 } from './own-values';
 export { clamp } from './clamp';
 export { DAY_MS, HOUR_MS, MINUTE_MS } from './time-units';
+export { decodeHexKey, decodeKeyText } from './key-text';

@@ -4,9 +4,9 @@
  */
 import { command, group } from '../command';
 import { cluster, clusterName } from '../authority/directory/fleet-lookup';
-import { count, list, modelList } from '../parse';
+import { count, parseNameArguments } from '../parse';
 import { fleetJudgeOption } from '../authority/policy/fleet-watch';
-import { addNames, type NameKind, removeNames } from '../authority/policy/catalogue-names';
+import { addNames, type NameKind, removeNames, warnAboutNames } from '../authority/policy/catalogue-names';
 import { addVectorOptions } from '../authority/policy/vector-options';
 import { addConfigOptions, readClusters, apply } from '../authority/clusters/configuration';
 import {
@@ -29,16 +29,19 @@ const createNameCommands = (kind: NameKind) => [
   createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`)
     .argument(`<${kind}s...>`)
     .option('--new', `add the ${kind} even if its name differs from an existing one only in case or spacing`)
-    .action((names, options, output) =>
-      changeNames(kind, options, output, (before) => addNames(kind, before, names.flatMap(list), options.new)),
-    ),
+    .action((args, options, output) => {
+      const names = parseNameArguments(args);
+      for (const warning of warnAboutNames(kind, names)) output.err(`warning: ${warning}`);
+      return changeNames(kind, options, output, (before) => addNames(kind, before, names, options.new));
+    }),
   createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`)
     .argument(`<${kind}s...>`)
     .action((names, options, output) =>
       changeNames(kind, options, output, (before) => {
-        // An earlier release stored `a;b` as one name, which `list` rejects.
-        const removed = names.flatMap((name) => (before.includes(name) ? [name] : list(name)));
-        return removeNames(kind, before, removed);
+        // Earlier releases stored names such as `a;b` and `["a"]`, which are not valid in a list.
+        const stored = names.filter((name) => before.includes(name));
+        const others = parseNameArguments(names.filter((name) => !before.includes(name)));
+        return removeNames(kind, before, [...stored, ...others]);
       }),
     ),
 ];
@@ -52,7 +55,11 @@ export const clusterCommand = () =>
     createChangeCommand('watch', 'set the models that members compare in daily rounds, to detect regressions')
       .argument('<models...>')
       .option(...fleetJudgeOption)
-      .action((models, options, output) => watchModels(modelList(models.join()), options, output)),
+      .action((args, options, output) => {
+        const models = parseNameArguments(args);
+        for (const warning of warnAboutNames('model', models)) output.err(`warning: ${warning}`);
+        return watchModels(models, options, output);
+      }),
     createChangeCommand('unwatch', 'stop the shared comparisons; the schedule stays').action(
       async (options, output) => {
         const { cluster } = await changeCluster(options, output, ({ watch: _watch, ...entry }) => entry);

@@ -5,11 +5,11 @@ import {
   generateIdentityKey,
   identityPublicKey,
   openIdentityKey,
-  sealedIdentityLength,
   sealIdentityKey,
   wipe,
 } from '@secagg/crypto';
 import {
+  isSealedKey,
   nextIdentityFile,
   previousStoreKeyFile,
   promoteNextIdentity,
@@ -51,7 +51,7 @@ function parseSealingOptions({ id, storeKey }: Partial<Sealing>): Sealing | unde
   return { id, storeKey };
 }
 
-const isSealed = (file: string): boolean => readKeyFile('private key', file).length === sealedIdentityLength;
+const isSealed = (file: string): boolean => isSealedKey(readKeyFile('private key', file));
 
 /** Seals a key file in place and returns its public key. */
 function sealFile(file: string, options: Sealing): Uint8Array {
@@ -67,7 +67,7 @@ const seal = (secretKey: Uint8Array, sealing: Sealing): Uint8Array =>
 
 function open(file: string, sealing: Sealing): Uint8Array {
   const sealed = readKeyFile('private key', file);
-  if (sealed.length !== sealedIdentityLength) throw new CommandError(`${file} is not sealed`);
+  if (!isSealedKey(sealed)) throw new CommandError(`${file} is not sealed`);
   return withStoreKey(sealing, (key, id) => openIdentityKey(key, sealed, id));
 }
 

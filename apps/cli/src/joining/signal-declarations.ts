@@ -9,7 +9,7 @@ import {
   type SignedLayout,
 } from '@secagg/schema/internal';
 import { CommandError } from '../output';
-import { count, rejectValue, list, oneOf } from '../parse';
+import { collectChoices, count, rejectValue } from '../parse';
 import { type NodeSettings } from '../node/node-directory';
 
 export type NodeDeclarations = SignalDeclarations & {
@@ -28,7 +28,11 @@ const { signalClusterHash, signalRateDecimals } = signalDeclarationFields;
 export const clusterHashOption = [
   '--signal-cluster-hash <hash>',
   "the cluster_hash in your router's reward signals, if the router computes its own",
-  (text: string): string => signalClusterHash.safeParse(text.trim()).data ?? rejectValue('16 to 64 characters'),
+  (text: string): string => {
+    // A hash that is copied from JSON can also have a comma after its quotes.
+    if (/^["'`\p{Pi}\p{Pf}„]|["'`\p{Pi}\p{Pf}],?$/u.test(text.trim())) rejectValue('the hash without its quotes');
+    return signalClusterHash.safeParse(text.trim()).data ?? rejectValue('16 to 64 characters');
+  },
 ] as const;
 
 export const disjointPeriodsOption = [
@@ -51,8 +55,8 @@ export const rateDecimalsOption = [
 export const signalMeasuresOption = [
   '--signal-measures <names>',
   "declare that every request in your router's signals has these measures, within the fleet's bounds: all, or any of latency, quality and cost",
-  (text: string): string[] => {
-    const names = list(text).map(oneOf('all', 'success', ...CONTINUOUS_MEASURE_NAMES));
+  (text: string, before?: string[]): string[] => {
+    const names = collectChoices<string>('all', 'success', ...CONTINUOUS_MEASURE_NAMES)(text, before);
     return CONTINUOUS_MEASURE_NAMES.filter((name) => names.includes(name) || names.includes('all'));
   },
 ] as const;

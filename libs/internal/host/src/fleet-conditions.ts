@@ -126,7 +126,10 @@ const tooFewCandidates = defineCondition<Facts>({
   detail: getDetail,
   remedies: ({ owner }) => [
     { actor: owner, text: 'if the fleet is new, wait for the other candidates to join' },
-    { actor: 'authority', text: 'admit the missing candidates, or name others if they will not join' },
+    {
+      actor: 'authority',
+      text: 'admit the missing candidates, or name others if they will not join or exceed --max-per-organisation',
+    },
   ],
 });
 

@@ -14,9 +14,10 @@ import { dirname } from 'node:path';
 import { randomFillSync } from 'node:crypto';
 import { type AtRest, atRest, openIdentityKey, sealedIdentityLength, sealIdentityKey, wipe } from '@secagg/crypto';
 import { type PartyId, unlessRefused } from '@secagg/schema';
+import { decodeHexKey } from '@secagg/schema/internal';
 import { exitCodes, HostFault } from './faults';
 import { renameFile, syncPath } from './disk';
-import { fileFault, HEX_KEY, parseKey, readKeyFile } from './key-file';
+import { fileFault, parseKey, readKeyFile } from './key-file';
 import { settingName } from './settings/setting';
 
 export interface IdentityFile {
@@ -29,6 +30,10 @@ export interface IdentityFile {
 }
 
 export const nextIdentityFile = (path: string): string => `${path}.next`;
+
+/** A key in text form has the same length as a sealed key if it has enough white space. */
+export const isSealedKey = (content: Uint8Array): boolean =>
+  content.length === sealedIdentityLength && !decodeHexKey(content);
 
 /**
  * Reads a party's signing key. The file is either sealed under the store key (`secagg identity seal`) or holds the
@@ -45,7 +50,7 @@ export function readIdentityFile(
 ): IdentityFile {
   const read = (file: string): IdentityFile => {
     const content = readKeyFile(setting, file, groupAccess);
-    if (content.length !== sealedIdentityLength)
+    if (!isSealedKey(content))
       return {
         secretKey: parseKey(setting, file, content, ', or a key sealed by `secagg identity seal`'),
         sealed: false,
@@ -206,13 +211,13 @@ export function takeStoreKey(
     return file === undefined ? undefined : readStoreKey(setting, file, groupAccess);
   if (file !== undefined)
     throw new HostFault(exitCodes.config, `${STORE_KEY_VARIABLE} and ${setting} are both set; remove one`);
-  if (!HEX_KEY.test(text))
-    throw new HostFault(exitCodes.config, `${STORE_KEY_VARIABLE} must hold 64 hexadecimal digits`);
+  const key = decodeHexKey(text);
+  if (!key) throw new HostFault(exitCodes.config, `${STORE_KEY_VARIABLE} must hold 64 hexadecimal digits`);
   warn(
     `the store key was passed in ${STORE_KEY_VARIABLE}, where any user who can read this process's ` +
       `environment can see it. Prefer a file: ${setting}`,
   );
-  return createStoreKey(new Uint8Array(Buffer.from(text, 'hex')));
+  return createStoreKey(key);
 }
 
 /**

@@ -33,6 +33,7 @@ export {
   createStoreKey,
   endStoreKeyChange,
   type IdentityFile,
+  isSealedKey,
   nextIdentityFile,
   previousStoreKeyFile,
   promoteNextIdentity,
@@ -47,7 +48,7 @@ export {
   wipeStoreKey,
   writeNextIdentity,
 } from './identity-file';
-export { createDataDirectory, ensurePrivateDatabase, HEX_KEY, readKeyFile, readTokenFile } from './key-file';
+export { createDataDirectory, ensurePrivateDatabase, readKeyFile, readTokenFile } from './key-file';
 export { createDirectories, renameFile, syncPath } from './disk';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
@@ -79,6 +80,7 @@ export {
   lookAlike,
   plainText,
   rejectLongDashes,
+  splitList,
 } from './settings/text-value';
 export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, shellQuote } from './shell-quote';
 export { BackgroundTasks } from './tasks/background-tasks';

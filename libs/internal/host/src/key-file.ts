@@ -1,6 +1,7 @@
 /** Helpers for files and directories that only their owner may access: keys, tokens and databases. */
 import { chmodSync, closeSync, fstatSync, openSync, readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { decodeHexKey, decodeKeyText } from '@secagg/schema/internal';
 import { createDirectories, isWindows, syncPath } from './disk';
 import { exitCodes, toHostFault, HostFault, describeFileError } from './faults';
 import { shellQuote } from './shell-quote';
@@ -47,17 +48,14 @@ function checkMode(setting: string, path: string, mode: number, groupAccess: boo
   );
 }
 
-export const HEX_KEY = /^[0-9a-fA-F]{64}$/;
-
 /**
  * Parses the content of a key file: 32 raw bytes or 64 hexadecimal digits.
  * @param also other accepted formats, appended to the error message
  * @throws HostFault naming the setting and the file
  */
 export function parseKey(setting: string, path: string, content: Uint8Array, also = ''): Uint8Array {
-  if (content.length === 32) return content;
-  const text = Buffer.from(content).toString('latin1').trim();
-  if (HEX_KEY.test(text)) return new Uint8Array(Buffer.from(text, 'hex'));
+  const key = content.length === 32 ? content : decodeHexKey(content);
+  if (key) return key;
   throw fileFault(setting, path, `must hold 32 bytes, or 64 hexadecimal digits${also}`);
 }
 
@@ -67,9 +65,7 @@ export function parseKey(setting: string, path: string, content: Uint8Array, als
  * @throws HostFault if the file is unreadable or invalid
  */
 export function readTokenFile(setting: string, file: string, groupAccess = false): string {
-  const text = Buffer.from(readKeyFile(setting, file, groupAccess))
-    .toString('latin1')
-    .trim();
+  const text = decodeKeyText(readKeyFile(setting, file, groupAccess));
   if (text.length < 16 || !/^[\x21-\x7e]+$/.test(text))
     throw fileFault(setting, file, 'must hold a token of at least 16 printable characters without white space');
   return text;

@@ -29,7 +29,7 @@ import {
   type SubsetMask,
   type Transcript,
 } from '@secagg/schema';
-import { checkBytes } from '@secagg/schema/internal';
+import { checkBytes, decodeHexKey } from '@secagg/schema/internal';
 import { hex, sameBytes } from '../core/wire/documents';
 import { type AuditedRound } from '../core/result/audited-round';
 import { type PublishedResult, publishedResult, publishedResultBytes } from '../core/result/published-result';
@@ -156,7 +156,7 @@ export function joinTranscript(files: TranscriptFiles): JoinedTranscript {
     })),
     sums: readAll('sums', (words, [group]) => ({ group: Number(group), words })),
   };
-  const authorityKey = read(authorityFile, decodeAuthorityKey);
+  const authorityKey = read(authorityFile, decodeAuthorityFile);
   const surplus = [...files.keys()].find((path) => !used.has(path));
   if (surplus !== undefined)
     throw new SecaggError('invalid', `${surplus} is not part of a transcript`, { part: surplus });
@@ -172,15 +172,22 @@ function decodeSigned(bytes: Bytes, readOwner: (signed: Signed) => string | numb
 }
 
 /**
- * Decodes an authority key file, which contains 64 lower-case hexadecimal digits and a newline.
+ * Decodes an authority key file, which contains 64 hexadecimal digits. It ignores surrounding white space and a byte
+ * order mark.
  * @throws SecaggError `invalid` for any other content.
  */
 export function decodeAuthorityKey(bytes: Bytes): Bytes {
   checkBytes('bytes', bytes);
-  const text = new TextDecoder().decode(bytes);
-  if (!/^[0-9a-f]{64}\n$/.test(text))
-    throw new SecaggError('invalid', 'invalid authority key: expected 64 lower-case hexadecimal digits and a newline');
-  return new Uint8Array(Buffer.from(text.trim(), 'hex'));
+  const key = decodeHexKey(bytes);
+  if (!key) throw new SecaggError('invalid', 'invalid authority key: expected 64 hexadecimal digits');
+  return key;
+}
+
+/** Every file of a transcript has exactly one valid encoding, so that an audit detects any changed byte. */
+function decodeAuthorityFile(bytes: Bytes): Bytes {
+  const key = decodeHexKey(bytes);
+  if (key && sameBytes(bytes, new TextEncoder().encode(`${hex(key)}\n`))) return key;
+  throw new SecaggError('invalid', 'invalid authority key: expected 64 lower-case hexadecimal digits and a newline');
 }
 
 function compareNumbers(a: readonly string[], b: readonly string[]): number {

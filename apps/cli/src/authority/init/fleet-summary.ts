@@ -1,6 +1,7 @@
 /** Describes a new fleet in the output of `fleet init`. */
 import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import { addWarnings, UsageError } from '../../output';
+import { warnAboutNames } from '../policy/catalogue-names';
 import { describeDecay } from '../policy/decay-option';
 import { MAX_PARTICIPANTS, warnAboutEpsilon, warnAboutInterval } from '../policy/first-plan';
 import { describeWatch } from '../policy/fleet-watch';
@@ -38,7 +39,12 @@ export function summariseFleet(draft: FleetDraft): FleetSummary {
       ? addVectorPlan(description, policy.terms, content, options)
       : addWarnings(description, warnAboutSignalRounds(draft));
   const sizeWarnings = options.nodes ? warnAboutSize(options.nodes, policy.terms) : [];
-  return addWarnings(summary, [...minimumWarnings, ...sizeWarnings]);
+  const { models = [], watch = [], tasks } = options;
+  const nameWarnings = [
+    ...warnAboutNames('model', [...new Set([...models, ...watch])], tasks),
+    ...warnAboutNames('task', tasks),
+  ];
+  return addWarnings(summary, [...nameWarnings, ...minimumWarnings, ...sizeWarnings]);
 }
 
 function describeFleet(draft: FleetDraft): FleetSummary {

@@ -21,6 +21,36 @@ export function checkCatalogue(models: readonly string[], tasks: readonly string
   }
 }
 
+/** The common tags of Ollama and OpenRouter that have no digit, as in `llama3:latest`. */
+const MODEL_TAGS = /^(latest|instruct|mini|cloud|free|beta|nitro|floor|online|thinking|extended|exacto)$/;
+
+/** Tags such as `8b` and the ids of fine-tuned models have digits or capitals, which the names of tasks rarely have. */
+function hasTaskSuffix(model: string, tasks: readonly string[]): boolean {
+  const suffix = /:([^:]+)$/.exec(model)?.[1];
+  return suffix !== undefined && (tasks.includes(suffix) || (/^[a-z_-]+$/.test(suffix) && !MODEL_TAGS.test(suffix)));
+}
+
+/**
+ * Warns about names that are probably several names, or model–task pairs. They are not rejected, because a real name
+ * can contain a space or a colon.
+ * @param tasks the tasks that the same command lists
+ */
+export function warnAboutNames(kind: NameKind, names: readonly string[] = [], tasks: readonly string[] = []): string[] {
+  const warnings = names
+    .filter((name) => /\s/.test(name))
+    .map(
+      (name) =>
+        `"${name}" counts as one ${kind}; to list several, separate them with commas: ${name.split(/\s+/).join()}`,
+    );
+  const pairs = kind === 'model' ? names.filter((name) => hasTaskSuffix(name, tasks)) : [];
+  if (pairs.length > 0)
+    warnings.push(
+      `the text after the colon counts as part of the model's name in ${pairs.join(', ')}; if it is a task, pass ` +
+        'only the model, and list the task with --tasks or secagg cluster add-task',
+    );
+  return warnings;
+}
+
 /** @param isNew whether to accept a name that differs from an existing name only in case or spacing */
 export function addNames(kind: NameKind, before: readonly string[], added: readonly string[], isNew = false): string[] {
   for (const name of isNew ? [] : added) {

@@ -15,6 +15,7 @@ import { clusterName } from '../directory/fleet-lookup';
 import { completeRoster } from '../maintainer/renewals';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
 import { listCountedRouters } from '../signing/period-minimum';
+import { warnAboutNames } from './catalogue-names';
 import {
   describePolicy,
   type KnownFleet,
@@ -77,6 +78,7 @@ export function applyPolicyOptions(options: PolicyChangeOptions): PolicyChange {
   const review = current.cluster && reviewPairTerms(directory, next.terms, current.cluster, options.plannedKeys);
   const hasRoster = directory.document('roster') !== undefined;
   const warnings = [
+    ...warnAboutNames('task', options.tasks),
     ...(hasRoster && affectsMembership(options) ? warnAboutMembership(directory, next.terms, candidates) : []),
     ...(changed ? warnAboutNewTerms(current.cluster, changed) : []),
     ...warnAboutReaders(current.policy, options),

@@ -1,21 +1,18 @@
 /** Declares the command-line options for the fleet policy. policy-terms.ts applies them. */
 import { type OptionsOf } from '@secagg/host';
-import { type PolicyTerms } from '@secagg/protocol';
 import { type Command } from '../../output';
 import {
+  collectChoices,
+  collectWords,
   count,
   delta,
   inputLimits,
-  list,
   membersOrAll,
   nonNegative,
   oneOf,
   positive,
   positiveCount,
 } from '../../parse';
-
-const parseSuite = oneOf('pad', 'rlwe-2048', 'rlwe-4096');
-const parseSuites = (text: string): PolicyTerms['suites'] => [...new Set(list(text).map(parseSuite))];
 
 const parseMinParticipants = (text: string): number | 'all' =>
   text.trim().toLowerCase() === 'all' ? 'all' : positiveCount(text);
@@ -100,7 +97,11 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
       `number of rounds for which a suspected router is excluded, 0 to 10000${clusterDefault('0, no quarantine')}`,
       count,
     )
-    .option('--candidates <ids>', `parties eligible for the committee${fleetDefault('router-0 to router-<m-1>')}`, list)
+    .option(
+      '--candidates <ids>',
+      `parties eligible for the committee${fleetDefault('router-0 to router-<m-1>')}`,
+      collectWords,
+    )
     .option('--committee <m>', `number of committee members${fleetDefault('4')}`, positiveCount)
     .option(
       '--threshold <t>',
@@ -117,7 +118,7 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
       '--suites <names>',
       'allowed cipher suites, from pad, rlwe-2048 and rlwe-4096; every party must support ' +
         `them${fleetDefault('pad,rlwe-4096; with xwing: pad')}`,
-      parseSuites,
+      collectChoices('pad', 'rlwe-2048', 'rlwe-4096'),
     )
     .option(
       '--sealing <suite>',

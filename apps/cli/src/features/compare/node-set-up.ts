@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { ADVANCE_DAYS, ALL_TRAFFIC, formatDollars } from '@secagg/comparison';
 import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-client';
 import { commonVariables, readKeyFile, readSettings, shellQuote } from '@secagg/host';
+import { decodeKeyText } from '@secagg/schema/internal';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
 import { type z } from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
@@ -29,15 +30,16 @@ const TOKEN_FILE = 'token.key';
 
 export type ComparisonOptions = Partial<Record<keyof typeof SETTING_BY_OPTION, unknown>> & { prices?: string };
 
-export function parseTraffic(text: string): string[] {
+export function parseTraffic(text: string, before: string[] = []): string[] {
+  // Check this first, because Commander's errors print the value.
+  if (/(^|[,;[{"'])\s*(key:\s*)?sk-[\w-]{16,}\s*($|[,;\]}"'])/i.test(text))
+    throw new UsageError("--traffic needs a key's alias or SHA-256 hash, and not the key itself");
   const entries = list(text).map((entry) =>
     entry.replace(/^(all$|key:|team:)\s*/i, (_, kind: string) => kind.toLowerCase()),
   );
-  // Commander's error would print the value.
-  if (entries.some((entry) => /^(key:)?sk-[\w-]{16,}$/.test(entry)))
-    throw new UsageError("--traffic needs a key's alias or SHA-256 hash, and not the key itself");
-  return entries.every((entry) => trafficEntry.safeParse(entry).success)
-    ? entries
+  // An alias can contain spaces, but one that contains a second prefix is two entries without their comma.
+  return entries.every((entry) => trafficEntry.safeParse(entry).success && !/\s(key|team):/i.test(entry))
+    ? [...new Set([...before, ...entries])]
     : rejectValue('all, or a list such as key:ALIAS,team:ALIAS');
 }
 
@@ -119,7 +121,7 @@ export const readComparisonSetUp = (configFile: string | undefined): ComparisonS
   }).config;
 
 export const readGatewayKey = (file: string, { groupAccess }: ComparisonSetUp): string =>
-  parseGatewayKey(new TextDecoder().decode(readKeyFile('the gateway key', file, groupAccess)), file);
+  parseGatewayKey(decodeKeyText(readKeyFile('the gateway key', file, groupAccess)), file);
 
 const formatUnwatch = (directory: string): string => `secagg unwatch --dir ${shellQuote(directory)}`;
 

@@ -1,6 +1,6 @@
 /** Enables or disables shared comparisons in a member's configuration. */
 import { parseWatchKeys } from '@secagg/schema/internal';
-import { modelList } from '../../parse';
+import { parseNameArguments } from '../../parse';
 import {
   getConfigPath,
   type NodeSettings,
@@ -36,7 +36,7 @@ export async function startWatching(
     (await withCoordinator(url, { node: directory }, (client) => client.catalogue(cluster)))?.keys ?? [],
   );
   const warnings = await withFileLock(directory, () => {
-    const optIn = planOptIn(directory, { ...options, watch: modelList(models.join()) }, fleet);
+    const optIn = planOptIn(directory, { ...options, watch: parseNameArguments(models) }, fleet);
     writeNodeSettings(directory, { ...requireSettings(directory), ...optIn?.save() });
     return optIn?.warnings ?? [];
   });

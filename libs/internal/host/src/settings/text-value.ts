@@ -30,7 +30,7 @@ export function parseSettingValue({ type, kind }: Pick<Setting, 'type' | 'kind'>
       if (text !== 'true' && text !== 'false') throw new InvalidValueError('must be true or false');
       return text === 'true';
     case 'list':
-      return text.split(',').map((entry) => plainText(entry.trim()));
+      return splitList(text).map(plainText);
     default:
       if (kind !== 'secret' && /\p{Cc}/u.test(text)) throw new InvalidValueError('contains a control character');
       return kind === 'path' ? expandHome(text) : text;
@@ -51,6 +51,23 @@ export function plainText(text: string): string {
   if (text.length > 1 && QUOTES.includes(text[0] + text[text.length - 1]))
     throw new InvalidValueError('is enclosed in quotes, which would become part of the value; remove them');
   return text;
+}
+
+/** Matches the lists of JSON, Python and Helm. A name such as `model[1m]` does not start with a bracket. */
+const BRACKETED = /^\[([^[\]]*|\s*["'].*["'][\s,]*)\]$|^\{([^{}]*)\}$/s;
+
+/**
+ * Splits a list at its commas, and trims each entry. A list in brackets may have quotes around its entries, and a shell
+ * may have removed them.
+ * @throws InvalidValueError if a list in brackets has other quotes or escapes
+ */
+export function splitList(text: string): string[] {
+  const match = BRACKETED.exec(text.trim());
+  if (!match) return text.split(',').map((entry) => entry.trim());
+  const entries = (match[1] ?? match[2]).split(',').map((entry) => entry.trim().replace(/^(["'])(.*)\1$/, '$2'));
+  if (entries.some((entry) => /["'\\]/.test(entry)))
+    throw new InvalidValueError('must be a list without brackets or quotes, such as a,b');
+  return entries.filter((entry) => entry !== '');
 }
 
 /** Expands a leading `~` that the shell did not expand. */
