@@ -1,24 +1,24 @@
-/** The `budget` commands, which read a node's privacy spending from its ledger. */
+/** The `budget` commands, which read the privacy spending from the ledger of a node or a coordinator. */
 import { command, group } from '../command';
-import { delta, positiveCount } from '../parse';
-import { nodeArgument, withRouterNode, tokenFile } from '../services';
-import { fetchBudget } from '../privacy/node-budget';
+import { cluster } from '../authority/directory/fleet-lookup';
+import { delta, positiveCount, serviceUrl } from '../parse';
+import { nodeArgument, tokenFile } from '../services';
+import { fetchBudget, fetchBudgetHistory } from '../privacy/budget-report';
 
 export const budgetCommand = () =>
   group(
     'budget',
-    'inspect the privacy budget of a router-node',
+    'inspect the privacy budget of a router-node or a coordinator',
     command('show', 'show the total, spent and remaining budget')
-      .argument(...nodeArgument)
+      .argument('[url]', 'URL of the router-node or the coordinator (default: the local node)', serviceUrl)
+      .option('--cluster <name>', "with a coordinator, the cluster's name or hash (default: its only cluster)", cluster)
       .addOption(tokenFile())
       .option('--delta <d>', 'delta at which to report epsilon', delta, 1e-6)
-      .action((url, options) => fetchBudget(url, options.tokenFile, options.delta)),
+      .action(fetchBudget),
     command('history', 'list charges, corrections and refunds in the ledger, latest first')
       .argument(...nodeArgument)
       .addOption(tokenFile())
       .option('--limit <n>', 'number of entries to list, at most 1000', positiveCount, 100)
       .option('--before <id>', 'list only entries before this id (next_before from the previous page)', positiveCount)
-      .action((url, { tokenFile: token, limit, before }) =>
-        withRouterNode(url, token, (node) => node.budgetHistory({ limit, before })),
-      ),
+      .action(fetchBudgetHistory),
   );

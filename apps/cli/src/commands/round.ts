@@ -15,8 +15,8 @@ import { tokenFile, withCoordinator } from '../services';
 import { signRequest } from '../authority/signing/operator';
 import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
-import { resolveRound, waitForRound } from '../rounds/waiting';
-import { checkResultFormat, showResult } from '../rounds/show-result';
+import { fetchLatestRound, FINAL_PHASES, resolveRound, waitForRound } from '../rounds/waiting';
+import { checkResultFormat, showEarlierResult, showResult } from '../rounds/show-result';
 
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
 
@@ -107,12 +107,15 @@ export const roundCommand = () =>
         checkResultFormat(format);
         return withCoordinator(url, { tokenFile: file }, async (client) => {
           const findKey = createKeyFinder(authority, (text) => output.err(text));
-          const awaited = waitS === undefined ? undefined : await waitForRound(client, cluster, round, waitS);
           const source: ResultSource = { client, cluster, findKey, warn: (text) => output.err(text) };
-          return showResult(source, await resolveRound(client, cluster, round ?? awaited?.round), {
-            ...format,
-            isReadable: output.isReadable,
-          });
+          const shown = { ...format, isReadable: output.isReadable };
+          const awaited = waitS === undefined ? undefined : await waitForRound(client, cluster, round, waitS);
+          const selected = round ?? awaited?.round;
+          if (selected !== undefined) return showResult(source, selected, shown);
+          const latest = await fetchLatestRound(client, cluster);
+          // With --rounds, a round without a result is skipped anyway.
+          if (FINAL_PHASES.includes(latest.phase) || format.rounds) return showResult(source, latest.round, shown);
+          return showEarlierResult(source, latest.round, shown);
         });
       }),
   );

@@ -1,6 +1,22 @@
-/** Explains a node's privacy budget to a reader who does not know how epsilons combine. */
+/** Explains a privacy budget to a reader who does not know how epsilons combine. */
 import { type RouterPrivacy } from '@secagg/client';
 import { pluralise } from '../output';
+
+/** The part of a node's privacy status that a coordinator's ledger also has. */
+export type Spending = Pick<
+  RouterPrivacy,
+  | 'budget_rho'
+  | 'spent_rho'
+  | 'open_rho'
+  | 'request_rho'
+  | 'remaining_rho'
+  | 'delta'
+  | 'protects'
+  | 'protected'
+  | 'window_days'
+  | 'without_noise'
+  | 'sampling'
+>;
 
 interface Epsilons {
   readonly budget: number;
@@ -12,7 +28,7 @@ interface Epsilons {
 /** Rounds up, so that a cost is never understated, apart from floating-point error. */
 const format = (epsilon: number): string => Math.max(0, Math.ceil(100 * epsilon - 1e-6) / 100).toFixed(2);
 
-export function summariseSpending(privacy: RouterPrivacy, epsilon: Epsilons): string[] {
+export function summariseSpending(privacy: Spending, epsilon: Epsilons): string[] {
   const { protects, window_days: days, without_noise: exactRound, sampling } = privacy;
   if (typeof exactRound === 'number')
     return [`Round ${exactRound} had no noise, so the values below do not limit what was revealed.`];

@@ -5,7 +5,14 @@ import { describeInvalidInput } from './invalid-inputs';
 import { describeMissingLatency } from './missing-latency';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable, annotateNoisyValues } from './result-output';
-import { fetchResult, fetchResults, type ResultSource, serveResult } from './verified-results';
+import {
+  fetchEarlierResult,
+  fetchResult,
+  fetchResults,
+  type ResultSource,
+  serveResult,
+  type VerifiedResult,
+} from './verified-results';
 
 interface ResultFormat {
   readonly table?: true;
@@ -22,15 +29,33 @@ export function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat
     throw new UsageError(`--rounds pools at most ${MAX_POOLED_ROUNDS} rounds, got ${rounds}; use --csv to list more`);
 }
 
-export async function showResult(
-  source: ResultSource,
-  round: number,
-  { table, csv, rounds, isReadable }: ResultFormat,
-): Promise<CommandResult> {
+export async function showResult(source: ResultSource, round: number, format: ResultFormat): Promise<CommandResult> {
+  const { rounds } = format;
   const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
+  return formatResults(source, results, format);
+}
+
+/** Shows the latest result while a later round is in progress. */
+export async function showEarlierResult(
+  source: ResultSource,
+  running: number,
+  format: ResultFormat,
+): Promise<CommandResult> {
+  const result = await fetchEarlierResult(source, running);
+  source.warn(
+    `round ${running} is in progress, so this is the result of round ${result.evidence.round}; pass --wait-s <n> to wait for it`,
+  );
+  return formatResults(source, [result], format);
+}
+
+function formatResults(
+  source: ResultSource,
+  results: readonly VerifiedResult[],
+  { table, csv, rounds, isReadable }: ResultFormat,
+): CommandResult {
   const [latest] = results;
   if ((table || csv) && latest.result.vector)
-    throw new UsageError(`round ${round} is a vector round; omit ${table ? '--table' : '--csv'}`);
+    throw new UsageError(`round ${latest.evidence.round} is a vector round; omit ${table ? '--table' : '--csv'}`);
   const notes = results.flatMap(({ evidence, invalidInputs }) =>
     invalidInputs.map((input) => `round ${evidence.round}: ${describeInvalidInput(input)}`),
   );

@@ -55,12 +55,16 @@ export async function fetchResult(source: ResultSource, round: number): Promise<
   return verified;
 }
 
-/** Yields the retained transcripts up to the round `last`, latest first. */
+/**
+ * Yields the retained transcripts up to the round `last`, latest first.
+ * @param from the round to begin with, to omit the later ones
+ */
 async function* fetchTranscripts(
   { client, cluster, warn }: ResultSource,
   last: number,
+  from = last,
 ): AsyncGenerator<[round: number, transcript: Transcript]> {
-  for (let round = last; round > 0; round--) {
+  for (let round = from; round > 0; round--) {
     const response = await client.transcript(cluster, round).catch((error: unknown) => {
       const code = error instanceof SecaggError ? error.code : undefined;
       if (code === 'not_found' || code === 'no_decision' || (code === 'no_round' && round < last)) return code;
@@ -74,6 +78,22 @@ async function* fetchTranscripts(
       round = 1 + Math.max(0, ...rounds.filter((other) => other < round));
     } else yield [round, response];
   }
+}
+
+/**
+ * Returns the latest result before a round that is still in progress.
+ * @throws SecaggError `no_decision` if no earlier round has a result
+ */
+export async function fetchEarlierResult(source: ResultSource, running: number): Promise<VerifiedResult> {
+  for await (const [round, transcript] of fetchTranscripts(source, running, running - 1)) {
+    const verified = await verifyTranscript(source, round, transcript);
+    if (!('abortMessage' in verified)) return verified;
+    source.warn(verified.abortMessage);
+  }
+  throw new SecaggError(
+    'no_decision',
+    `round ${running} is in progress, and no earlier round has a result; pass --wait-s <n> to wait for it`,
+  );
 }
 
 /** Returns up to `count` plausible results, latest first. A warning names each round that it passes over. */

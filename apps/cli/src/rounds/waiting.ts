@@ -7,16 +7,19 @@ export const FINAL_PHASES = ['published', 'aborted', 'undecided'];
 const POLL_INTERVAL_MS = 1000;
 const MAX_LONG_POLL_MS = 25_000;
 
-/**
- * Returns the given round number, or the latest.
- * @throws SecaggError `no_round` if no round has started yet
- */
-export async function resolveRound(client: CoordinatorClient, cluster: ClusterHash, round?: number): Promise<number> {
-  if (round !== undefined) return round;
+/** @throws SecaggError `no_round` if no round has started yet */
+export async function fetchLatestRound(
+  client: CoordinatorClient,
+  cluster: ClusterHash,
+): Promise<{ round: number; phase: string }> {
   const latest = await client.latestRound(cluster);
   if (!latest) throw new SecaggError('no_round', 'no round has started in this cluster yet');
-  return latest.round;
+  return latest;
 }
+
+/** Returns the given round number, or that of {@link fetchLatestRound}. */
+export const resolveRound = async (client: CoordinatorClient, cluster: ClusterHash, round?: number): Promise<number> =>
+  round ?? (await fetchLatestRound(client, cluster)).round;
 
 /**
  * Waits for a round to start and to finish, and returns its status.

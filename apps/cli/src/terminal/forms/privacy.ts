@@ -63,8 +63,11 @@ export const PRIVACY_FORMS: TerminalForms = {
       epsilon: epsilon[amount],
     }));
     return {
-      fields: { ...hide('rho', 'epsilon', 'protects', 'window_days'), delta: epsilon.delta, amounts },
-      next: ['list the charges', suggestForService(invocation, 'budget history')],
+      fields: { ...hide('ledger', 'rho', 'epsilon', 'protects', 'window_days'), delta: epsilon.delta, amounts },
+      next:
+        result.ledger === 'coordinator'
+          ? ["check a member's own budget with `secagg budget show` on its node's machine"]
+          : ['list the charges', suggestForService(invocation, 'budget history')],
     };
   },
   'budget history': ({ entries, next_before: before }, invocation) => ({

@@ -1,0 +1,112 @@
+/** Reports the budget and spending in the ledger of a node or a coordinator, as rho and as epsilon. */
+import { type CoordinatorClient, type RouterNodeClient } from '@secagg/client';
+import { rhoToEpsilon } from '@secagg/dp-noise';
+import { sampledWindowEpsilon } from '@secagg/dp-noise/internal';
+import { SecaggError } from '@secagg/schema';
+import { clusterName } from '../authority/directory/fleet-lookup';
+import { CommandError, UsageError } from '../output';
+import { withCoordinator, withRouterNode } from '../services';
+import { type Spending, summariseSpending } from './budget-summary';
+
+const COORDINATOR_NOTE =
+  "This is the coordinator's ledger of all rounds. Each node enforces the budget with its own ledger, which can differ.";
+
+interface Ledger {
+  readonly id: string;
+  readonly cluster: string | null;
+  readonly privacy: Spending;
+  readonly isCoordinator?: true;
+}
+
+interface BudgetOptions {
+  readonly tokenFile?: string;
+  readonly cluster?: string;
+  readonly delta: number;
+}
+
+const isNotFound = (error: unknown): boolean => error instanceof SecaggError && error.code === 'not_found';
+
+export async function fetchBudget(
+  url: string | undefined,
+  { tokenFile, cluster, delta }: BudgetOptions,
+): Promise<object> {
+  const ledger = await withRouterNode(url, tokenFile, fetchNodeLedger).catch((error: unknown) => {
+    if (url === undefined || !isNotFound(error)) throw error;
+    return withCoordinator(url, { tokenFile }, (client) => fetchCoordinatorLedger(client, cluster));
+  });
+  if (cluster !== undefined && !ledger.isCoordinator)
+    throw new UsageError("--cluster requires a coordinator's URL, because a node has only one cluster");
+  return describeLedger(ledger, delta);
+}
+
+export function fetchBudgetHistory(
+  url: string | undefined,
+  { tokenFile, limit, before }: { readonly tokenFile?: string; readonly limit: number; readonly before?: number },
+): Promise<object> {
+  return withRouterNode(url, tokenFile, (node) => node.budgetHistory({ limit, before })).catch((error: unknown) => {
+    if (!isNotFound(error)) throw error;
+    throw new SecaggError(
+      'not_found',
+      "the service has no budget history; pass a router-node's URL, or use secagg budget show for a coordinator's totals",
+    );
+  });
+}
+
+async function fetchNodeLedger(node: RouterNodeClient): Promise<Ledger> {
+  const { id, cluster, cluster_name: name, privacy } = await node.status();
+  if (privacy === null)
+    throw new CommandError(`${id} cannot report its budget until it has received the fleet's policy`);
+  return { id, cluster: name ?? cluster, privacy };
+}
+
+async function fetchCoordinatorLedger(client: CoordinatorClient, selected: string | undefined): Promise<Ledger> {
+  const { id, clusters } = await client.overview();
+  if (selected === undefined && clusters.length !== 1)
+    throw new UsageError(`the coordinator has ${clusters.length} clusters; pass --cluster <name or hash>`);
+  const hash = selected ?? clusters[0].cluster;
+  const budget = await client.budget(hash);
+  if (!budget) throw new CommandError(`the coordinator has no plan for the cluster ${hash}`);
+  const { rho } = budget;
+  const privacy: Spending = {
+    ...budget,
+    budget_rho: rho.budget,
+    spent_rho: rho.spent,
+    open_rho: rho.open,
+    request_rho: rho.request,
+    remaining_rho: rho.remaining,
+    delta: budget.epsilon.delta,
+  };
+  return { id, cluster: clusterName(hash), privacy, isCoordinator: true };
+}
+
+function describeLedger({ id, cluster, privacy, isCoordinator }: Ledger, atDelta: number): object {
+  const rho = {
+    budget: privacy.budget_rho,
+    spent: privacy.spent_rho,
+    open: privacy.open_rho,
+    request: privacy.request_rho ?? null,
+    remaining: privacy.remaining_rho,
+  };
+  const { sampling } = privacy;
+  // The charge of a sampled round converts as usual only for one request, and only at the ledger's own delta.
+  const isRestricted = (of: string): boolean =>
+    sampling !== undefined && (of === 'request' ? atDelta !== privacy.delta : of !== 'remaining');
+  const epsilons = Object.entries(rho).map(([of, value]) => [
+    of,
+    value === null ? null : (isRestricted(of) ? sampledWindowEpsilon : rhoToEpsilon)(value, atDelta),
+  ]);
+  const epsilon = { delta: atDelta, ...(Object.fromEntries(epsilons) as typeof rho) };
+  return {
+    id,
+    cluster,
+    ...(isCoordinator && { ledger: 'coordinator' }),
+    summary: [...(isCoordinator ? [COORDINATOR_NOTE] : []), ...summariseSpending(privacy, epsilon)],
+    // Older nodes omit this field and only enforce the window.
+    protects: privacy.protects ?? 'window',
+    protected: privacy.protected ?? null,
+    window_days: privacy.window_days ?? null,
+    rho,
+    epsilon,
+    ...(sampling && { sampling: { ...sampling, delta: privacy.delta } }),
+  };
+}
