@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { replaceKeyFile, type OptionsOf } from '@secagg/host';
-import { SecaggError } from '@secagg/schema';
+import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { describeFailure, isOutcomeUnknown } from '../../failure';
 import { jsonText, readJson, withFileLock } from '../../files';
 import {
@@ -13,8 +13,10 @@ import {
   operatorOption,
 } from '../directory/fleet-lookup';
 import { type FleetDirectory } from '../directory/fleet-directory';
+import { getPlannedUnits } from '../directory/local-plan';
 import { CommandError, type Output, type Command } from '../../output';
 import { withCoordinator } from '../../services';
+import { formatRoundEpsilon } from '../policy/owners/describe';
 import { warnAboutClosedPairs, warnAboutLowCap } from '../policy/owners/pair-minimum';
 import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
 import { signRequest } from '../signing/operator';
@@ -75,7 +77,7 @@ export async function apply(
   );
 }
 
-/** Warns if a plan's new privacy cost closes pairs that the minimum of routers per pair should open. */
+/** Warns if the policy lowers a plan's new privacy cost, or if that cost closes pairs that should open. */
 function warnAboutNoise(
   directory: FleetDirectory,
   before: readonly ConfiguredPlan[],
@@ -84,10 +86,22 @@ function warnAboutNoise(
   return after.flatMap(({ cluster, privacy }) => {
     if (isDeepStrictEqual(privacy, before.find((plan) => plan.cluster === cluster)?.privacy)) return [];
     const signed = findSignedCluster(directory, cluster);
-    if (!signed?.layout?.pairs?.minimum) return [];
+    const warnings = signed ? warnAboutSignedLimit(signed, privacy) : [];
+    if (!signed?.layout?.pairs?.minimum) return warnings;
     const expected = { routers: directory.findRecord() ? listCountedRouters(directory) : [], privacy };
-    return [...warnAboutLowCap(directory, signed, expected), ...warnAboutClosedPairs(signed, expected)];
+    return [...warnings, ...warnAboutLowCap(directory, signed, expected), ...warnAboutClosedPairs(signed, expected)];
   });
+}
+
+function warnAboutSignedLimit(signed: ClusterPolicy, privacy: ConfiguredPlan['privacy']): string[] {
+  const units = getPlannedUnits(privacy);
+  const limitUnits = Math.min(signed.max_round_rho_units, signed.budget_rho_units);
+  if (units === Infinity || units <= limitUnits) return [];
+  return [
+    `the policy limits rounds to epsilon ${formatRoundEpsilon(limitUnits)}, so they do not use the planned epsilon ` +
+      `${formatRoundEpsilon(units)}; raise the limit with secagg fleet policy --cluster <id> --epsilon, and then ` +
+      'run secagg fleet publish',
+  ];
 }
 
 /**

@@ -1,11 +1,13 @@
 /** Publishes documents that were signed earlier, possibly on another machine. */
 import { existsSync } from 'node:fs';
+import { parseServiceUrl } from '@secagg/client';
 import { signNextRoster } from '../signing/documents';
 import { importSigned } from '../membership/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
-import { CommandError } from '../../output';
+import { addWarnings, CommandError } from '../../output';
 import { published, publishDirectory } from './publish';
 import { listDropped, fetchPublishedFleet, mergePublished } from './published-fleet';
+import { fetchRemainingSteps } from './remaining-steps';
 import { checkColluders } from '../policy/colluders';
 
 /** Ensures that the roster does not drop a party that was admitted from another copy of the fleet directory. */
@@ -37,5 +39,9 @@ export async function checkAndPublish(
   // A token implies that the target is a node, which follows the coordinator's documents, so no check is
   // needed.
   if (token === undefined) await Promise.all(wanted.map((url) => keepAdmitted(directory, url)));
-  return published(await publishDirectory(directory, wanted, token));
+  const done = await publishDirectory(directory, wanted, token);
+  const isAccepted = (url: string): boolean => done.published[parseServiceUrl(url).shown] === 'taken';
+  const coordinators = token === undefined ? wanted.filter(isAccepted) : [];
+  const steps = await Promise.all(coordinators.map((url) => fetchRemainingSteps(directory, url)));
+  return published(addWarnings(done, steps.flat()));
 }

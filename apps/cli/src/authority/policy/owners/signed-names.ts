@@ -11,6 +11,7 @@ import { signAndPublish } from '../../publishing/publish';
 import { withCoordinator } from '../../../services';
 import { findSignedCluster, haveSameNames } from '../signed-terms/configured-terms';
 import { applySignedTerms } from '../signed-terms/apply-terms';
+import { warnAboutDetectedTasks } from '../signed-terms/describe';
 import { countClusterRouters } from '../../signing/period-minimum';
 import { type Capacity, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
 
@@ -57,10 +58,9 @@ export async function publishNames(
 
     const { after, capacity } = signNames(directory, before, field, names, keys);
     signedNames = after.layout.pairs[field];
-    const retainsPeriod = isDeepStrictEqual(before.periods?.tasks, after.periods?.tasks);
     return addWarnings(
       { cluster: clusterName(hash, directory), [field]: signedNames, disk: describeDisk(capacity) },
-      retainsPeriod ? [] : ['nodes now detect other tasks, so they discard the current period'],
+      warnAboutDetectedTasks(before, after),
     );
   });
 }

@@ -2,6 +2,8 @@
  * The texts that explain a cluster's signed terms to operators and owners: what the cluster publishes, how far its sums
  * hide each router's totals, and what a change of the terms requires.
  */
+import { isDeepStrictEqual } from 'node:util';
+import { unitsToRho } from '@secagg/dp-noise';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';
@@ -72,7 +74,64 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
     warnings.push(
       'with periods, a node rejects signals that lack a required latency bound; see secagg join --signal-measures',
     );
-  if (before && after.max_round_rho_units > before.max_round_rho_units) warnings.push(EPSILON_IS_A_LIMIT);
+  if (!before) return warnings;
+  return [
+    ...warnings,
+    ...warnAboutConsent(before, after),
+    ...warnAboutDetectedTasks(before, after),
+    ...warnAboutDeclarations(before.layout, after.layout),
+  ];
+}
+
+/** Warns if the signals that nodes accept today may no longer count. */
+function warnAboutDeclarations(before: ClusterPolicy['layout'], after: ClusterPolicy['layout']): string[] {
+  if (before?.input !== 'signals' || !after) return [];
+  if (after.input === 'requests')
+    return ['nodes now reject precomputed signals, so every router must report its requests'];
+  const [oldBounds, bounds] = [before, after].map(getSignedBounds);
+  const addsMeasure = after.measures.some((measure) => !before.measures.includes(measure));
+  if (!addsMeasure && bounds.latency >= oldBounds.latency && bounds.cost >= oldBounds.cost) return [];
+  return [
+    "a measure counts only if a signal declares it within the policy's bounds, and a missing latency bound can make a " +
+      'node reject the signal; each owner must update the router, or signalMeasures, signalMaxLatencyS and ' +
+      "signalMaxCostUsdPerToken in the node's configuration",
+  ];
+}
+
+export const warnAboutDetectedTasks = (
+  { periods: before }: ClusterPolicy,
+  { periods: after }: ClusterPolicy,
+): string[] =>
+  before && !isDeepStrictEqual(before.tasks, after?.tasks)
+    ? ['nodes now detect other tasks, so they discard the current period']
+    : [];
+
+/** A node records the policy's limits when it joins, and a later policy cannot exceed them without its owner. */
+function warnAboutConsent(before: ClusterPolicy, after: ClusterPolicy): string[] {
+  const formatRho = (units: number): number => Number((1.001 * unitsToRho(units)).toPrecision(4));
+  const warnings: string[] = [];
+  if (after.max_round_rho_units > before.max_round_rho_units)
+    warnings.push(
+      EPSILON_IS_A_LIMIT,
+      "members must consent to a higher epsilon: a node declines rounds above its owner's maxRoundRho, so each owner " +
+        `must set it to ${formatRho(after.max_round_rho_units)} or more, and restart the node`,
+    );
+  if (after.budget_rho_units > before.budget_rho_units)
+    warnings.push(
+      "members must consent to a larger budget: a node declines rounds once it has spent its owner's budgetRho, so " +
+        `each owner must set it to ${formatRho(after.budget_rho_units)} or more, and restart the node`,
+    );
+  const days = after.budget_window_days;
+  if (days > 0 && days < (before.budget_window_days || Infinity))
+    warnings.push(
+      "members must consent to a shorter window: a node counts its spending over its owner's budgetWindowDays, so " +
+        `each owner must set it to ${days}, and restart the node`,
+    );
+  if (before.privacy_units.some((unit) => !after.privacy_units.includes(unit)))
+    warnings.push(
+      "members must consent to another privacy unit: a node declines rounds whose unit is not its owner's " +
+        `privacyUnit, so each owner must set it to ${after.privacy_units.join(' or ')}, and restart the node`,
+    );
   return warnings;
 }
 
