@@ -93,7 +93,10 @@ it('warns if there are too few routers or no honest ones', () => {
 });
 
 it('warns if one round costs more than the whole budget', () =>
-  expect(warnings({ rho: rho(9) })).toEqual([expect.stringContaining('every round is rejected')]));
+  expect(warnings({ rho: rho(9) })).toEqual([
+    expect.stringMatching(/rounds cost epsilon 8 .* instead of the planned epsilon 9/),
+    expect.stringContaining('the budget covers 1 of 744 rounds'),
+  ]));
 
 it('gives no warning for the example in the set-up guide', () => {
   const text = readFileSync(join(__dirname, '../../../../docs/reference/fleet.md'), 'utf8');
