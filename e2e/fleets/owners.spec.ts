@@ -145,7 +145,9 @@ describe('fleet init without --owners', () => {
   });
 
   it('lets a later --measures or --candidates override an earlier one', async () => {
-    await initFleet(fleet, `${NODES} --measures success,cost --measures success --candidates e,f --candidates a,b,c,d`);
+    const options = '--measures success,cost --measures success --candidates e,f --candidates a,b,c,d';
+    const { err } = await fleet.run(`fleet init acme --models m ${NODES} ${options}`);
+    expect(err).toMatch(/only the last --measures applies[^]*only the last --candidates applies/);
     const { clusters, committee } = fleet.directory.policy();
     expect([clusters[0].layout?.measures, committee.candidates]).toEqual([['success'], ['a', 'b', 'c', 'd']]);
   });

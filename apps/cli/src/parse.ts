@@ -71,7 +71,7 @@ export const delta = (text: string): number => {
   return value > 0 && value <= 0.5 ? value : rejectValue('a number above 0 and at most 0.5');
 };
 
-/** Parses one list of names, which can contain spaces. Options use a `collect` parser, because they can be repeated. */
+/** Parses a list of names, which can contain spaces. */
 export const list = (text: string): string[] => {
   // Spreadsheets and other locales suggest these separators, which would silently become part of one name.
   if (/[;\uFF0C\uFF1B\u3001]/.test(text)) rejectValue('a list, separated by ordinary commas, such as a,b');
@@ -81,33 +81,30 @@ export const list = (text: string): string[] => {
   return entries.length > 0 ? entries : rejectValue('a list, separated by commas');
 };
 
-/** Appends the entries that are not in the lists of the same option's earlier uses. */
-const combine = <Entry>(before: readonly Entry[], entries: readonly Entry[]): Entry[] => [
-  ...before,
-  ...entries.filter((entry) => !before.includes(entry)),
-];
+export const nameList = (text: string): string[] => [...new Set(list(text))];
 
-/** Combines the lists of a repeated option whose entries are models or tasks. */
-export const collectNames = (text: string, before: string[] = []): string[] => [
-  ...new Set(combine(before, list(text))),
-];
+/** Parses a list whose entries cannot contain white space, which therefore also separates them. */
+export const wordList = (text: string): string[] => list(text).flatMap((entry) => entry.split(/\s+/));
 
-/** Combines the lists of a repeated option whose entries cannot contain white space, which therefore separates them. */
-export const collectWords = (text: string, before: string[] = []): string[] =>
-  combine(
-    before,
-    list(text).flatMap((entry) => entry.split(/\s+/)),
-  );
-
-/** Like {@link collectWords}, for entries from a fixed set. */
-export const collectChoices =
+export const choiceList =
   <T extends string>(...choices: readonly T[]) =>
-  (text: string, before: T[] = []): T[] => [...new Set(collectWords(text, before).map(oneOf(...choices)))];
+  (text: string): T[] => [...new Set(wordList(text).map(oneOf(...choices)))];
+
+/**
+ * Makes a repeated option combine its lists, which may overlap. Otherwise the last list applies, with a warning. A
+ * released option must retain its behaviour, because a script could otherwise sign a wider policy than before.
+ */
+export const collect =
+  (parse: (text: string) => string[]) =>
+  (text: string, before: string[] = []): string[] => [
+    ...before,
+    ...parse(text).filter((entry) => !before.includes(entry)),
+  ];
 
 /** Parses the arguments of a command as one list, because a shell splits `[a, b]` into two arguments. */
 export const parseNameArguments = (args: readonly string[]): string[] =>
   args.length > 1 && /^[[{]/.test(args[0]) && !/[\]}]$/.test(args[0])
-    ? collectNames(args.join())
+    ? nameList(args.join())
     : [...new Set(args.flatMap(list))];
 
 export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
@@ -116,13 +113,12 @@ export const oneModel = (text: string): string => (list(text).length === 1 ? lis
  * Parses a member list. The policy represents "all routers" as an empty list, but the user must write `*`, because an
  * empty argument usually comes from an unset shell variable.
  */
-export function membersOrAll(text: string, before?: string[]): string[] {
-  const isAll = text.trim() === '*';
-  const wasAll = before?.length === 0;
-  if (text.trim() === '' || (before && isAll !== wasAll))
-    rejectValue("a list, separated by commas, or '*' for every router of the roster");
-  return isAll ? [] : collectWords(text, before);
-}
+export const membersOrAll = (text: string): string[] => {
+  if (text.trim() === '*') return [];
+  return text.trim() === ''
+    ? rejectValue("a list, separated by commas, or '*' for every router of the roster")
+    : wordList(text);
+};
 
 export const oneOf =
   <T extends string>(...choices: readonly T[]) =>

@@ -1,5 +1,5 @@
 import { rejectLongDashes } from '@secagg/host';
-import { type Command, CommanderError } from 'commander';
+import { type Command, CommanderError, type Option } from 'commander';
 import { version } from '../package.json';
 import { group, PrintingCommand } from './command';
 import { auditCommand } from './commands/audit';
@@ -122,6 +122,7 @@ function configure(command: Command, output: Output, children: readonly Command[
   if (command instanceof PrintingCommand) command.columns = output.columns;
   for (const option of command.options)
     if (!option.parseArg && (option.required || option.optional) && !option.variadic) option.argParser(parseText);
+  for (const option of command.options) warnAboutReplacedList(option, output);
   for (const argument of command.registeredArguments) {
     if (argument.parseArg) continue;
     if (argument.variadic) argument.argParser((text, before: string[] = []) => [...before, parseText(text)]);
@@ -130,4 +131,17 @@ function configure(command: Command, output: Output, children: readonly Command[
   for (const child of children) configure(child, output);
   // Every command accepts --json, even if it has no JSON form, so that scripts can pass it unconditionally.
   if (command.commands.length === 0) command.option('--json', 'print output and errors as JSON');
+}
+
+/** Makes an option warn if a repetition drops entries of its earlier list. */
+function warnAboutReplacedList(option: Option, output: Output): void {
+  const parse = option.parseArg?.bind(option);
+  if (!parse) return;
+  option.argParser((text, before: unknown) => {
+    const value = parse(text, before);
+    const isList = Array.isArray(before) && Array.isArray(value) && before !== option.defaultValue;
+    if (isList && before.some((entry) => !value.includes(entry)))
+      output.err(`warning: only the last ${option.long} applies; to use several lists, join them with commas`);
+    return value;
+  });
 }

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { json, secagg } from '../test/support/secagg';
 import { getFullName } from './command';
 import { clusterHashOption } from './joining/signal-declarations';
-import { collectNames, membersOrAll, parseNameArguments } from './parse';
+import { nameList, parseNameArguments } from './parse';
 import { createProgram } from './program';
 
 /** Two valid entries for each option. Any other list accepts `a` and `b`. */
@@ -17,6 +17,8 @@ const ENTRIES: Partial<Record<string, readonly [string, string]>> = {
   '--signal-measures': ['latency', 'quality'],
   '--traffic': ['key:a', 'team:b'],
 };
+/** A later list replaces the earlier one in every other option. */
+const COMBINED = ['--models', '--tasks', '--watch', '--nodes', '--revoke', '--signal-measures'];
 /** The entries of these lists can contain spaces. */
 const NAME_LISTS = /^--(models|tasks|watch|traffic)|<models>/;
 
@@ -24,7 +26,8 @@ const listOptions = (command: Command): [name: string, option: Option][] => [
   ...command.options.map((option): [string, Option] => [`${getFullName(command)} ${option.long}`, option]),
   ...command.commands.flatMap(listOptions),
 ];
-const lists = listOptions(createProgram({ out: jest.fn(), err: jest.fn() })).filter(([, { flags }]) =>
+const warn = jest.fn();
+const lists = listOptions(createProgram({ out: jest.fn(), err: warn })).filter(([, { flags }]) =>
   /<(names|ids|models|roles|callers)>/.test(flags),
 );
 
@@ -33,7 +36,13 @@ describe.each(lists)('%s', (_, option) => {
   const parse = (...texts: string[]): unknown =>
     texts.reduce<unknown>((before, text) => option.parseArg?.(text, before), undefined);
 
-  it('combines repeated lists', () => expect(parse(a, b)).toEqual([a, b]));
+  it('combines repeated lists, or warns that it uses the last', () => {
+    warn.mockClear();
+    const expected = COMBINED.includes(option.long ?? '')
+      ? [[a, b], []]
+      : [[b], [[expect.stringContaining(`only the last ${option.long} applies`)]]];
+    expect([parse(a, b), warn.mock.calls]).toEqual(expected);
+  });
 
   // The names of columns are resolved against the file, which reports an unknown one.
   if (option.long === '--column') return;
@@ -56,22 +65,17 @@ it('reads any names from a JSON list as it does from commas', () => {
   const names = fc.uniqueArray(fc.stringMatching(/^[a-z][\w.:/@-]{0,12}(\[1m\])?$/), { minLength: 1 });
   fc.assert(
     fc.property(names, (expected) => {
-      expect([collectNames(expected.join()), collectNames(JSON.stringify(expected))]).toEqual([expected, expected]);
+      expect([nameList(expected.join()), nameList(JSON.stringify(expected))]).toEqual([expected, expected]);
     }),
   );
 });
 
 it('rejects a JSON list whose name contains a comma', () => {
-  expect(() => collectNames('["a,b"]')).toThrow('without brackets or quotes');
+  expect(() => nameList('["a,b"]')).toThrow('without brackets or quotes');
 });
 
 it('joins a JSON list that the shell has split into arguments', () => {
   expect(parseNameArguments(['[a,', 'b]'])).toEqual(['a', 'b']);
-});
-
-it('rejects a list of members together with all members', () => {
-  expect(() => membersOrAll('*', ['a'])).toThrow("or '*'");
-  expect(() => membersOrAll('a', [])).toThrow("or '*'");
 });
 
 it('rejects callers that have no comma between them', async () => {

@@ -1,7 +1,7 @@
 /** The `fleet policy` command. */
 import { command } from '../command';
 import { clusterName, fleetDir } from '../authority/directory/fleet-lookup';
-import { collectNames, positiveCount } from '../parse';
+import { collect, nameList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy/change-policy';
@@ -15,7 +15,7 @@ export const fleetPolicyCommand = () =>
       .option(
         '--tasks <names>',
         "the tasks that --owners signs, or with periods, that nodes may detect (initially the cluster's tasks); a change discards the current period",
-        collectNames,
+        collect(nameList),
       )
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),

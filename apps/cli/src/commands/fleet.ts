@@ -10,7 +10,7 @@ import { signRequests } from '../authority/membership/approval-steps';
 import { warnAboutMembership } from '../authority/membership/membership';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
 import { addWarnings, UsageError } from '../output';
-import { collectChoices, collectWords, positiveCount, publicKey, serviceUrl, parseOutputFile } from '../parse';
+import { choiceList, collect, wordList, positiveCount, publicKey, serviceUrl, parseOutputFile } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { tokenFile } from '../services';
 import { fleetHandOverCommand } from './fleet-hand-over';
@@ -38,7 +38,7 @@ export const fleetCommand = () =>
       .requiredOption(
         '--roles <roles>',
         'one or more of router, committee, coordinator, operator',
-        collectChoices<Role>('router', 'committee', 'coordinator', 'operator'),
+        choiceList<Role>('router', 'committee', 'coordinator', 'operator'),
       )
       .option(
         '--public-key <hex>',
@@ -50,7 +50,7 @@ export const fleetCommand = () =>
       .addOption(fleetDir())
       .action(certifyParty),
     command('roster', 'sign the next version of the roster, with all certificates issued so far')
-      .option('--revoke <ids>', 'parties whose certificates to revoke', collectWords)
+      .option('--revoke <ids>', 'parties whose certificates to revoke', collect(wordList))
       .option('--days <n>', 'days until the roster expires', positiveCount, 365)
       .addOption(fleetDir())
       .action(({ dir: directory, days, revoke }) =>

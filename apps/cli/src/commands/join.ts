@@ -12,7 +12,7 @@ import {
   signalMeasuresOption,
 } from '../joining/signal-declarations';
 import { runNode } from '../programs';
-import { collectNames, listenPort, oneOf, serviceUrl } from '../parse';
+import { collect, nameList, listenPort, oneOf, serviceUrl } from '../parse';
 import { addSharingOptions } from '../features/sharing/opt-in';
 import { joinOnce, joinToStart } from '../joining/join';
 
@@ -50,7 +50,7 @@ const createCommand = () =>
     .option(
       '--watch <models>',
       'compare these watched models for the fleet, at your cost and with the options below',
-      collectNames,
+      collect(nameList),
     );
 
 export const joinCommand = () =>

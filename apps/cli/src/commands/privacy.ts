@@ -6,7 +6,7 @@ import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/
 import { parseRoutersPerPair } from '../authority/policy/owners/options';
 import { command, group } from '../command';
 import { CommandResult, type CommandOutput } from '../output';
-import { collectWords, count, delta, number, oneOf, positive, positiveCount } from '../parse';
+import { wordList, count, delta, number, oneOf, positive, positiveCount } from '../parse';
 import { planPrivacy } from '../privacy/plan';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
@@ -126,7 +126,7 @@ const planOptions = () =>
     .option(
       '--measures <names>',
       'with --input, the measures to publish (default: success,latency,quality,cost, and speed with --owners or a minimum)',
-      collectWords,
+      wordList,
     )
     .option(
       '--min-routers-per-pair <n>',

@@ -12,7 +12,7 @@ import { warnAboutMembership } from '../authority/membership/membership';
 import { formatShortInvitation } from '../invitation-format/short-invitation';
 import { cluster, coordinatorOption, fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-lookup';
 import { addWarnings, CommandResult } from '../output';
-import { collectChoices, positive, positiveCount, parseOutputFile } from '../parse';
+import { choiceList, positive, positiveCount, parseOutputFile } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { repeatLocation, suggest } from '../terminal/suggestions';
 import { listRouters } from '../authority/membership/router-list';
@@ -64,7 +64,7 @@ const inviteCommand = () =>
     .option(
       '--roles <roles>',
       "router, committee or both (default: router, plus committee for the policy's candidates)",
-      collectChoices('router', 'committee'),
+      choiceList('router', 'committee'),
     )
     .option('--organisation <name>', 'organisation that runs the routers (default: the fleet name)')
     .option('--hours <n>', 'hours until the invitations expire', positive, DEFAULT_INVITATION_HOURS)

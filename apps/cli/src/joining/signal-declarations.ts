@@ -9,7 +9,7 @@ import {
   type SignedLayout,
 } from '@secagg/schema/internal';
 import { CommandError } from '../output';
-import { collectChoices, count, rejectValue } from '../parse';
+import { choiceList, collect, count, rejectValue } from '../parse';
 import { type NodeSettings } from '../node/node-directory';
 
 export type NodeDeclarations = SignalDeclarations & {
@@ -56,7 +56,7 @@ export const signalMeasuresOption = [
   '--signal-measures <names>',
   "declare that every request in your router's signals has these measures, within the fleet's bounds: all, or any of latency, quality and cost",
   (text: string, before?: string[]): string[] => {
-    const names = collectChoices<string>('all', 'success', ...CONTINUOUS_MEASURE_NAMES)(text, before);
+    const names = collect(choiceList('all', 'success', ...CONTINUOUS_MEASURE_NAMES))(text, before);
     return CONTINUOUS_MEASURE_NAMES.filter((name) => names.includes(name) || names.includes('all'));
   },
 ] as const;

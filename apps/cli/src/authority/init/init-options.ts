@@ -5,7 +5,7 @@ import { type Command } from '../../output';
 import { parseNodeNames } from './node-defaults';
 import { fleetDir } from '../directory/fleet-lookup';
 import { ownersOption } from '../policy/owners/options';
-import { collectNames, groupedCount, serviceUrl } from '../../parse';
+import { collect, nameList, groupedCount, serviceUrl } from '../../parse';
 import { addSignedTermOptions } from '../policy/signed-terms/options';
 import { fleetJudgeOption } from '../policy/fleet-watch';
 import { parseDecay } from '../policy/decay-option';
@@ -40,19 +40,19 @@ export const addInitOptions = (base: Command) =>
         .option(
           '--models <names>',
           'models to aggregate signals for (default: the watched ones); requires --coordinator',
-          collectNames,
+          collect(nameList),
         )
         .option(
           '--watch <models>',
           'compare these models in daily rounds to detect regressions; recommended for LiteLLM fleets',
-          collectNames,
+          collect(nameList),
         )
         .option(...fleetJudgeOption)
         .option('--routers <n>', 'expected number of gateways, used only to estimate the detectable loss', groupedCount)
         .option(
           '--tasks <names>',
           `tasks to aggregate for each model (default: ${DEFAULT_TASKS.join(', ')}; with --owners, only general)`,
-          collectNames,
+          collect(nameList),
         )
         .option(
           '--sampled',

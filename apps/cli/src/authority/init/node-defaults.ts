@@ -10,12 +10,13 @@ import {
 import { type PartyId } from '@secagg/schema';
 import { type PolicyOptions } from '../policy/policy-options';
 import { UsageError } from '../../output';
-import { collectWords } from '../../parse';
+import { collect, wordList } from '../../parse';
 import { type Invitee, parsePartyName } from '../membership/invitations';
 
 const RESERVED_NAMES = ['coordinator', 'operator'];
 
-export const parseNodeNames = (text: string, before?: PartyId[]): PartyId[] => checkNames(collectWords(text, before));
+export const parseNodeNames = (text: string, before?: PartyId[]): PartyId[] =>
+  checkNames(collect(wordList)(text, before));
 
 function checkNames(names: readonly string[]): PartyId[] {
   const seen = new Set<PartyId>();

@@ -2,8 +2,8 @@
 import { type OptionsOf } from '@secagg/host';
 import { type Command } from '../../output';
 import {
-  collectChoices,
-  collectWords,
+  choiceList,
+  wordList,
   count,
   delta,
   inputLimits,
@@ -100,7 +100,7 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
     .option(
       '--candidates <ids>',
       `parties eligible for the committee${fleetDefault('router-0 to router-<m-1>')}`,
-      collectWords,
+      wordList,
     )
     .option('--committee <m>', `number of committee members${fleetDefault('4')}`, positiveCount)
     .option(
@@ -118,7 +118,7 @@ export function addPolicyOptions<Arguments extends unknown[], Options>(
       '--suites <names>',
       'allowed cipher suites, from pad, rlwe-2048 and rlwe-4096; every party must support ' +
         `them${fleetDefault('pad,rlwe-4096; with xwing: pad')}`,
-      collectChoices('pad', 'rlwe-2048', 'rlwe-4096'),
+      choiceList('pad', 'rlwe-2048', 'rlwe-4096'),
     )
     .option(
       '--sealing <suite>',

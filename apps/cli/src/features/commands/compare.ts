@@ -3,7 +3,7 @@ import { DEFAULT_RULES, GOALS, MAX_TOLERANCE, type Rules } from '@secagg/compari
 import { KEY_VARIABLE } from '@secagg/gateway-client';
 import { command } from '../../command';
 import { parseColumns, dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
-import { collectNames, oneOf } from '../../parse';
+import { nameList, oneOf } from '../../parse';
 import { compareModels } from '../compare/job';
 
 export const compareCommand = () =>
@@ -11,7 +11,7 @@ export const compareCommand = () =>
     .argument('<file>', "LiteLLM's payloads, OpenAI's batch or fine-tuning JSON lines, or CSV with a prompt column")
     .requiredOption('--gateway <url>', 'URL of an OpenAI-compatible gateway', parseGatewayUrl)
     .requiredOption('--default <model>', 'the model that you use today')
-    .requiredOption('--candidates <models>', 'the models to test, separated by commas', collectNames)
+    .requiredOption('--candidates <models>', 'the models to test, separated by commas', nameList)
     .requiredOption('--judge <model>', 'the model that compares two answers')
     .requiredOption('--max-usd <dollars>', 'spending limit, including earlier runs that this one resumes', dollars)
     .option('--prices <file>', 'JSON file with the prices that the gateway does not report')

@@ -6,7 +6,7 @@ import { describeComparisons, parseTraffic } from '../compare/node-set-up';
 import { dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
 import { describeCeiling, getConfigPath, readLocalSetUp, STANDALONE_DIRECTORY } from '../../node/node-directory';
 import { makeDirectory, withFileLock } from '../../files';
-import { collectNames, listenPort, oneOf, parseText } from '../../parse';
+import { nameList, listenPort, oneOf, parseText } from '../../parse';
 import { runNode } from '../../programs';
 import { getServiceUrl } from '../../service-set-up';
 import { setUpStandalone } from '../standalone';
@@ -17,7 +17,7 @@ export const startCommand = () =>
     .option('--port <n>', 'loopback port to listen on (default: the configured port, or 8500)', listenPort)
     .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)
     .option('--judge <model>', 'the model that compares two answers')
-    .option('--candidates <models>', 'the models to test, separated by commas', collectNames)
+    .option('--candidates <models>', 'the models to test, separated by commas', nameList)
     .option('--traffic <callers>', 'whose prompts may be compared: all, or key:ALIAS,team:ALIAS', parseTraffic)
     .option('--max-usd <dollars>', `cap on the cost of all tests (default: ${DEFAULT_LIMITS.maxUsd})`, dollars)
     .option('--goal <goal>', 'cost (the default) or quality', oneOf(...GOALS))

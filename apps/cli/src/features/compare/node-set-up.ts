@@ -30,7 +30,7 @@ const TOKEN_FILE = 'token.key';
 
 export type ComparisonOptions = Partial<Record<keyof typeof SETTING_BY_OPTION, unknown>> & { prices?: string };
 
-export function parseTraffic(text: string, before: string[] = []): string[] {
+export function parseTraffic(text: string): string[] {
   // Check this first, because Commander's errors print the value.
   if (/(^|[,;[{"'])\s*(key:\s*)?sk-[\w-]{16,}\s*($|[,;\]}"'])/i.test(text))
     throw new UsageError("--traffic needs a key's alias or SHA-256 hash, and not the key itself");
@@ -39,7 +39,7 @@ export function parseTraffic(text: string, before: string[] = []): string[] {
   );
   // An alias can contain spaces, but one that contains a second prefix is two entries without their comma.
   return entries.every((entry) => trafficEntry.safeParse(entry).success && !/\s(key|team):/i.test(entry))
-    ? [...new Set([...before, ...entries])]
+    ? entries
     : rejectValue('all, or a list such as key:ALIAS,team:ALIAS');
 }
 

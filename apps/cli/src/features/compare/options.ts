@@ -6,7 +6,7 @@ import { parseText, positive, rejectValue } from '../../parse';
 export const dollars = (text: string): number => positive(text.replace(/^\s*\$/, ''));
 
 /** The value is split later, because a column's name can contain a comma. */
-export const parseColumns = (text: string, before: string[] = []): string[] => [...before, text];
+export const parseColumns = (text: string): string[] => [text];
 
 /** Accepts a fraction or a percentage. */
 export const shareUpTo = (max: number) => (text: string) => {

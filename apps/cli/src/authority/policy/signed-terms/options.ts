@@ -6,7 +6,7 @@ import { type OptionsOf } from '@secagg/host';
 import { type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { type Command } from '../../../output';
-import { collectWords, oneOf, positive } from '../../../parse';
+import { wordList, oneOf, positive } from '../../../parse';
 import { minRoutersPerPairOption, requestsPerPairOption } from '../owners/options';
 
 export const addSignedTermOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
@@ -19,7 +19,7 @@ export const addSignedTermOptions = <Arguments extends unknown[], Options>(comma
     .option(
       '--measures <names>',
       'measures to publish (initially success,latency,quality,cost, and speed in a new fleet with --owners)',
-      collectWords,
+      wordList,
     )
     .option(...requestsPerPairOption)
     .option(...minRoutersPerPairOption)
