@@ -8,7 +8,7 @@ const TOLERANCE = { rows: 2, bytes: 1024, factor: 1.1 };
 
 /**
  * The limits on the rows of tables that are not limited by age, or not within the run. The journals are compacted
- * periodically. The run has too few rounds to fill the others, so `npm run soak` tests them with lower limits.
+ * periodically. The run has too few rounds to fill `decided_round`, so `npm run soak` tests it with a lower limit.
  */
 const MAX_ROWS: Readonly<Record<string, number>> = {
   'router.db/event': 520,
@@ -16,7 +16,7 @@ const MAX_ROWS: Readonly<Record<string, number>> = {
   'router.db/decided_round': 1000,
   // One policy and one roster for each version that a decided round used.
   'router.db/fleet_document': 8,
-  journal: 1100,
+  journal: 300,
   // `LongRun.expectRetention` checks these rows exactly.
   finished_rounds: 4 * 366,
 };
