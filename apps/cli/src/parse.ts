@@ -102,10 +102,12 @@ export const collect =
   ];
 
 /** Parses the arguments of a command as one list, because a shell splits `[a, b]` into two arguments. */
-export const parseNameArguments = (args: readonly string[]): string[] =>
-  args.length > 1 && /^[[{]/.test(args[0]) && !/[\]}]$/.test(args[0])
-    ? nameList(args.join())
-    : [...new Set(args.flatMap(list))];
+export function parseNameArguments(args: readonly string[]): string[] {
+  if (args.length > 1 && /^[[{]/.test(args[0]) && !/[\]}]$/.test(args[0])) return nameList(args.join());
+  // As in `a,,b`, an empty entry is an error only if the list has no name.
+  const named = args.filter((text) => /[^\s,]/.test(text));
+  return [...new Set((named.length > 0 ? named : args).flatMap(list))];
+}
 
 export const oneModel = (text: string): string => (list(text).length === 1 ? list(text)[0] : rejectValue('one model'));
 

@@ -6,6 +6,7 @@ import { type Command, type Option } from 'commander';
 import fc from 'fast-check';
 import { json, secagg } from '../test/support/secagg';
 import { getFullName } from './command';
+import { parseTraffic } from './features/compare/node-set-up';
 import { clusterHashOption } from './joining/signal-declarations';
 import { nameList, parseNameArguments } from './parse';
 import { createProgram } from './program';
@@ -78,13 +79,27 @@ it('joins a JSON list that the shell has split into arguments', () => {
   expect(parseNameArguments(['[a,', 'b]'])).toEqual(['a', 'b']);
 });
 
+it('ignores an argument that is empty or only a comma', () => {
+  expect(parseNameArguments(['a', ',', 'b', ''])).toEqual(['a', 'b']);
+  expect(() => parseNameArguments([''])).toThrow('a list');
+});
+
+it('accepts an alias that resembles a gateway key', () => {
+  const aliases = [
+    'key:SK-Production-Support-Bot',
+    'key:helpdesk-production-assistant',
+    'team:sk-production-assistants',
+  ];
+  expect(parseTraffic(aliases.join())).toEqual(aliases);
+});
+
 it('rejects callers that have no comma between them', async () => {
   expect((await secagg('start', '--traffic', 'key:a team:b')).err).toContain('key:ALIAS,team:ALIAS');
 });
 
 it('never prints a gateway key from an invalid list of callers', async () => {
   const key = `sk-${'x'.repeat(20)}`;
-  for (const text of [`${key};team:b`, `["key:${key}"`]) {
+  for (const text of [`key:${key} team:b`, `team:b key:${key}`, `“${key}”`, `${key};team:b`, `["key:${key}"`]) {
     const { status, err } = await secagg('start', '--traffic', text);
     expect([status, err.includes(key)]).toEqual([2, false]);
   }

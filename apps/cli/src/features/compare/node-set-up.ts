@@ -31,9 +31,17 @@ const TOKEN_FILE = 'token.key';
 export type ComparisonOptions = Partial<Record<keyof typeof SETTING_BY_OPTION, unknown>> & { prices?: string };
 
 export function parseTraffic(text: string): string[] {
-  // Check this first, because Commander's errors print the value.
-  if (/(^|[,;[{"'])\s*(key:\s*)?sk-[\w-]{16,}\s*($|[,;\]}"'])/i.test(text))
-    throw new UsageError("--traffic needs a key's alias or SHA-256 hash, and not the key itself");
+  try {
+    const callers = parseCallers(text);
+    if (!callers.some((caller) => /^key:sk-[\w-]{16,}$/.test(caller))) return callers;
+  } catch (error) {
+    // Commander's error would print the value.
+    if (!/\bsk-[\w-]{16}/.test(text)) throw error;
+  }
+  throw new UsageError("--traffic needs a key's alias or SHA-256 hash, and not the key itself");
+}
+
+function parseCallers(text: string): string[] {
   const entries = list(text).map((entry) =>
     entry.replace(/^(all$|key:|team:)\s*/i, (_, kind: string) => kind.toLowerCase()),
   );
