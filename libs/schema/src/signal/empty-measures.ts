@@ -17,6 +17,8 @@ export const isRecord = (value: unknown): value is Fields =>
 /** JSON has no NaN, so Python's bare word arrives as a string. */
 const isNotANumber = (value: unknown): boolean => value === 'NaN' || Number.isNaN(value);
 
+const isPositive = (value: unknown): boolean => typeof value === 'number' && value > 0;
+
 const isEmpty = (entry: Fields, { mean, count }: OptionalMeasure): boolean =>
   entry[count] === 0 || isNotANumber(entry[mean]);
 
@@ -33,11 +35,13 @@ export function removeEmptyMeasures(
   const changed: [string, Fields][] = [];
   for (const [key, entry] of Object.entries(value.reward_signals)) {
     if (!isRecord(entry)) continue;
+    // JavaScript's JSON.stringify writes NaN as null. The parsers already treat null as absent.
+    for (const { mean, count } of OPTIONAL_MEASURES)
+      if (entry[mean] === null && isPositive(entry[count])) lost.push({ key, field: mean });
     const empty = OPTIONAL_MEASURES.filter((measure) => isEmpty(entry, measure));
     if (empty.length === 0) continue;
     for (const { mean, count, policyName } of empty) {
-      const samples = entry[count];
-      const isExpected = (typeof samples === 'number' && samples > 0) || declared.includes(policyName);
+      const isExpected = isPositive(entry[count]) || declared.includes(policyName);
       if (isExpected && isNotANumber(entry[mean])) lost.push({ key, field: mean });
     }
     const removed = new Set<string>(empty.flatMap(({ mean, count }) => [mean, count]));

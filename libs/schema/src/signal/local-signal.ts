@@ -64,8 +64,8 @@ const describeLostMeans = (lost: readonly LostMean[]): SignalWarning => ({
   code: 'signal_mean_nan',
   detail:
     `the ${[...new Set(lost.map(({ field }) => field))].join(' and ')} of ` +
-    `${formatNames([...new Set(lost.map(({ key }) => key))])} was NaN and did not count, although its count or a ` +
-    'declaration promises a value; epsilon does not cover a request that makes a mean NaN',
+    `${formatNames([...new Set(lost.map(({ key }) => key))])} was NaN or null and did not count, although its count ` +
+    'or a declaration promises a value; epsilon does not cover a request that makes a mean NaN',
   action:
     'make the router average only the requests that have a value, and send their number in quality_samples or cost_samples',
 });

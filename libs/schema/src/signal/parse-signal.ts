@@ -58,7 +58,7 @@ export function parseSignal(value: unknown, options: { maxKeys?: number } = {}):
   const signal = parseOrRefuse(schema, withoutNulls(input, 3), 'signal');
   for (const { field } of lost)
     warnOnce(
-      `parseSignal removed a ${field} of NaN that had a positive count`,
+      `parseSignal removed a ${field} of NaN or null that had a positive count`,
       'make the router average only the requests that have a value',
       'secagg_signal_mean_nan',
     );

@@ -298,6 +298,7 @@ describe('with an unmodified GAP-371 router', () => {
       ['NaN', '0', false, false],
       ['NaN', 'null', false, false],
       ['NaN', '4', false, true],
+      ['null', '4', false, true],
       ['NaN', 'null', true, true],
     ])('counts the rest (mean %s, count %s, declared: %s)', (value, samples, isDeclared, warns) => {
       const text = JSON.stringify(createPlainSignal(1, { empty: 0 })).replace(
