@@ -90,3 +90,13 @@ describe('for any password', () => {
     );
   });
 });
+
+it.each(['h/db&password=QZ', 'h/db;user=u;password=QZ', 'h/db?user=u?password=QZ', 'h/db?sslrootcert=a?password=QZ'])(
+  'rejects the misplaced password in %s without quoting it',
+  (rest) => expect(() => parse(`postgres://${rest}`)).toThrow(/^(?!.*QZ).*password= is not a separate parameter/),
+);
+
+it('accepts password= in the password itself', () => {
+  expect(resolve('postgres://u:a;password=b@h:1/db')[3]).toBe('a;password=b');
+  expect(resolve('postgres://u@h:1/db?password=a?password=b')[3]).toBe('a?password=b');
+});
