@@ -19,7 +19,7 @@ it.each([
     'postgresql://?hostaddr=10.0.0.1&port=1&user=u@corp&password=p@ss&dbname=db',
     ['10.0.0.1', 1, 'u@corp', 'p@ss', 'db'],
   ],
-  ['postgres://u:p%40,s@[::1]:6000/db?dbname=db\n', ['::1', 6000, 'u', 'p@,s', 'db']],
+  ['postgres://u:p%40,s@[::1]:6000/db?dbname=other\n', ['::1', 6000, 'u', 'p@,s', 'db']],
 ])('reads the address in %j as psql does', (url, address) => {
   expect(resolve(url)).toEqual(address);
   expect(parse(url).mayExposePassword).toBe(false);
@@ -56,7 +56,6 @@ it.each([
   ['statement_timeout=25d', 'invalid statement_timeout'],
   ['connect_timeout=soon', 'invalid connect_timeout'],
   ['channel_binding=yes', 'invalid channel_binding'],
-  ['dbname=other', 'different databases'],
 ])('names the cause for %s', (query, cause) => expect(() => parse(`postgres://h/db?${query}`)).toThrow(cause));
 
 it('does not blame the password for an invalid port', () => {

@@ -53,10 +53,8 @@ export function parseDatabaseUrl(setting: string, url: string): DatabaseUrl {
   if (hasOnlyPort && !given.get('port')) changed.set('port', address.slice(1));
   const hostaddr = given.get('hostaddr');
   if (hostaddr && (hasOnlyPort || address === '') && !given.get('host')) changed.set('host', hostaddr);
-  const dbname = given.get('dbname');
-  if (dbname && path.length > 1 && ![dbname, encodeURI(dbname)].includes(path.slice(1)))
-    reject('the path and dbname name different databases; remove one of them');
-  const database = path.length > 1 ? path : `/${encodeURI(dbname ?? '')}`;
+  // Unlike in psql, the path takes precedence, because earlier releases ignored dbname.
+  const database = path.length > 1 ? path : `/${encodeURI(given.get('dbname') ?? '')}`;
 
   // The driver uses the last value of a repeated parameter.
   const search = [query, new URLSearchParams([...changed]).toString()].filter((text) => text !== '').join('&');
@@ -82,10 +80,12 @@ function convertTimeouts(given: ReadonlyMap<string, string>, reject: Reject): Ma
     const [, amount, unit = baseUnit] = /^(\d+(?:\.\d+)?) *(us|ms|s|min|h|d)?$/.exec(text) ?? [];
     // libpq treats a negative connect_timeout like zero, which disables it.
     const ms = baseUnit === 's' && /^-\d+$/.test(text) ? 0 : Number(amount) * UNITS[unit as keyof typeof UNITS];
-    if (!(ms <= MAX_TIMEOUT_MS - UNITS.s))
+    if (!(ms <= MAX_TIMEOUT_MS))
       reject(`invalid ${name}: expected at most 24 days, in ${baseUnit} or with a unit, such as 30s or 2min`);
     // Zero disables a timeout, so a short one must not round to it.
-    converted.set(name, String(ms === 0 ? 0 : Math.max(1, Math.round(ms / UNITS[baseUnit]))));
+    const rounded = ms === 0 ? 0 : Math.max(1, Math.round(ms / UNITS[baseUnit]));
+    // The client's own timer is a second longer, and must not exceed the limit either.
+    converted.set(name, String(Math.min(rounded, Math.floor((MAX_TIMEOUT_MS - UNITS.s) / UNITS[baseUnit]))));
   }
   return converted;
 }
