@@ -3,6 +3,7 @@ import { type Audience, type Call, type Logins, type Operation, type Reply } fro
 import { type VerifiedReader, verifyReader } from '@secagg/protocol/internal';
 import { type ProblemCode, SecaggError, unlessRefused } from '@secagg/schema';
 import { READ_HEADER } from '@secagg/schema/internal';
+import { type NodeClocks } from '../fleet/node-clocks';
 import { type RuntimeState } from '../runtime-state';
 import { getAudience } from './audiences';
 
@@ -29,6 +30,7 @@ export class ReadAccess {
   constructor(
     private readonly runtime: Pick<RuntimeState, 'journal' | 'now'>,
     private readonly logins: Logins,
+    private readonly clocks: NodeClocks,
   ) {}
 
   /** Returns the operation with its audience declared and enforced. */
@@ -94,8 +96,13 @@ export class ReadAccess {
   private verify({ headers, target }: Request, nowMs: number): VerifiedReader | undefined {
     const header = headers[READ_HEADER];
     if (typeof header !== 'string' || target === undefined) return undefined;
-    const reader = verifyReader(this.runtime.journal.state, header, target, nowMs);
-    if (!reader || Math.abs(nowMs - reader.signedAtMs) <= MAX_CLOCK_DIFFERENCE_MS) return reader;
+    const { state } = this.runtime.journal;
+    const reader = verifyReader(state, header, target, nowMs);
+    if (!reader) return undefined;
+    const differenceMs = Math.abs(nowMs - reader.signedAtMs);
+    if (reader.signer !== undefined && differenceMs > state.view.policy.clock_tolerance_ms)
+      this.clocks.recordDisagreement(reader.signer, reader.signedAtMs);
+    if (differenceMs <= MAX_CLOCK_DIFFERENCE_MS) return reader;
     const problem = `the signature's time differs from the coordinator's clock by more than ${MAX_CLOCK_DIFFERENCE_MS} ms`;
     throw deny('bad_token', `${problem}; sign again with now_ms`, { now_ms: Math.floor(nowMs) });
   }

@@ -18,6 +18,29 @@ export const storeUnwritable = defineCondition({
   remedies: () => [{ actor: 'operator', text: 'check the disk, or the database and its connection' }],
 });
 
+interface ClockError {
+  readonly aheadMs: number;
+  readonly toleranceMs: number;
+  /** How many of the fleet's nodes disagree with the coordinator. */
+  readonly count: number;
+  readonly nodes: number;
+}
+
+export const clockOff = defineCondition({
+  reason: 'clock_off',
+  summary: "The coordinator's clock differs from most nodes' by more than [the policy tolerates](#network-and-clocks).",
+  severity: 'broken',
+  detail: ({ aheadMs, toleranceMs, count, nodes }: ClockError) =>
+    `the coordinator's clock is about ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} ` +
+    `the clocks of ${count} of ${nodes} nodes (limit: ${toleranceMs / 1000} s), so they reject its rounds`,
+  remedies: () => [
+    {
+      actor: 'operator',
+      text: "synchronise the coordinator's clock with NTP, or the database server's clock if it uses PostgreSQL",
+    },
+  ],
+});
+
 export const planConflict = defineCondition({
   reason: 'plan_conflict',
   summary:

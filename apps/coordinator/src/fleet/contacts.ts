@@ -7,6 +7,7 @@ import { type RuntimeState } from '../runtime-state';
 import { type ContactStore, type StoredContact } from '../store/contact-store';
 import { TASKS } from '../tasks';
 import { type MemberLiveness } from './member-liveness';
+import { NodeClocks } from './node-clocks';
 import { ACTIVE_WINDOW_MS, type RouterActivity } from './router-activity';
 import { listRosterRouters } from './routers';
 import { type WaitingRouters } from './waiting-routers';
@@ -29,6 +30,7 @@ export function listNodes(view: FleetView): PartyId[] {
 }
 
 export class Contacts {
+  readonly clocks = new NodeClocks();
   private readonly stored = new Map<string, { readonly signedMs: number; readonly missedMs: number }>();
 
   constructor(

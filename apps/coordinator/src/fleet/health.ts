@@ -22,6 +22,7 @@ import { listScheduleProblems } from '../rounds/plan-problems';
 import { checkClosedPairs } from '../rounds/quiet-schedule';
 import { type RouteParts } from '../routes/route';
 import { type Attendance, checkAttendance } from './attendance';
+import { listNodes } from './contacts';
 import { checkFleet } from './fleet-actions';
 import { eligibleRouters } from './routers';
 
@@ -67,7 +68,12 @@ export function assessHealth(state: CoordinatorState, sources: Sources, query: H
     absentCandidates: candidates.filter((id) => !sources.memberLiveness.get(id, nowMs).isAnswering),
     freshness: freshnessOf(state, nowMs),
   };
-  const conditions = [...sources.readiness.listConditions(), ...checkFleet(fleetFacts, withParties)];
+  // A wrong clock comes first, because it also makes documents and epochs appear expired.
+  const conditions = [
+    ...sources.contacts.clocks.check(listNodes(view), view.policy.clock_tolerance_ms, nowMs),
+    ...sources.readiness.listConditions(),
+    ...checkFleet(fleetFacts, withParties),
+  ];
   const clusters = view.policy.clusters.map((policy) => {
     const relevantConditions = conditions.filter(({ reason }) => affectsCluster(state, sources, reason, policy));
     return assessCluster(state, sources, policy, { ...query, isBlockedByFleet: isBroken(relevantConditions) });

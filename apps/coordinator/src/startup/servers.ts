@@ -37,7 +37,7 @@ export function createServers(
     refreshGauges: monitoring.refreshGauges,
     reload: configuration.reread,
     logins,
-    access: new ReadAccess(runtime, logins),
+    access: new ReadAccess(runtime, logins, presence.contacts.clocks),
     page: new URL('./dashboard/', import.meta.url),
   });
   return httpServers(operations, config, {

@@ -21,6 +21,7 @@ import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { cluster as clusterSchema, type TriggeredCluster } from '../../src/cluster-config';
 import { listDue } from '../../src/conditions/render';
 import { assessHealth } from '../../src/fleet/health';
+import { NodeClocks } from '../../src/fleet/node-clocks';
 import { RouterActivity } from '../../src/fleet/router-activity';
 import { WaitingRouters } from '../../src/fleet/waiting-routers';
 import { type NextRound } from '../../src/rounds/next-round';
@@ -97,7 +98,7 @@ export class SimulatedSchedule {
     const { state } = this.fleet.coordinator;
     const sources = {
       clusters: new Map([[this.fleet.cluster, this.triggered]]),
-      contacts: { isPolling: () => true, get: () => ({ isConnected: true }) },
+      contacts: { clocks: new NodeClocks(), isPolling: () => true, get: () => ({ isConnected: true }) },
       memberLiveness: {
         get: () => ({ isAnswering: true }),
         hasObservedFullWindow: () => true,

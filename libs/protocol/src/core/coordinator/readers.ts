@@ -21,11 +21,16 @@ type Rights =
   | { readonly reads: 'everything'; readonly party?: PartyId }
   | { readonly reads: 'documents' | 'nothing'; readonly code: ProblemCode; readonly reason: string };
 
-export type VerifiedReader = Rights & { readonly signedAtMs: number };
+export type VerifiedReader = Rights & {
+  readonly signedAtMs: number;
+  /** The party whose certified key has signed, even if the certificate is not valid at the coordinator's time. */
+  readonly signer?: PartyId | undefined;
+};
 
 interface KnownKey {
   readonly key: Bytes;
   readonly rights: Rights;
+  readonly party?: PartyId;
   /** Verifies the document that names the key, if the caller supplied that document. */
   readonly isGenuine?: () => boolean;
 }
@@ -42,11 +47,13 @@ export function verifyReader(state: State, header: string, target: string, nowMs
   const proof = parseReadProof(header);
   if (!proof || !isOfFleet(state.view, proof)) return undefined;
   const rank = ({ rights }: KnownKey): number => PRECEDENCE.indexOf(rights.reads);
-  for (const { key, rights, isGenuine } of listKnownKeys(state, proof, nowMs).sort((a, b) => rank(a) - rank(b))) {
+  for (const { key, rights, party, isGenuine } of listKnownKeys(state, proof, nowMs).sort(
+    (a, b) => rank(a) - rank(b),
+  )) {
     const signer = proof.signatures.find(({ public_key: signing }) => sameBytes(signing, key));
     if (!signer) continue;
     const isValid = isGenuine?.() !== false && isReadSigned(proof, target, signer);
-    return isValid ? { ...rights, signedAtMs: proof.at_ms } : undefined;
+    return isValid ? { ...rights, signedAtMs: proof.at_ms, signer: party } : undefined;
   }
   return undefined;
 }
@@ -60,7 +67,12 @@ function listKnownKeys({ view, enrolments }: State, proof: ReadProof, nowMs: num
   const keys: KnownKey[] = [{ key: view.authorityKey, rights: { reads: 'everything' } }];
   if (proof.party === undefined) return keys;
   const certificate = view.certificates.get(proof.party);
-  if (certificate) keys.push({ key: certificate.public_key, rights: getCertifiedRights(view, certificate, nowMs) });
+  if (certificate)
+    keys.push({
+      key: certificate.public_key,
+      rights: getCertifiedRights(view, certificate, nowMs),
+      party: proof.party,
+    });
   // A pending renewal needs no entry, because the party also signs with its certified key.
   const pending = enrolments.get(proof.party);
   if (pending?.invitation)
