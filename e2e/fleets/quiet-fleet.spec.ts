@@ -1,5 +1,5 @@
 /** Simulates weeks of rounds with the policy and the plan that `fleet init` writes for six nodes. */
-import { coordinatorRole, emptyCoordinator, evolveCoordinator } from '@secagg/protocol';
+import { coordinatorRole, emptyCoordinator, evolveCoordinator, pastRounds, resumeFromBackup } from '@secagg/protocol';
 import { decodeCanonical, encodeCanonical, type FleetPolicy } from '@secagg/schema';
 import { readJson } from '../../apps/cli/src/files';
 import { type Period, type Rates, SimulatedSchedule } from '../../apps/coordinator/test/support/simulated-schedule';
@@ -79,6 +79,31 @@ describe('six routers with 14 requests an hour for each of three models', () => 
     expect(listHours(schedule.run(2, BUSY))).toEqual([24, 6, 6, 6, 6]);
     expect(schedule.listProblems()).toEqual([]);
   });
+});
+
+describe('after a restore from a backup that lacks the last four rounds', () => {
+  const PERIOD_MS = 6 * 3_600_000;
+  let schedule: SimulatedSchedule;
+  let lastRoundMs: number;
+
+  beforeAll(() => {
+    schedule = createSchedule();
+    const { coordinator, cluster } = schedule.fleet;
+    schedule.run(1, BUSY);
+    const backup = pastRounds(coordinator.state, cluster);
+    schedule.run(1, BUSY);
+    lastRoundMs = pastRounds(coordinator.state, cluster).announcedAtMs;
+    // The nodes have no requests from before their last round.
+    schedule.retentionHours = 0;
+    coordinator.state.pastRounds.set(cluster, backup);
+    coordinator.commit(resumeFromBackup(coordinator.state, { madeAtMs: backup.announcedAtMs }, lastRoundMs));
+  });
+
+  it('reports no overdue result', () =>
+    expect(schedule.listProblems()).not.toContainEqual(expect.objectContaining({ reason: 'result_overdue' })));
+
+  it("expects the next round when the nodes' period ends", () =>
+    expect(schedule.findNext().expectedMs).toBe(lastRoundMs + PERIOD_MS));
 });
 
 it('retains the longer period after a quiet weekend', () => {

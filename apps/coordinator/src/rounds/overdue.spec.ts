@@ -33,15 +33,19 @@ describe.each([
   ['one round, an hour ago', 1, 60],
   ['two rounds in a row', 2, 3],
 ])('when the next round is not due after %s', (_, fruitless, minutes) => {
-  function listReasons(why: Fruitless): string[] {
+  function listReasons(why: Fruitless, skippedTo = new Map<string, number>()): string[] {
     const past = { announced: fruitless, announcedAtMs: nowMs, ended: fruitless, fruitless, why };
-    const state = { ...coordinator.state, pastRounds: new Map([[cluster, past]]) };
+    const numbering = { ...coordinator.state.numbering, skippedTo };
+    const state = { ...coordinator.state, numbering, pastRounds: new Map([[cluster, past]]) };
     const planned = { plan, trigger: { kind: 'interval' } } as unknown as TriggeredCluster;
     const next = { expectedMs: nowMs + 360 * MINUTE_MS, waitsFor: new Set<never>() };
     return checkOverdue(state, planned, next, true, nowMs + minutes * MINUTE_MS).map(({ reason }) => reason);
   }
 
   it('reports no problem if every pair was withheld', () => expect(listReasons('all_withheld')).toEqual([]));
+
+  it('reports no problem if a restore may have lost later results', () =>
+    expect(listReasons('no_decision', new Map([[cluster, 5000]]))).toEqual([]));
 
   it.each(['too_few_routers', 'no_decision'] as const)('reports an overdue result after %s', (why) =>
     expect(listReasons(why)).toEqual(['result_overdue']),

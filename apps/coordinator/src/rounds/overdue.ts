@@ -21,15 +21,17 @@ export function checkOverdue(
   const { cluster } = plan;
   const { announced, announcedAtMs, ended, fruitless, why } = pastRounds(state, cluster);
   const facts = { cluster, canStart };
+  // A restored journal may lack the results of its own last rounds and of later ones, so only the next round can be late.
+  const skipped = state.numbering.skippedTo.get(cluster) ?? 0;
   for (const { phase, verified } of state.rounds.values()) {
     const { cluster: own, round, deadline_ms: deadlineMs } = verified.config;
-    if (own === cluster && round > ended && !isFinal(phase) && nowMs > deadlineMs + GRACE_MS)
+    if (own === cluster && round > Math.max(ended, skipped) && !isFinal(phase) && nowMs > deadlineMs + GRACE_MS)
       return [resultOverdue({ ...facts, cause: 'unfinished', round })];
   }
   if (trigger.kind === 'manual' || next.finishedAfter !== undefined) return [];
   const isLate = (startMs: number): boolean => nowMs > startMs + getActiveDuration(state.view, plan) + GRACE_MS;
   // A round that withheld every pair has worked, and only lacked requests.
-  const hasFailed = why !== undefined && why !== 'all_withheld';
+  const hasFailed = why !== undefined && why !== 'all_withheld' && ended > skipped;
   if (hasFailed && (fruitless > 1 || isLate(announcedAtMs)))
     return [
       resultOverdue({ ...facts, cause: 'failed', round: ended, retry: announced > ended ? announced : undefined }),

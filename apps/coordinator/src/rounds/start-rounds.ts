@@ -90,7 +90,9 @@ export class RoundTriggers {
     if (!period) return scheduledMs;
     const lengthMs = period.dueMs - period.startMs;
     const regularMs = Math.max(scheduledMs, announcedAtMs + lengthMs);
-    return clamp(period.dueMs, regularMs, regularMs + lengthMs);
+    // The nodes may have joined rounds until the restore, although the journal lacks them.
+    const latestStartMs = Math.max(regularMs, state.numbering.restoredAtMs ?? 0);
+    return clamp(period.dueMs, regularMs, latestStartMs + lengthMs);
   }
 
   /** Starts any rounds that are due. */

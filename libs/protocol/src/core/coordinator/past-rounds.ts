@@ -135,9 +135,12 @@ function noteExact(state: CoordinatorState, { phase, verified: { config } }: Rou
     state.pastRounds.set(cluster, { ...before, exact: { round, atMs } });
 }
 
-/** An abort caused by restoring the coordinator is ignored, because it predicts nothing about the next round. */
+/**
+ * A round that a restore has interrupted is ignored, because it predicts nothing about the next round. It ends as
+ * undecided if the committee had already opened it.
+ */
 const isFinished = ({ phase, abortReason }: RoundState): boolean =>
-  phase === 'published' || phase === 'undecided' || (phase === 'aborted' && abortReason !== 'coordinator_restored');
+  phase === 'published' || ((phase === 'undecided' || phase === 'aborted') && abortReason !== 'coordinator_restored');
 
 function getFruitlessReason(round: RoundState): Fruitless | undefined {
   if (round.phase === 'published') return isAllWithheld(round) ? 'all_withheld' : undefined;
