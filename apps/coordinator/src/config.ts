@@ -36,6 +36,13 @@ export const configSchema = z
     leaseMs: count(500, DAY_MS)
       .default(5000)
       .describe('How long a failed replica holds a task before another replica takes over. PostgreSQL only.'),
+    repairJournal: z
+      .boolean()
+      .describe(
+        'Set to true for one start, to remove the rounds and epochs that a failover under 0.11.0 or earlier has ' +
+          'damaged. Stored results remain.',
+      )
+      .optional(),
     identityKeyFile: path(
       'File with the Ed25519 seed, either sealed under the store key or as 32 raw bytes or hexadecimal. ' +
         'Its mode must be 0600 or 0400.',

@@ -36,7 +36,13 @@ export function listDeletedKeys(event: CoordinatorEvent): string[] {
 }
 
 /** Cannot collide with a round key, which starts with a hexadecimal cluster hash. */
-const epochKey = (epoch: number): string => `epoch/${epoch}`;
+const EPOCH_PREFIX = 'epoch/';
+
+const epochKey = (epoch: number): string => `${EPOCH_PREFIX}${epoch}`;
+
+/** Returns the number in an epoch's key, or undefined for a round's key. */
+export const parseEpochKey = (key: string): number | undefined =>
+  key.startsWith(EPOCH_PREFIX) ? Number(key.slice(EPOCH_PREFIX.length)) : undefined;
 
 export function encodeEntry(event: CoordinatorEvent, id: number): JournalEntry {
   const { type } = event;

@@ -7,42 +7,39 @@
  * outcome is unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state,
  * because the pending replies fail with `unavailable`.
  *
+ * Every query also verifies that a shared database still has the commits that this process knows. If a failover has
+ * lost them, the journal is recovered before any step runs.
+ *
  * Writing, following other replicas and rebuilding live in one file because they share the journal position and the
  * flag that records whether memory is stale.
  */
-import { Journal } from '@secagg/journal';
-import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
-import { type Bytes, decodeCanonical, encodeCanonical, SecaggError } from '@secagg/schema';
-import { encodeEntry, decodeEntry, listDeletedKeys, getRoundKey, roundsClosedBy } from './journal-entries';
+import { type CoordinatorEvent, type CoordinatorState, type Step } from '@secagg/protocol';
+import { SecaggError } from '@secagg/schema';
 import { failpoint } from './failpoint';
+import { type CoordinatorRole, type Decide, JournalBatch, type Memory } from './journal-batch';
+import { decodeEntry } from './journal-entries';
+import { recoverFromRollback } from './journal-recovery';
+import { type ReplayedJournal, replayJournal } from './journal-replay';
 import {
-  type JournalEntry,
-  type JournalLog,
-  type Newer,
-  type TaskChange,
-  type JournalTransaction,
-  type UsedNonce,
-} from './store/journal-log';
+  advancePosition,
+  type Checkpoint,
+  type ContributionKey,
+  type JournalPosition,
+  RolledBack,
+} from './store/checkpoint';
+import { type JournalLog, type Newer, type UsedNonce } from './store/journal-log';
 import { createUnavailableError } from './store/store-failures';
 
 /** @param elsewhere Whether the event came from another replica. */
 export type EventListener = (event: CoordinatorEvent, elsewhere: boolean) => void;
 
-type Decide<Reply> = (state: CoordinatorState) => Step<CoordinatorEvent, Reply>;
 type EventSource = (state: CoordinatorState) => readonly CoordinatorEvent[];
 const toStep =
   (events: EventSource): Decide<undefined> =>
   (state) => ({ events: events(state), reply: undefined });
 
-/** The result of replaying a journal. */
-interface Restored {
-  readonly memory: Journal<CoordinatorState, CoordinatorEvent>;
-  /** The id of the latest entry applied to the state, or 0 for an empty journal. */
-  readonly position: number;
-}
-
 export interface JournalOptions {
-  readonly role: Role<CoordinatorState, CoordinatorEvent>;
+  readonly role: CoordinatorRole;
   readonly log: JournalLog;
   /** Called for every database failure, and for entries that cannot be applied. */
   readonly onStoreError: (error: unknown) => void;
@@ -50,6 +47,8 @@ export interface JournalOptions {
   readonly onClock?: (nowMs: number) => void;
   /** Called after the state has been rebuilt from the journal. */
   readonly onRestored?: () => void;
+  /** Called after the database has lost commits, with the events that this process has appended to recover. */
+  readonly onRolledBack?: (events: readonly CoordinatorEvent[]) => void;
 }
 
 interface WaitingReader {
@@ -68,22 +67,20 @@ interface QueuedStep {
   reject(error: unknown): void;
 }
 
-/** The accumulated output of the steps in a transaction. */
-interface Batch {
-  readonly events: CoordinatorEvent[];
-  readonly entries: JournalEntry[];
-  readonly nonces: UsedNonce[];
-  readonly tasks: TaskChange[];
-  bytes: number;
-}
-
 /** Limits on the size of one transaction. Steps beyond these limits wait for the next one. */
 const STEPS_PER_TRANSACTION = 256;
 const BYTES_PER_TRANSACTION = 8 * 1024 * 1024;
 
 export class CoordinatorJournal {
-  private memory: Journal<CoordinatorState, CoordinatorEvent>;
-  private latestId: number;
+  private memory: Memory;
+  /** The latest entry that is known to be committed. */
+  private latest: JournalPosition;
+  /** The batch whose events are in memory, but are not known to be committed. */
+  private uncommitted: JournalBatch | undefined;
+  /** This process's acknowledged contributions that the next query verifies, in the order of their commits. */
+  private contributions: ContributionKey[] = [];
+  /** When this process last had every entry, on the monotonic clock. */
+  private followedAtMs = performance.now();
   /**
    * Set if memory may contain uncommitted events, or has missed entries that were since deleted. Stale state must be
    * rebuilt before use.
@@ -101,10 +98,10 @@ export class CoordinatorJournal {
 
   constructor(
     readonly options: JournalOptions,
-    { memory, position }: Restored,
+    { memory, position }: ReplayedJournal,
   ) {
     this.memory = memory;
-    this.latestId = position;
+    this.latest = position;
   }
 
   /** The state as this process knows it. Do not cache the result, because a rebuild replaces the object. */
@@ -114,7 +111,7 @@ export class CoordinatorJournal {
 
   /** The id of the latest entry applied to the state. */
   get position(): number {
-    return this.latestId;
+    return this.latest.id + (this.uncommitted?.entries.length ?? 0);
   }
 
   /**
@@ -146,6 +143,11 @@ export class CoordinatorJournal {
    */
   async openRound(key: string): Promise<void> {
     await this.enqueue({ decide: toStep(() => []), opens: key });
+  }
+
+  /** Registers a contribution that was committed outside the journal, so that its loss counts as a rollback. */
+  watchContribution(contribution: ContributionKey): void {
+    this.contributions.push(contribution);
   }
 
   /** Resolves when the state contains only committed events. That remains true until this process writes again. */
@@ -190,7 +192,11 @@ export class CoordinatorJournal {
   }
 
   private get version(): string {
-    return `${this.generation}/${this.latestId}`;
+    return `${this.generation}/${this.position}`;
+  }
+
+  private get checkpoint(): Checkpoint {
+    return { ...this.latest, contributions: [...this.contributions] };
   }
 
   private enqueue(step: Omit<QueuedStep, 'resolve' | 'reject'>): Promise<unknown> {
@@ -220,12 +226,14 @@ export class CoordinatorJournal {
         if (this.stale) await this.rebuild();
         if (steps.length > 0) await this.commitSteps(steps, readers);
         else {
-          const readNewer = this.options.log.newer?.bind(this.options.log);
-          if (readNewer) await this.follow(await readNewer(this.position), readNewer);
+          const { log } = this.options;
+          const poll = log.newer?.bind(log);
+          if (poll) await this.follow(poll);
           for (const reader of readers) reader.resolve();
         }
       } catch (error) {
-        if (error instanceof EntriesMissed) {
+        if (error instanceof EntriesMissed || error instanceof RolledBack) {
+          this.invalidateState();
           // No step has run yet, so rebuild the state and retry them all.
           this.steps.unshift(...steps);
           this.readers.unshift(...readers);
@@ -244,40 +252,71 @@ export class CoordinatorJournal {
   }
 
   /** Applies the entries that other replicas have appended. */
-  private async follow(first: Newer, readNewer: (afterId: number) => Promise<Newer>): Promise<void> {
-    for (let newer = first; ; newer = await readNewer(this.position)) {
-      this.options.onClock?.(newer.nowMs);
-      if (newer.entries.length === 0) return;
-      for (const entry of newer.entries) {
-        if (entry.id !== this.position + 1) {
-          // The missing entries belong to an expired round and were deleted before this process saw them. Their effects
-          // now exist only in the snapshot.
-          this.invalidateState();
-          throw new EntriesMissed();
-        }
-        const event = decodeEntry(entry);
-        if (event) this.applyOther(event);
-        this.latestId = entry.id;
-      }
+  private async follow(poll: NonNullable<JournalLog['newer']>): Promise<void> {
+    let page: Newer;
+    do {
+      const { checkpoint } = this;
+      page = await poll(checkpoint.id, checkpoint);
+      this.forgetVerified(checkpoint);
+    } while (this.applyNewer(page));
+  }
+
+  /** Applies a page of other replicas' entries. Returns false if the page is empty. */
+  private applyNewer({ entries, nowMs }: Newer): boolean {
+    this.options.onClock?.(nowMs);
+    for (const entry of entries) {
+      // The missing entries belong to an expired round and were deleted before this process saw them. Their effects now
+      // exist only in the snapshot.
+      if (entry.id !== this.position + 1) throw new EntriesMissed();
+      const event = decodeEntry(entry);
+      if (event) this.applyOther(event);
+      this.latest = advancePosition(this.latest, entry);
     }
+    if (entries.length === 0) this.followedAtMs = performance.now();
+    return entries.length > 0;
+  }
+
+  /**
+   * A rollback that loses a contribution also loses the later ones, so each round needs only its last. Once a round has
+   * closed, the entries that list its contributions take over.
+   */
+  private forgetVerified({ contributions: verified }: Checkpoint): void {
+    const lastByRound = new Map(verified.map((contribution) => [contribution.roundKey, contribution]));
+    const needed = [...lastByRound.values()].filter(
+      ({ roundKey }) => this.state.rounds.get(roundKey)?.phase === 'collecting',
+    );
+    this.contributions.splice(0, verified.length, ...needed);
   }
 
   private async commitSteps(steps: QueuedStep[], readers: readonly WaitingReader[]): Promise<void> {
+    const { log, role } = this.options;
+    const { checkpoint } = this;
     let endCommit = (): void => undefined;
     const settle: (() => void)[] = [];
-    let committedEvents: readonly CoordinatorEvent[];
+    let written: JournalBatch;
     try {
-      committedEvents = await this.options.log.runTransaction(this.position, async (transaction, newer) => {
-        await this.follow(newer, (after) => transaction.newer(after));
-        const nonces = steps.flatMap(({ nonce }) => nonce ?? []);
-        const used = nonces.length > 0 ? await transaction.used(nonces) : [];
-        this.pendingCommit = new Promise((resolve) => {
-          endCommit = resolve;
-        });
-        const batch = await this.decideAll(transaction, steps, used, settle);
-        await this.write(transaction, batch, newer.nowMs);
-        return batch.events;
-      });
+      written = await log.runTransaction(
+        checkpoint.id,
+        async (transaction, newer) => {
+          this.forgetVerified(checkpoint);
+          // The later pages come from the same session, so they need no verification.
+          let page = newer;
+          while (this.applyNewer(page)) page = await transaction.newer(this.position);
+          const nonces = steps.flatMap(({ nonce }) => nonce ?? []);
+          const used = nonces.length > 0 ? await transaction.used(nonces) : [];
+          this.pendingCommit = new Promise((resolve) => {
+            endCommit = resolve;
+          });
+          const batch = new JournalBatch(role, this.memory, transaction, this.position);
+          this.uncommitted = batch;
+          await this.decideAll(batch, steps, used, settle);
+          await batch.write(newer.nowMs);
+          return batch;
+        },
+        checkpoint,
+      );
+      this.latest = written.entries.reduce(advancePosition, this.latest);
+      this.uncommitted = undefined;
     } catch (error) {
       // Memory may contain uncommitted events.
       if (this.pendingCommit) this.invalidateState();
@@ -286,23 +325,19 @@ export class CoordinatorJournal {
       this.pendingCommit = undefined;
       endCommit();
     }
-    for (const { type } of committedEvents) failpoint(`after-durable:${type}`);
-    for (const event of committedEvents) this.emit(event, false);
+    for (const { type } of written.events) failpoint(`after-durable:${type}`);
+    for (const event of written.events) this.emit(event, false);
     for (const sendReply of settle) sendReply();
     for (const reader of readers) reader.resolve();
   }
 
-  /**
-   * Runs the steps in order, each on the state left by the previous one, and defers their replies until the commit. If
-   * contributions are stored outside the journal, they are listed in the journal before their round closes.
-   */
+  /** Runs the steps in order, each on the state left by the previous one, and defers their replies until the commit. */
   private async decideAll(
-    transaction: JournalTransaction,
+    batch: JournalBatch,
     steps: QueuedStep[],
     used: readonly UsedNonce[],
     settle: (() => void)[],
-  ): Promise<Batch> {
-    const batch: Batch = { events: [], entries: [], nonces: [], tasks: [], bytes: 0 };
+  ): Promise<void> {
     for (const [index, pending] of steps.entries()) {
       if (batch.bytes > BYTES_PER_TRANSACTION) {
         this.steps.unshift(...steps.splice(index));
@@ -315,73 +350,18 @@ export class CoordinatorJournal {
           throw new SecaggError('duplicate', 'this request was already processed', { party: nonce.operator });
         }
         // The estimate of the database's clock may have moved back since, so decide again before closing a round.
-        const isReusable =
-          early?.version === this.version &&
-          !(transaction.shared && roundsClosedBy(early.step.events, this.state).length > 0);
+        const isReusable = early?.version === this.version && batch.listClosing(early.step.events).length === 0;
         step = isReusable ? early.step : pending.decide(this.state);
       } catch (error) {
         settle.push(() => pending.reject(error));
         continue;
       }
-      const closing = transaction.shared ? roundsClosedBy(step.events, this.state) : [];
-      for (const key of closing)
-        for (const headers of (await transaction.shared?.closeRound(key)) ?? [])
-          this.apply(transaction, batch, [{ type: 'contributions-listed', key, headers }]);
-      if (closing.length > 0) {
-        // Run the step again, now that the state includes the contributions. An error here rolls back every step.
-        step = pending.decide(this.state);
-        if (roundsClosedBy(step.events, this.state).length < closing.length)
-          throw new SecaggError('internal', 'a round failed to close after its contributions were listed');
-      }
       if (nonce) batch.nonces.push(nonce);
-      this.apply(transaction, batch, step.events);
-      for (const event of step.events)
-        if (event.type === 'round-announced') await this.open(transaction, getRoundKey(event));
-      await this.open(transaction, opens);
-      settle.push(() => pending.resolve(step.reply));
+      // An error from here on rolls back every step.
+      const reply = await batch.addStep(step, pending.decide);
+      await batch.openRound(opens);
+      settle.push(() => pending.resolve(reply));
     }
-    return batch;
-  }
-
-  private apply({ shared }: JournalTransaction, batch: Batch, events: readonly CoordinatorEvent[]): void {
-    for (const event of events) {
-      this.memory.append([event]);
-      this.latestId += 1;
-      const entry = encodeEntry(event, this.latestId);
-      batch.events.push(event);
-      batch.entries.push(entry);
-      batch.tasks.push(...(shared?.tasksAfter(event, this.state) ?? []));
-      batch.bytes += entry.body.length + (entry.contribution?.bytes.length ?? 0);
-    }
-  }
-
-  private async open({ shared }: JournalTransaction, key: string | undefined): Promise<void> {
-    const round = key === undefined ? undefined : this.state.rounds.get(key);
-    if (key === undefined || round?.phase !== 'collecting') return;
-    await shared?.openRound(key, round.verified.config.max_participants - round.accepted.size);
-  }
-
-  private async write(
-    transaction: JournalTransaction,
-    { events, entries, nonces, tasks }: Batch,
-    nowMs: number,
-  ): Promise<void> {
-    for (const { type } of events) failpoint(`before-durable:${type}`);
-    if (entries.length > 0) await transaction.append(entries);
-    const deletedKeys = events.flatMap(listDeletedKeys);
-    if (deletedKeys.length > 0) {
-      await transaction.removeEntries(deletedKeys);
-      await transaction.putSnapshot(encodeCanonical(this.options.role.snapshot(this.state)));
-    }
-    if (deletedKeys.length > 0 || events.some(({ type }) => type === 'fleet-updated')) {
-      const waiting = [...this.state.enrolments.values()];
-      await transaction.removeReplaced(
-        waiting.map(({ request, atMs }) => encodeEntry({ type: 'enrolment-asked', request, atMs }, 0).body),
-      );
-    }
-    if (nonces.length > 0) await transaction.useNonces(nonces, nowMs);
-    await transaction.shared?.changeTasks(tasks);
-    for (const { type } of events) failpoint(`in-durable:${type}`);
   }
 
   private applyOther(event: CoordinatorEvent): void {
@@ -400,30 +380,27 @@ export class CoordinatorJournal {
 
   private async rebuild(): Promise<void> {
     const { log, role, onRestored } = this.options;
-    const { memory, position } = await log.everything((entries, snapshot) => replayJournal(role, entries, snapshot));
+    const { memory, position } = await log
+      .everything((entries, snapshot) => replayJournal(role, entries, snapshot), this.checkpoint)
+      .catch((error: unknown) => {
+        if (error instanceof RolledBack) return this.recover();
+        throw error;
+      });
     this.memory = memory;
-    this.latestId = position;
+    this.latest = position;
+    this.uncommitted = undefined;
     this.stale = false;
     onRestored?.();
   }
-}
 
-/** Rebuilds the state by replaying entries on top of the snapshot, which covers the rounds that were deleted. */
-export async function replayJournal(
-  role: JournalOptions['role'],
-  entries: AsyncIterable<JournalEntry>,
-  snapshot: Bytes | undefined,
-): Promise<Restored> {
-  const memory = new Journal(role);
-  let position = 0;
-  for await (const entry of entries) {
-    const event = decodeEntry(entry);
-    const isFirst = !memory.hasBegun;
-    if (event) memory.append([event]);
-    if (event && isFirst && snapshot) role.restore(decodeCanonical(snapshot), memory.state);
-    position = entry.id;
+  /** If this fails, the checkpoint and the old state remain, so the next rebuild detects the rollback again. */
+  private async recover(): Promise<ReplayedJournal> {
+    const { log, role, onRolledBack } = this.options;
+    const recovery = await recoverFromRollback(log, role, this.state, performance.now() - this.followedAtMs);
+    this.contributions = [];
+    onRolledBack?.(recovery.events);
+    return recovery;
   }
-  return { memory, position };
 }
 
 class EntriesMissed extends Error {}

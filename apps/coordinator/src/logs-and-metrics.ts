@@ -138,7 +138,7 @@ function describe(event: CoordinatorEvent, { rounds }: CoordinatorState): EventL
   }
 }
 
-/** Explains why the numbers jump after a node has sent back an announcement that the database lacks. */
+/** Explains why the numbers jump after a node has shown a round or an epoch that the database lacks. */
 function logUnknownRound(
   logger: Logger,
   { rounds, otherRounds, epochs }: Extract<CoordinatorEvent, { type: 'restored' }>,
@@ -148,13 +148,13 @@ function logUnknownRound(
   if (latestRound.size === 0)
     logger.warn(
       numbers,
-      "this database has none of the fleet's earlier rounds, which is expected only after a move to a new database; " +
+      "this database has none of the fleet's earlier rounds, which is expected only if the database was replaced; " +
         'continuing round and epoch numbering above these numbers',
     );
   else
     logger.error(
       numbers,
-      'database rollback detected: received an announcement that this coordinator signed but has no record of; ' +
+      'database rollback detected: a node has proved a round or an epoch of which this coordinator has no record; ' +
         'dropping open rounds, and continuing round and epoch numbering above these numbers',
     );
 }

@@ -11,7 +11,6 @@ import {
   type FleetDocuments,
   type FleetView,
   ofRoundKey,
-  resumeFromBackup,
   updateFleet,
   verifyFleet,
 } from '@secagg/protocol';
@@ -20,11 +19,12 @@ import { type Logger } from 'pino';
 import { type TriggeredCluster } from './cluster-config';
 import { type Config, formatSetting } from './config';
 import { type RuntimeState } from './runtime-state';
-import { encodeEntry, roundsClosedBy } from './journal-entries';
-import { CoordinatorJournal, type JournalOptions, replayJournal } from './journal';
+import { encodeEntry } from './journal-entries';
+import { CoordinatorJournal, type JournalOptions } from './journal';
+import { recoverFromBackup, repairJournal } from './journal-recovery';
+import { BrokenHistory, type ReplayedJournal, replayJournal } from './journal-replay';
 import { type OtherReplicas } from './rounds/clusters';
 import { type ContributionStore } from './rounds/contributions';
-import { readPages, type JournalLog } from './store/journal-log';
 import { type RoundStore } from './store/round-store';
 import { type StoreFailures } from './store/store-failures';
 import { type RouteParts } from './routes/route';
@@ -82,7 +82,7 @@ export interface ReplicaParts {
 /** Opens and replays the journal. Throws if there are no fleet documents, or if the authority did not sign them. */
 export async function openJournal(
   options: Omit<JournalOptions, 'role'>,
-  { authorityKey, documents, validateFleet, logger }: StorageOptions,
+  { config, authorityKey, documents, validateFleet, logger }: StorageOptions,
 ): Promise<CoordinatorJournal> {
   const { log } = options;
   const role = coordinatorRole(authorityKey);
@@ -96,11 +96,16 @@ export async function openJournal(
     await validateFleet(verifyFleet(authorityKey, documents));
     await transaction.append([encodeEntry({ type: 'fleet-updated', documents }, 1)]);
   });
-  logRecovery(logger, await recoverFromBackup(log, role).catch(rethrowRecoveryError));
-  const journal = new CoordinatorJournal(
-    { ...options, role },
-    await log.everything((entries, snapshot) => replayJournal(role, entries, snapshot)),
-  );
+  let replayed: ReplayedJournal;
+  try {
+    if (config.repairJournal) logRepair(logger, await repairJournal(log, role));
+    logRecovery(logger, 'restored from a backup', await recoverFromBackup(log, role));
+    replayed = await log.everything((entries, snapshot) => replayJournal(role, entries, snapshot));
+  } catch (error) {
+    throw explainRecoveryError(error, log.newer !== undefined);
+  }
+  const onRolledBack = (events: readonly CoordinatorEvent[]): void => logRollback(logger, events);
+  const journal = new CoordinatorJournal({ ...options, role, onRolledBack }, replayed);
   if (documents && isNewer(journal.state, documents)) {
     await validateFleet(verifyFleet(authorityKey, documents));
     await journal.record((state) => (isNewer(state, documents) ? updateFleet(state.view, documents) : []));
@@ -123,53 +128,49 @@ function isNewer(state: CoordinatorState, documents: FleetDocuments): boolean {
 }
 
 /**
- * Recovers a database that was restored from a backup (docs/design/protocol.md, "Numbers and backups"). If there are
- * several replicas, only one of them performs the recovery. Throws `unavailable` without changing anything if it cannot
- * determine which round and epoch numbers were used after the backup.
+ * Prevents automatic restarts if only an operator can recover the journal. An old backup only gets older, and a clock
+ * that is behind would eventually pass the backup's time and then skip too few numbers.
  */
-const recoverFromBackup = (log: JournalLog, role: JournalOptions['role']): Promise<readonly CoordinatorEvent[]> =>
-  log.runTransaction(0, async (transaction, { nowMs }) => {
-    const backup = await transaction.findRestoredBackup();
-    let events: readonly CoordinatorEvent[] = [];
-    if (backup) {
-      const { memory, position } = await replayJournal(
-        role,
-        readPages(transaction.newer),
-        await transaction.snapshot(),
-      );
-      const { events: resuming } = resumeFromBackup(memory.state, backup, nowMs);
-      // Contributions that were acknowledged in the dropped rounds keep their receipts.
-      const lists: CoordinatorEvent[] = [];
-      for (const key of transaction.shared ? roundsClosedBy(resuming, memory.state) : [])
-        for (const headers of (await transaction.shared?.closeRound(key)) ?? [])
-          lists.push({ type: 'contributions-listed', key, headers });
-      events = [...lists, ...resuming];
-      await transaction.append(events.map((event, index) => encodeEntry(event, position + 1 + index)));
-    }
-    await transaction.settle();
-    return events;
-  });
-
-/**
- * Prevents automatic restarts if the numbers used since the backup are unknown. An old backup only gets older, and a
- * clock that is behind would eventually pass the backup's time and then skip too few numbers.
- */
-function rethrowRecoveryError(error: unknown): never {
-  throw error instanceof SecaggError && error.details.restored ? new ConfigError(error.message) : error;
+function explainRecoveryError(error: unknown, isShared: boolean): unknown {
+  if (error instanceof BrokenHistory && isShared)
+    return new ConfigError(
+      `${error.message}; a failover of the database under release 0.11.0 or earlier can cause this; ` +
+        `stop every replica, back up the database, and start once with ${formatSetting('repairJournal')} set to true`,
+    );
+  return error instanceof SecaggError && error.details.restored ? new ConfigError(error.message) : error;
 }
 
-function logRecovery(logger: Logger, events: readonly CoordinatorEvent[]): void {
+function logRollback(logger: Logger, events: readonly CoordinatorEvent[]): void {
+  const hasRecovered = events.some(({ type }) => type === 'restored');
+  logger.error(
+    'database rollback detected: the database has lost its last commits, as in a failover to a lagging standby; ' +
+      (hasRecovered ? 'this replica has recovered it' : 'another replica has recovered it'),
+  );
+  logRecovery(logger, 'recovered from a rollback', events);
+}
+
+function logRepair(logger: Logger, events: readonly CoordinatorEvent[]): void {
+  if (events.length === 0) logger.warn(`the journal needs no repair; remove ${formatSetting('repairJournal')}`);
+  for (const event of events) {
+    if (event.type === 'round-released')
+      logger.warn(ofRoundKey(event.key), 'removed a damaged round from the journal; any stored result remains');
+    if (event.type === 'epochs-released')
+      logger.warn({ epochs: event.epochs }, 'removed damaged epochs from the journal');
+  }
+  logRecovery(logger, 'repaired the journal', events);
+}
+
+function logRecovery(logger: Logger, summary: string, events: readonly CoordinatorEvent[]): void {
   for (const event of events) {
     if (event.type === 'restored')
       logger.warn(
         { next_rounds: Object.fromEntries(event.rounds), next_round_elsewhere: event.otherRounds, epoch: event.epochs },
-        'restored from a backup: round and epoch numbering continues above these numbers, ' +
-          'because they may already have been used',
+        `${summary}: round and epoch numbering continues above these numbers, because they may already have been used`,
       );
     if (event.type === 'abort-proposed')
       logger.warn(
         { ...ofRoundKey(event.key), reason: event.reason },
-        'dropping a round that was open in the backup; asking the committee to abort it',
+        'dropping a round that was open in the recovered database; asking the committee to abort it',
       );
   }
 }

@@ -2,7 +2,15 @@ import { randomBytes } from 'node:crypto';
 import { createTasks } from '@secagg/fixtures/tasks';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { Changes } from '@secagg/http';
-import { acceptedContribution, type CoordinatorEvent, LocalFleet, runCommittee, startEpoch } from '@secagg/protocol';
+import {
+  acceptedContribution,
+  type CoordinatorEvent,
+  LocalFleet,
+  runCommittee,
+  signRoster,
+  startEpoch,
+  updateFleet,
+} from '@secagg/protocol';
 import { type Bytes, defaultFields, SecaggError } from '@secagg/schema';
 import pg from 'pg';
 import { pino } from 'pino';
@@ -91,6 +99,9 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
     await journal.fresh();
     return [...journal.state.epochs.keys()];
   };
+
+  const countRecoveries = async (): Promise<number> =>
+    (await query("SELECT FROM journal WHERE type = 'restored'")).length;
 
   beforeEach(() => {
     url = (server as TestPostgres).createDatabase();
@@ -290,5 +301,108 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
       expect(journal.state.epoch?.hash).toEqual(fleet.coordinator.state.epoch?.hash);
     }
     expect(await query("SELECT kind FROM tasks WHERE kind = 'prune'")).toEqual([{ kind: 'prune' }]);
+    expect(await countRecoveries()).toBe(0);
+  });
+
+  describe('when the database loses its last commits', () => {
+    const startNext = async ({ journal }: Replica): Promise<number> =>
+      (await journal.commit((state) => startEpoch(state, 1000, now))).epoch;
+    /** Stops the replicas' polls, so that the test chooses which query meets the rollback. */
+    const holdPolls = () =>
+      jest.spyOn(PostgresLog.prototype, 'newer').mockRejectedValue(new SecaggError('unavailable', 'held up'));
+    afterEach(() => jest.restoreAllMocks());
+
+    it('continues above the lost numbers, without a gap in the journal', async () => {
+      const replica = await open();
+      holdPolls();
+      for (let i = 0; i < 3; i++) await startNext(replica);
+      await query('DELETE FROM journal WHERE id > 2');
+      expect(await startNext(replica)).toBeGreaterThan(3 + 4096);
+      expect(await query('SELECT id::int, type FROM journal WHERE id > 2 ORDER BY id')).toEqual([
+        { id: 3, type: 'restored' },
+        { id: 4, type: 'epoch-started' },
+      ]);
+    });
+
+    it('continues above a lost recovery', async () => {
+      const replica = await open();
+      await startNext(replica);
+      await query('DELETE FROM journal WHERE id > 1');
+      const lost = await startNext(replica);
+      await query('DELETE FROM journal WHERE id > 1');
+      expect(await startNext(replica)).toBeGreaterThan(lost + 4096);
+    });
+
+    it('notices that another replica has reused the ids', async () => {
+      const replica = await open();
+      holdPolls();
+      await startNext(replica);
+      await query('DELETE FROM journal WHERE id > 1');
+      await (await open()).journal.commit((state) => startEpoch(state, 2000, now));
+      expect(await startNext(replica)).toBeGreaterThan(4096);
+    });
+
+    it('notices the loss after a commit has failed', async () => {
+      const replica = await open();
+      await startNext(replica);
+      const failing = replica.journal.commit((state) => {
+        server?.endTransactions(url);
+        return startEpoch(state, 1000, now);
+      });
+      expect(await getErrorCode(failing)).toBe('unavailable');
+      await query('DELETE FROM journal WHERE id > 1');
+      expect(await startNext(replica)).toBeGreaterThan(4096);
+    });
+
+    it('recovers once for three replicas', async () => {
+      const replicas = await Promise.all([open(), open(), open()]);
+      await startNext(replicas[0]);
+      await Promise.all(replicas.map(epochs));
+      await query('DELETE FROM journal WHERE id > 1');
+      const numbers = await Promise.all(replicas.map(startNext));
+      expect(new Set(numbers).size).toBe(3);
+      expect(Math.min(...numbers)).toBeGreaterThan(4096);
+      expect(await countRecoveries()).toBe(1);
+    });
+
+    it('notices a recovery after retention has deleted the reused id', async () => {
+      const [active, idle] = await Promise.all([open(), open()]);
+      holdPolls();
+      await startNext(active);
+      await startNext(idle);
+      await active.journal.commit(nothing);
+      await query('DELETE FROM journal WHERE id > 1');
+      const epoch = await startNext(active);
+      await active.journal.record(() => [{ type: 'epochs-released', epochs: [epoch] }]);
+      expect(await startNext(idle)).toBeGreaterThan(4096);
+      expect(await countRecoveries()).toBe(1);
+    });
+
+    it('stores a lost revocation again', async () => {
+      const replica = await open();
+      const { certificates, issued_at_ms: issuedAtMs, not_after_ms: notAfterMs } = fleet.view.roster;
+      const roster = signRoster(fleet.authority, {
+        version: 2,
+        issuedAtMs,
+        notAfterMs,
+        certificates,
+        revokedSerials: [5],
+      });
+      await replica.journal.record((state) => updateFleet(state.view, { ...documents, roster }));
+      await query('DELETE FROM journal WHERE id > 1');
+      await replica.journal.fresh();
+      expect([...(await open()).journal.state.view.revoked]).toEqual([5]);
+    });
+
+    it('does not mistake a deleted entry for a loss', async () => {
+      const [active, idle] = await Promise.all([open(), open()]);
+      holdPolls();
+      await startNext(active);
+      await startNext(idle);
+      await active.journal.record(() => [{ type: 'epochs-released', epochs: [2] }]);
+      await idle.journal.commit(nothing);
+      expect([...idle.journal.state.epochs.keys()]).toEqual([1]);
+      expect(await countRecoveries()).toBe(0);
+    });
   });
 });

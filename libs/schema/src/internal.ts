@@ -153,6 +153,7 @@ export { countOutputTokens, type TokenUsage } from './signal/observation';
 export { signalClusterHash } from './signal/signal';
 export { omitWatchKeys, selectResultKeys } from './layout/omit-watch-keys';
 export { type Regression, type RegressionReport, regressionReportSchema } from './regression-report';
+export { type ProgressProof, progressProofMessage } from './messages/progress-proof';
 export { isReadDenied, READ_HEADER, type ReadProof, readProofMessage } from './messages/read-proof';
 export { type Predecessor, predecessorSchema, type SpendingTerms, spendingTermsSchema } from './messages/predecessor';
 export {

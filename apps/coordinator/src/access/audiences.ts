@@ -21,6 +21,7 @@ const OPERATION_IDS: Readonly<Record<Exclude<Audience, 'logins'>, readonly strin
     'post-enrolment',
     'post-evidence',
     'post-announcement',
+    'post-progress-proof',
     'post-contribution',
     'post-seat',
     'post-epoch-signature',

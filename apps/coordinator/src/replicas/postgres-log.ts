@@ -3,7 +3,8 @@
  * key rejects a second entry with the same id.
  */
 import { type Bytes, SecaggError } from '@secagg/schema';
-import { type Pool, type PoolClient, type QueryResult } from 'pg';
+import pg, { type Pool, type PoolClient, type QueryResult } from 'pg';
+import { type Checkpoint, DIGESTED_BYTES, RolledBack } from '../store/checkpoint';
 import {
   readPages,
   JOURNAL_LOCK,
@@ -28,12 +29,13 @@ export class PostgresLog implements JournalLog {
   async runTransaction<T>(
     afterId: number,
     act: (transaction: JournalTransaction, newer: Newer) => Promise<T>,
+    checkpoint?: Checkpoint,
   ): Promise<T> {
     return this.session(async (client) => {
       // Send everything in one round trip. Under READ COMMITTED each statement takes a new snapshot, so the read sees
       // everything that other replicas committed before freeing the lock.
       const results = (await client.query(
-        `BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(${JOURNAL_LOCK}); ${newerThan(afterId)}`,
+        `BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(${JOURNAL_LOCK}); ${newerThan(afterId, checkpoint)}`,
       )) as unknown as QueryResult[];
       const transaction = createPostgresTransaction(client);
       let appends = 0;
@@ -49,14 +51,18 @@ export class PostgresLog implements JournalLog {
     });
   }
 
-  newer(afterId: number): Promise<Newer> {
-    return newerIn(this.pool, afterId);
+  newer(afterId: number, checkpoint?: Checkpoint): Promise<Newer> {
+    return newerIn(this.pool, afterId, checkpoint);
   }
 
-  everything<T>(use: (entries: AsyncIterable<JournalEntry>, snapshot: Bytes | undefined) => Promise<T>): Promise<T> {
+  everything<T>(
+    use: (entries: AsyncIterable<JournalEntry>, snapshot: Bytes | undefined) => Promise<T>,
+    checkpoint?: Checkpoint,
+  ): Promise<T> {
     return this.session(async (client) => {
       // Disable the idle timeout, because replaying can be slow and a read-only transaction blocks no other replica.
       await client.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${NO_IDLE_LIMIT}`);
+      if (checkpoint) assertIntact(await client.query(`SELECT ${hasCommits(checkpoint)} AS is_intact`));
       const { newer, snapshot } = createPostgresTransaction(client);
       const result = await use(readPages(newer), await snapshot());
       await client.query('COMMIT');
@@ -82,17 +88,40 @@ export class PostgresLog implements JournalLog {
 const NO_IDLE_LIMIT = 'SET LOCAL idle_in_transaction_session_timeout = 0';
 
 /** @param afterId A trusted integer. It is interpolated because a parameter would need extra protocol messages. */
-const newerThan = (afterId: number): string =>
+const newerThan = (afterId: number, checkpoint?: Checkpoint): string =>
   `SELECT id, type, body FROM journal WHERE id > ${Math.trunc(afterId)} ORDER BY id LIMIT ${PAGE};
-  SELECT ${NOW_MS} AS now_ms`;
+  SELECT ${NOW_MS} AS now_ms, ${checkpoint ? hasCommits(checkpoint) : 'true'} AS is_intact`;
 
-const parseNewer = ([rows, clock]: readonly QueryResult[]): Newer => ({
-  entries: rows.rows as JournalEntry[],
-  nowMs: (clock.rows[0] as { now_ms: number }).now_ms,
-});
+/**
+ * Returns the SQL condition that the database has every commit in a checkpoint. Retention may have deleted the latest
+ * known entry, but never lowers the highest id, and deletes a round's contributions only after its entries.
+ */
+function hasCommits({ id, digest, restoredId, contributions }: Checkpoint): string {
+  const stored = `octet_length(body) || '/' || encode(sha256(substr(body, 1, ${DIGESTED_BYTES})), 'hex')`;
+  const isSame = digest === undefined ? 'true' : `${stored} = '${digest}'`;
+  // If another replica has recovered since the entry was lost, its `restored` entry can have a lower id.
+  const wasDeleted = `SELECT max(id) > ${id}
+    AND coalesce(max(id) FILTER (WHERE type = 'restored' AND id < ${id}), 0) = ${restoredId} FROM journal`;
+  const hasContributions = contributions.map(({ roundKey, router }) => {
+    const inRound = `round_key = ${pg.escapeLiteral(roundKey)}`;
+    return `(EXISTS (SELECT FROM contributions WHERE ${inRound} AND router = ${pg.escapeLiteral(router)})
+      OR NOT EXISTS (SELECT FROM journal WHERE ${inRound}))`;
+  });
+  const hasEntry = `coalesce((SELECT ${isSame} FROM journal WHERE id = ${id}), (${wasDeleted}), false)`;
+  return [hasEntry, ...hasContributions].join(' AND ');
+}
 
-const newerIn = async (client: Pool | PoolClient, afterId: number): Promise<Newer> =>
-  parseNewer((await client.query(newerThan(afterId))) as unknown as QueryResult[]);
+function assertIntact({ rows }: QueryResult): void {
+  if (!(rows[0] as { is_intact: boolean }).is_intact) throw new RolledBack();
+}
+
+function parseNewer([rows, status]: readonly QueryResult[]): Newer {
+  assertIntact(status);
+  return { entries: rows.rows as JournalEntry[], nowMs: (status.rows[0] as { now_ms: number }).now_ms };
+}
+
+const newerIn = async (client: Pool | PoolClient, afterId: number, checkpoint?: Checkpoint): Promise<Newer> =>
+  parseNewer((await client.query(newerThan(afterId, checkpoint))) as unknown as QueryResult[]);
 
 /**
  * Identifies the server and table that hold the journal. Restoring a dump always creates a table with a new identity,
@@ -124,10 +153,7 @@ function createPostgresTransaction(client: PoolClient): JournalTransaction {
     async findRestoredBackup() {
       const home = await db.selectFrom('home').select('place').executeTakeFirst();
       const isMoved = home !== undefined && home.place !== (await identifyJournal(client));
-      const backup = (await common.findRestoredBackup()) ?? (isMoved ? {} : undefined);
-      // Recovery replays the whole journal in this transaction, which can be slow.
-      if (backup) await client.query(NO_IDLE_LIMIT);
-      return backup;
+      return (await common.findRestoredBackup()) ?? (isMoved ? {} : undefined);
     },
 
     async settle() {
@@ -145,6 +171,9 @@ function createPostgresTransaction(client: PoolClient): JournalTransaction {
       tasksAfter: getTaskChanges,
       async changeTasks(changes) {
         for (const change of changes) await change.execute(db);
+      },
+      async disableIdleTimeout() {
+        await client.query(NO_IDLE_LIMIT);
       },
     },
   };

@@ -192,6 +192,9 @@ export class SharedContributionStore implements ContributionStore {
     at('in-durable');
     const added = await adding;
     at('after-durable');
+    // A batch commits atomically, so any of its contributions can stand for it.
+    const [router] = added.routers;
+    if (router !== undefined) this.journal.watchContribution({ roundKey: key, router });
     for (const { arrival, receipt } of good)
       if (added.routers.has(getRouter(arrival.contribution))) arrival.resolve({ receipt, isNew: true });
     return added;

@@ -1,4 +1,4 @@
-/** Routes for fleet documents, certificate requests and evidence of misbehaviour. */
+/** Routes for fleet documents, certificate requests, proofs of the fleet's progress and evidence of misbehaviour. */
 import { computeFleetEtag, coordinatorEvidenceSchema, waitingEnrolmentsSchema } from '@secagg/coordinator-api';
 import {
   bytesReply,
@@ -21,6 +21,7 @@ import {
   updateFleet,
   waitingEnrolments,
 } from '@secagg/protocol';
+import { receiveProgressProof } from '@secagg/protocol/internal';
 import {
   enrolmentRequestMessage,
   evidenceMessage,
@@ -28,7 +29,7 @@ import {
   freshnessProofMessage,
   SecaggError,
 } from '@secagg/schema';
-import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
+import { LAYOUT_V2_ROUND_VERSION, progressProofMessage } from '@secagg/schema/internal';
 import { z } from 'zod';
 import { predatesRoundVersion } from '../fleet/user-agent';
 import { type RuntimeState } from '../runtime-state';
@@ -182,6 +183,19 @@ export const fleetRoutes = ({ journal, now }: RuntimeState, { misbehaviour }: Ro
     },
     async handle(call) {
       await misbehaviour.store(await call.body(MAX_EVIDENCE_BYTES));
+      return noContent;
+    },
+  }),
+  defineOperation({
+    id: 'post-progress-proof',
+    method: 'post',
+    path: '/v1/progress-proofs',
+    summary: 'Show the coordinator an epoch and a round that its database has lost, so that it skips their numbers',
+    request: [cbor(progressProofMessage)],
+    replies: { 204: 'The numbers were skipped or are already known' },
+    async handle(call) {
+      const proof = await readMessage(call, progressProofMessage);
+      await journal.recordIfDue((state) => receiveProgressProof(state, proof, now()).events);
       return noContent;
     },
   }),

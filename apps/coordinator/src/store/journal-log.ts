@@ -8,6 +8,7 @@ import { type CoordinatorEvent, type CoordinatorState, type RestoredFrom } from 
 import { type Bytes, type PartyId, type Signed } from '@secagg/schema';
 import { type Kysely, type RawBuilder, sql } from 'kysely';
 import { RETAINED_OBSOLETE_ENTRIES } from '../retention-limits';
+import { type Checkpoint } from './checkpoint';
 import { type Tables } from './tables';
 
 /** One stored event. Applying the entries in id order rebuilds the state. */
@@ -75,6 +76,8 @@ export interface SharedTransaction {
   /** Returns the task changes that an event causes, given the state after the event. */
   tasksAfter(event: CoordinatorEvent, state: CoordinatorState): TaskChange[];
   changeTasks(changes: readonly TaskChange[]): Promise<void>;
+  /** Lets the transaction stay idle for as long as a replay of the whole journal takes. */
+  disableIdleTimeout(): Promise<void>;
 }
 
 /**
@@ -89,16 +92,24 @@ export type TaskKind = 'sum' | 'publish' | 'finish' | 'prune';
 /** A statement that queues or removes tasks. */
 export type TaskChange = RawBuilder<unknown>;
 
+/** If a shared database lacks a commit in the checkpoint, each method throws `RolledBack` and does nothing else. */
 export interface JournalLog {
   /**
    * Acquires the journal lock, runs `act` and commits. If this throws after `act` was called, the outcome of the commit
    * is unknown. Throws `unavailable` if acquiring the lock times out.
    */
-  runTransaction<T>(afterId: number, act: (transaction: JournalTransaction, newer: Newer) => Promise<T>): Promise<T>;
+  runTransaction<T>(
+    afterId: number,
+    act: (transaction: JournalTransaction, newer: Newer) => Promise<T>,
+    checkpoint?: Checkpoint,
+  ): Promise<T>;
   /** Reads the entries that other replicas have appended. Absent if the database is not shared. */
-  newer?(afterId: number): Promise<Newer>;
+  newer?(afterId: number, checkpoint?: Checkpoint): Promise<Newer>;
   /** Reads a consistent view of the whole journal and its snapshot. */
-  everything<T>(use: (entries: AsyncIterable<JournalEntry>, snapshot: Bytes | undefined) => Promise<T>): Promise<T>;
+  everything<T>(
+    use: (entries: AsyncIterable<JournalEntry>, snapshot: Bytes | undefined) => Promise<T>,
+    checkpoint?: Checkpoint,
+  ): Promise<T>;
 }
 
 /** The number of fleet document versions to retain. With thousands of routers, each takes megabytes. */

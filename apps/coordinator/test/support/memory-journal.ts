@@ -2,6 +2,7 @@
 import { Journal } from '@secagg/journal';
 import { coordinatorRole, type CoordinatorState } from '@secagg/protocol';
 import { CoordinatorJournal } from '../../src/journal';
+import { EMPTY_POSITION } from '../../src/store/checkpoint';
 import { type JournalEntry, type JournalLog, type JournalTransaction } from '../../src/store/journal-log';
 
 /** @param append Lets a test delay or fail a write. */
@@ -33,5 +34,5 @@ export function memoryJournal(
 ): CoordinatorJournal {
   const role = coordinatorRole(state.view.authorityKey);
   const memory = new Journal(role, state);
-  return new CoordinatorJournal({ role, log, onStoreError }, { memory, position: 1 });
+  return new CoordinatorJournal({ role, log, onStoreError }, { memory, position: { ...EMPTY_POSITION, id: 1 } });
 }

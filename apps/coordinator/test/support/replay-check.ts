@@ -1,6 +1,7 @@
 /** Checks that a coordinator's journal replays to the state in its memory, so that a restart would change nothing. */
 import { inspect, types } from 'node:util';
-import { type CoordinatorJournal, replayJournal } from '../../src/journal';
+import { type CoordinatorJournal } from '../../src/journal';
+import { replayJournal } from '../../src/journal-replay';
 import { type JournalEntry } from '../../src/store/journal-log';
 
 interface StoredJournal {
@@ -26,7 +27,7 @@ export async function findReplayDifference(journal: CoordinatorJournal): Promise
     const replayed = await replayJournal(journal.options.role, iterate(entries), snapshot);
     if (journal.position !== position) continue;
     return (
-      findDifference('position', position, replayed.position) ??
+      findDifference('position', position, replayed.position.id) ??
       findDifference('state', journal.state, replayed.memory.state)
     );
   }

@@ -14,6 +14,7 @@ import {
 } from '@secagg/protocol';
 import { type EpochCertificate, epochMessage, SecaggError, type WorkItem } from '@secagg/schema';
 import { type Member, memberState } from './member';
+import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { EPOCH_STEP_MS } from '../connection/step-deadlines';
 
 export type Item<Kind extends WorkItem['kind']> = Extract<WorkItem, { kind: Kind }>;
@@ -21,6 +22,7 @@ export type Item<Kind extends WorkItem['kind']> = Extract<WorkItem, { kind: Kind
 /** Generates the epoch's keys, stores them in the same transaction as the seat, and sends the seat. */
 export async function seat(member: Member, item: Item<'seat'>, signal: AbortSignal): Promise<void> {
   await member.fleet.catchUp(memberState(member).view, item, signal);
+  await remindOfEpoch(member, item.epoch, signal);
   const { events, reply } = takeSeat(memberState(member), member.context, item, member.random, member.now());
   const erased = commitSecrets(member, events);
   if (erased.length > 0)
@@ -28,6 +30,24 @@ export async function seat(member: Member, item: Item<'seat'>, signal: AbortSign
   if (events.some(({ type }) => type === 'seat-made'))
     member.log.info({ epoch: item.epoch }, 'took a seat on the committee');
   await member.contact.ask('seat', () => member.client.sendSeat(reply, { signal, dueInMs: EPOCH_STEP_MS }));
+}
+
+/**
+ * Sends the latest certificate to a coordinator that sets up an epoch with a used number, because it has lost its
+ * database (docs/design/protocol.md, "Numbers and backups").
+ */
+async function remindOfEpoch(member: Member, requested: number, signal: AbortSignal): Promise<void> {
+  const { highestEpoch: epoch, epochCertificate } = memberState(member);
+  if (requested > epoch || !epochCertificate) return;
+  const { client, contact, log } = member;
+  try {
+    await contact.track(client.proveProgress(epochCertificate, undefined, { signal, attempts: 1 }), 'progress-proof');
+    log.warn({ epoch, requested }, 'the coordinator seems to have forgotten an epoch; sent it the certificate');
+  } catch (error) {
+    assertSecaggError(error, signal);
+    if (isTransient(error)) throw error;
+    log.debug({ epoch, ...failureFields(error) }, 'the coordinator did not accept the epoch certificate');
+  }
 }
 
 /** Appends events in one transaction with the secrets that they create and erase. @returns the erased epochs */
@@ -68,7 +88,7 @@ export class EpochManager {
       member.log.warn({ epoch, ...failureFields(error) }, 'epoch certificate rejected');
       return;
     }
-    member.store.journal.append([{ type: 'epoch-seen', epoch }]);
+    member.store.journal.append([{ type: 'epoch-seen', epoch, certificate }]);
     member.log.info({ epoch }, 'epoch active');
   }
 

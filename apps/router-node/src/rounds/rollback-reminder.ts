@@ -1,9 +1,10 @@
 /**
  * Detects a coordinator that may have been rolled back, because its latest round is below one that this node answered.
  * The node sends the announcement back, so that the coordinator never signs the same round number twice
- * (docs/design/protocol.md, "Numbers and backups").
+ * (docs/design/protocol.md, "Numbers and backups"). A coordinator with a new key receives a decision instead.
  */
 import { type Participation } from '@secagg/protocol';
+import { type Signed } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { getRouterState, type RouterParts } from './router-parts';
@@ -32,14 +33,14 @@ export class RollbackReminder {
     isUrgent: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    const { client, contact, log } = this.router;
+    const { log } = this.router;
     if (!answered || answered.round <= latest) return;
     // Use the monotonic clock, which changes to the system time do not affect.
     if (!isUrgent && performance.now() < this.remindAtMs) return;
     this.remindAtMs = performance.now() + REMIND_EVERY_MS;
     const { round, announcement } = answered;
     try {
-      await contact.track(client.remind(announcement, { signal, attempts: 1 }), 'announcement');
+      await this.send(announcement, signal);
     } catch (error) {
       assertSecaggError(error, signal);
       if (isTransient(error)) this.remindAtMs = 0;
@@ -49,9 +50,23 @@ export class RollbackReminder {
     if (this.lastLoggedRound !== round)
       log.warn(
         { round, latest },
-        'the coordinator seems to have forgotten a round that it announced; sent it the announcement',
+        'the coordinator seems to have forgotten a round that it announced; sent it a reminder',
       );
     this.lastLoggedRound = round;
+  }
+
+  private async send(announcement: Signed, signal: AbortSignal): Promise<void> {
+    const { client, config, contact, store } = this.router;
+    const call = { signal, attempts: 1 };
+    try {
+      await contact.track(client.remind(announcement, call), 'announcement');
+    } catch (error) {
+      assertSecaggError(error, signal);
+      // The coordinator does not accept a signature by its previous key, which may have been stolen.
+      const opened = error.code === 'bad_signature' ? store.decided.findLatestOpened(config.cluster) : undefined;
+      if (!opened) throw error;
+      await contact.track(client.proveProgress(opened.epoch_certificate, opened.decision, call), 'progress-proof');
+    }
   }
 
   /** Ignores contributions that are not yet sent, because the time when one is ready reveals how much data it has. */

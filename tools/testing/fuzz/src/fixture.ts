@@ -57,6 +57,7 @@ import {
   voteBodyMessage,
   voteMessage,
 } from '@secagg/schema';
+import { progressProofMessage } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { Recorder, recordFleet, recordTotal } from './fleet-messages';
 import { decodeCached, isMessage } from './mutate/message';
@@ -304,6 +305,8 @@ function proofs(record: Recorder, fleet: LocalFleet, transcripts: readonly Trans
   const [published] = transcripts;
   for (const transcript of transcripts)
     record.add(decisionProofMessage.type, decisionProofMessage.encode(decisionProofOf(transcript)));
+  const progress = { v: 1, epoch_certificate: published.epoch_certificate, decision: published.decision } as const;
+  record.add(progressProofMessage.type, progressProofMessage.encode(progress));
   const list = listOfTranscript(published);
   const key = roundKey(list.cluster, list.round);
   for (const member of members) member.attest(coordinator, key);

@@ -1,5 +1,6 @@
 /** Stores verified round decisions with everything needed to prove them. Policies and rosters are deduplicated. */
 import { createHash } from 'node:crypto';
+import { ofRoundKey } from '@secagg/protocol';
 import {
   decisionMessage,
   type DecisionProof,
@@ -7,6 +8,7 @@ import {
   epochCertificateMessage,
   type Signed,
   signedMessage,
+  voteBodyMessage,
 } from '@secagg/schema';
 import { type Database } from '@secagg/journal/sqlite';
 import { MAX_DECIDED_ROUNDS } from '../retention-limits';
@@ -50,6 +52,17 @@ export class DecidedRoundTable {
       announcement: signedMessage.decode(announcement),
       decision: decisionMessage.decode(decision),
     };
+  }
+
+  /** Returns the proof of the cluster's highest round that the committee decided to open. */
+  findLatestOpened(cluster: string): DecisionProof | undefined {
+    const rows = this.database.all('SELECT round_key, decision FROM decided_round') as [string, Uint8Array][];
+    const [latest] = rows
+      .filter(([key]) => ofRoundKey(key).cluster === cluster)
+      .filter(([, decision]) => voteBodyMessage.decode(decisionMessage.decode(decision).body).kind === 'ready')
+      .map(([key]) => key)
+      .sort((a, b) => ofRoundKey(b).round - ofRoundKey(a).round);
+    return latest === undefined ? undefined : this.get(latest);
   }
 
   encoded(roundKey: string): Uint8Array | undefined {

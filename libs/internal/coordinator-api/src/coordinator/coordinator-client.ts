@@ -12,6 +12,7 @@ import {
   attestedOutcomeMessage,
   type ClusterCatalogue,
   clusterCatalogueSchema,
+  type Decision,
   type DecisionProof,
   decisionProofMessage,
   type EnrolmentRequest,
@@ -47,6 +48,7 @@ import {
   type Work,
   workMessage,
 } from '@secagg/schema';
+import { progressProofMessage } from '@secagg/schema/internal';
 import { checkBytes } from '@secagg/schema/internal';
 import { CALL_OPTIONS, checkCall, pickCallOptions } from '../http/options';
 import { type FleetDocuments, ifFound, PartyClient } from '../http/service-client';
@@ -243,6 +245,16 @@ export class CoordinatorClient extends PartyClient {
    */
   async remind(announcement: Signed, call?: CallOptions): Promise<void> {
     await this.post('/v1/announcements', signedMessage.encode(announcement), MAX_EMPTY_BYTES, call);
+  }
+
+  /**
+   * Shows an epoch to a coordinator that appears to have lost its database, so that it continues above those numbers.
+   * @param decision A decision to open a round of that epoch.
+   * @throws SecaggError `bad_signature` if too few of the current committee candidates signed.
+   */
+  async proveProgress(certificate: EpochCertificate, decision?: Decision, call?: CallOptions): Promise<void> {
+    const proof = progressProofMessage.encode({ v: 1, epoch_certificate: certificate, ...(decision && { decision }) });
+    await this.post('/v1/progress-proofs', proof, MAX_EMPTY_BYTES, call);
   }
 
   /** Fetches the cluster's privacy budget. Returns undefined if the cluster has no rounds configured. */

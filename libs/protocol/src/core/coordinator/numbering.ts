@@ -4,8 +4,8 @@
  * Announcements are therefore rate-limited per cluster, so that a restored coordinator can skip past every number that
  * could have been used.
  *
- * Asking the fleet for the highest number would rely on routers that may be unreachable or malicious, and numbers
- * derived from the time would break quarantines, which count rounds.
+ * Only a coordinator without a backup relies on the fleet for the highest number (progress-proofs.ts), because routers
+ * may be unreachable. Numbers derived from the time would break quarantines, which count rounds.
  */
 import { identityPublicKey } from '@secagg/crypto';
 import { type AbortReason, type RoundConfig, roundConfigMessage, SecaggError, type Signed } from '@secagg/schema';
@@ -142,8 +142,56 @@ export function learnOfAnnouncement(
   if (round <= highestRoundNumber(state, cluster)) return { events: [], reply: undefined };
   const since = cappedSkipSince(round_time_ms, nowMs);
   const shown = { cluster, round: round + since, epoch: epoch + since };
-  return resumeAbove(state, cappedSkipSince(findLatestTime(state), nowMs), nowMs, shown);
+  // An earlier recovery has covered the time before it. Two long skips would exceed the gap that parties accept.
+  const coveredMs = Math.max(findLatestTime(state), state.numbering.restoredAtMs ?? 0);
+  return resumeAbove(state, cappedSkipSince(coveredMs, nowMs), nowMs, shown);
 }
+
+/** The highest round and epoch numbers that may have been used. `otherRounds` applies to all unlisted clusters. */
+type UsedNumbers = Pick<Extract<CoordinatorEvent, { type: 'restored' }>, 'rounds' | 'otherRounds' | 'epochs'>;
+
+/** Returns the highest numbers that a state has used or skipped, raised to any of the given rounds and epochs. */
+export function listUsedNumbers(
+  state: CoordinatorState,
+  moreRounds: readonly { readonly cluster: string; readonly round: number }[] = [],
+  moreEpochs: readonly number[] = [],
+): UsedNumbers {
+  const rounds = new Map<string, number>();
+  for (const cluster of [...state.latestRound.keys(), ...state.numbering.skippedTo.keys()])
+    rounds.set(cluster, highestRoundNumber(state, cluster));
+  for (const { cluster, round } of moreRounds)
+    rounds.set(cluster, Math.max(round, rounds.get(cluster) ?? state.numbering.skipped));
+  const epochs = Math.max(nextEpochNumber(state) - 1, ...moreEpochs);
+  return { rounds: [...rounds], otherRounds: state.numbering.skipped, epochs };
+}
+
+/** Returns whether a state has skipped all of these numbers, in a recovery that they do not include. */
+export const hasSkipped = ({ numbering }: CoordinatorState, used: UsedNumbers): boolean =>
+  numbering.skipped > used.otherRounds &&
+  numbering.epochsSkippedTo > used.epochs &&
+  used.rounds.every(([cluster, round]) => (numbering.skippedTo.get(cluster) ?? numbering.skipped) > round);
+
+/**
+ * Like {@link resumeFromBackup}, for a state that has lost commits of which the caller still knows the numbers.
+ * @param unseenMs For how long further numbers may have been used.
+ */
+export function resumeAfterRollback(
+  state: CoordinatorState,
+  known: UsedNumbers,
+  unseenMs: number,
+  nowMs: number,
+): Step<CoordinatorEvent> {
+  const rounds = known.rounds.map(([cluster, round]) => ({ cluster, round }));
+  const used = listUsedNumbers(state, rounds, [known.epochs]);
+  const otherRounds = Math.max(used.otherRounds, known.otherRounds);
+  return resumeAt(state, nowMs, addSkip({ ...used, otherRounds }, cappedSkipSince(0, unseenMs)));
+}
+
+const addSkip = ({ rounds, otherRounds, epochs }: UsedNumbers, skip: number): UsedNumbers => ({
+  rounds: rounds.map(([cluster, round]) => [cluster, round + skip]),
+  otherRounds: otherRounds + skip,
+  epochs: epochs + skip,
+});
 
 /**
  * Builds the events that skip `skip` numbers ahead.
@@ -155,20 +203,16 @@ function resumeAbove(
   nowMs: number,
   shown?: { readonly cluster: string; readonly round: number; readonly epoch: number },
 ): Step<CoordinatorEvent> {
-  const { latestRound, numbering } = state;
-  const numbers = new Map<string, number>();
-  for (const cluster of [...latestRound.keys(), ...numbering.skippedTo.keys()])
-    numbers.set(cluster, highestRoundNumber(state, cluster) + skip);
-  if (shown) numbers.set(shown.cluster, Math.max(shown.round, highestRoundNumber(state, shown.cluster) + skip));
-  const events: CoordinatorEvent[] = [
-    {
-      type: 'restored',
-      atMs: nowMs,
-      rounds: [...numbers],
-      otherRounds: numbering.skipped + skip,
-      epochs: Math.max(nextEpochNumber(state) - 1 + skip, shown?.epoch ?? 0),
-    },
-  ];
+  const skipped = addSkip(listUsedNumbers(state), skip);
+  if (!shown) return resumeAt(state, nowMs, skipped);
+  const rounds = new Map(skipped.rounds);
+  rounds.set(shown.cluster, Math.max(shown.round, highestRoundNumber(state, shown.cluster) + skip));
+  return resumeAt(state, nowMs, { ...skipped, rounds: [...rounds], epochs: Math.max(skipped.epochs, shown.epoch) });
+}
+
+/** Builds the events that continue above these numbers, and abort the rounds that the coordinator cannot continue. */
+export function resumeAt(state: CoordinatorState, nowMs: number, numbers: UsedNumbers): Step<CoordinatorEvent> {
+  const events: CoordinatorEvent[] = [{ type: 'restored', atMs: nowMs, ...numbers }];
   for (const [key, { phase }] of state.rounds) {
     // In these phases, the coordinator may have signed other receipts or another proposal before it lost its state. In
     // later phases it has nothing left to sign.
@@ -200,7 +244,7 @@ function requireSkipSince(madeAtMs: number, nowMs: number): number {
  * Returns an upper bound on the numbers used since `fromMs`, capped at the largest gap that parties accept. Returns the
  * cap if the clock is behind `fromMs`.
  */
-const cappedSkipSince = (fromMs: number, nowMs: number): number =>
+export const cappedSkipSince = (fromMs: number, nowMs: number): number =>
   nowMs < fromMs ? MAX_SKIP : Math.min(MAX_SKIP, skipSince(fromMs, nowMs));
 
 const skipSince = (fromMs: number, nowMs: number): number =>

@@ -1,5 +1,5 @@
 /** A committee member's role for the journal engine: its initial state, its event handling and its snapshot format. */
-import { reportMessage, type Signed, type Vote } from '@secagg/schema';
+import { type EpochCertificate, reportMessage, type Signed, type Vote } from '@secagg/schema';
 import { wipe } from '@secagg/crypto';
 import { checkBytes } from '@secagg/schema/internal';
 import { type FleetDocuments } from '../fleet/fleet-view';
@@ -22,6 +22,8 @@ interface MemberSnapshot {
   /** The encoded freshness proof. Absent if there is none, and in snapshots from earlier releases. */
   freshness?: Uint8Array;
   highestEpoch: number;
+  /** Absent in snapshots from earlier releases. */
+  epochCertificate?: EpochCertificate;
   seats: [number, { seat: Signed; signedBody?: Uint8Array; madeAtMs?: number }][];
   /** Absent in snapshots from earlier releases. */
   usedEpochs?: number[];
@@ -43,6 +45,7 @@ export function memberRole(authorityKey: Uint8Array): Role<MemberState, MemberEv
       documents: storedView(state.view),
       ...storedProof(state),
       highestEpoch: state.highestEpoch,
+      ...(state.epochCertificate && { epochCertificate: state.epochCertificate }),
       seats: [...state.seats].map(([epoch, { secrets: _secrets, ...seat }]) => [epoch, seat]),
       usedEpochs: [...state.usedEpochs],
       rounds: [...state.rounds].map(([key, { epoch, report, vote, proposal, answered }]) => [
@@ -56,6 +59,7 @@ export function memberRole(authorityKey: Uint8Array): Role<MemberState, MemberEv
         view: restoreView(authorityKey, snapshot.documents),
         ...restoredProof(snapshot),
         highestEpoch: snapshot.highestEpoch,
+        ...(snapshot.epochCertificate && { epochCertificate: snapshot.epochCertificate }),
         usedEpochs: new Set(snapshot.usedEpochs),
         seats: new Map(snapshot.seats),
         rounds: new Map(snapshot.rounds.map(([key, round]) => [key, restoreRound(round)])),
@@ -96,6 +100,7 @@ export function evolveMember(state: MemberState, event: MemberEvent): void {
       evolveDocuments(state, event);
       return;
     case 'epoch-seen':
+      if (event.certificate && event.epoch > state.highestEpoch) state.epochCertificate = event.certificate;
       state.highestEpoch = Math.max(state.highestEpoch, event.epoch);
       for (const used of state.usedEpochs) if (used <= state.highestEpoch) state.usedEpochs.delete(used);
       return;

@@ -2,7 +2,7 @@
  * A committee member's state and events. Handlers return events, and each event must be durable before the reply is
  * sent. In particular, a member's single vote in a round is durable before it is sent.
  */
-import { type Bytes, type Report, type Signed, type Vote } from '@secagg/schema';
+import { type Bytes, type EpochCertificate, type Report, type Signed, type Vote } from '@secagg/schema';
 import { type FleetView } from '../fleet/fleet-view';
 import { type FreshnessTaken, type VerifiedFreshness } from '../fleet/freshness';
 import { type FleetUpdated } from '../fleet/update-fleet';
@@ -51,6 +51,8 @@ export interface MemberState {
   readonly rounds: Map<string, MemberRound>;
   /** The highest epoch for which a valid certificate has been seen. */
   highestEpoch: number;
+  /** The certificate of `highestEpoch`, for a coordinator that has lost it. Absent in data from earlier releases. */
+  epochCertificate?: EpochCertificate;
   /** The epoch numbers above `highestEpoch` whose seats were erased. The member never takes a second seat in them. */
   readonly usedEpochs: Set<number>;
 }
@@ -58,7 +60,7 @@ export interface MemberState {
 export type MemberEvent =
   | FleetUpdated
   | FreshnessTaken
-  | { readonly type: 'epoch-seen'; readonly epoch: number }
+  | { readonly type: 'epoch-seen'; readonly epoch: number; readonly certificate?: EpochCertificate }
   | {
       readonly type: 'seat-made';
       readonly epoch: number;

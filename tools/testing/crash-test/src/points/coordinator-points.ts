@@ -89,6 +89,7 @@ const operations: Readonly<Record<string, Need>> = {
   'post-enrolment': 'probe',
   'post-reload': 'probe',
   'post-announcement': 'probe',
+  'post-progress-proof': 'probe',
   'get-overview': 'probe',
   'list-rounds': 'probe',
   'get-round-progress': 'probe',

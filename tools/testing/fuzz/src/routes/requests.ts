@@ -43,6 +43,7 @@ export const BODIES: Readonly<Record<string, readonly string[]>> = {
   names: ['names'],
   observations: ['observations'],
   outcomes: ['signed'],
+  'progress-proofs': ['progress-proof'],
   rank: ['rank'],
   reload: ['operator-request', 'signed'],
   reports: ['report', 'signed'],

@@ -40,7 +40,8 @@ async function probeCoordinator(fixture: Fixture): Promise<void> {
   await write('/v1/evidence', createEvidence(fleet));
   await write('/v1/enrolments', createEnrolment(fleet));
   // Send invalid bodies, because this coordinator is never rolled back and there is no signed login.
-  for (const path of ['/v1/announcements', '/v1/session/signed']) await write(path, Buffer.of(0));
+  for (const path of ['/v1/announcements', '/v1/progress-proofs', '/v1/session/signed'])
+    await write(path, Buffer.of(0));
   // These requests have no valid token, so they are rejected.
   for (const method of ['POST', 'DELETE']) await write('/v1/session', '{"token":"none"}', 'application/json', method);
 
