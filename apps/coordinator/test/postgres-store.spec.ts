@@ -81,9 +81,8 @@ const LEASE_MS = 60_000;
       return all(entries);
     };
     expect(await impatient.everything(slowly)).toHaveLength(1);
-    await kyselyOn(pool).insertInto('backup_mark').values({ id: 1, made_at_ms: 1, assumed_numbers: null }).execute();
     const resumed = await impatient.runTransaction(0, async (transaction) => {
-      await transaction.findRestoredBackup();
+      await transaction.shared?.disableIdleTimeout();
       await pause(4000);
       return transaction.newer(0);
     });
