@@ -98,6 +98,8 @@ export class Rehearsal {
   async run(machine: Machine, line: string): Promise<string> {
     const directory = machine === 'server' ? this.onServer() : this.fleet.root;
     if (line === 'SECAGG_CONFIG=coordinator.json npx secagg coordinator') return this.startCoordinator();
+    if (line === 'SECAGG_REPAIR_JOURNAL=true SECAGG_CONFIG=coordinator.json npx secagg coordinator')
+      return this.startCoordinator({ SECAGG_REPAIR_JOURNAL: 'true' });
     if (line === `SECAGG_CONFIG=${NODE}/router-node.json npx secagg router-node`) return this.startNode();
     if (!line.startsWith('npx secagg ')) return execFileSync('sh', ['-c', line], { cwd: directory, encoding: 'utf8' });
     const args = line.split(' ').slice(2);
@@ -144,9 +146,9 @@ export class Rehearsal {
     return this.fleet.close();
   }
 
-  private async startCoordinator(): Promise<string> {
+  private async startCoordinator(settings: Record<string, string> = {}): Promise<string> {
     const { databaseUrl } = this;
-    const environment = databaseUrl ? { DATABASE_URL: databaseUrl } : undefined;
+    const environment = { ...settings, ...(databaseUrl && { DATABASE_URL: databaseUrl }) };
     return (await this.fleet.startCoordinator(environment, findShippedProgram)).log();
   }
 
