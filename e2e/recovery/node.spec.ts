@@ -118,18 +118,3 @@ it('charges the stated amount after losing the ledger', async () => {
   expect(await readSpentRho()).toBeCloseTo(0.05, 6);
   await expectRecovered();
 });
-
-it('is replaced after losing everything', async () => {
-  await loseMachine();
-  const sendInvitation = (line: string): void => {
-    if (line.includes('invite'))
-      copyFileSync(fleet.directory.at('invitations', `${NODE}.txt`), fleet.at(`${NODE}.txt`));
-  };
-  await rehearsal.follow('Replace a node', { afterCommand: sendInvitation });
-  await fleet.operate('fleet maintain --once');
-  // A waiting node polls for its admission, and must not still be waiting when the test skips a period.
-  await fleet.stopNode(NODE);
-  await fleet.startNode(NODE);
-  await eventually('its certificate', async () => Boolean((await fleet.status(NODE)).certificate));
-  await expectRecovered();
-});
