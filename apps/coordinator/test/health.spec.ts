@@ -6,16 +6,14 @@ import { type PolicyPreset } from '@secagg/fixtures/policy-presets';
 import { systemRandom } from '@secagg/host';
 import { type OpenRound, partyId } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
-import { TestPostgres } from '@secagg/fixtures/postgres';
 import { Contacts } from '../src/fleet/contacts';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { type HttpMember, HttpRouter, operatorRequest } from './support/parties';
 import { type Caller, getKeys, signWith, stranger } from './support/readers';
+import { executeStatement } from './support/statements';
 
 const MINUTE_MS = 60_000;
-const server = TestPostgres.start();
-afterAll(() => server?.stop());
 
 const readClock = Date.now;
 const host = { random: systemRandom, now: (): number => Date.now() };
@@ -116,6 +114,8 @@ describe('if two of four routers stop', () => {
       );
     await storeContacts();
     await running.stop();
+    // On PostgreSQL, the next replica would also see the polls that this one shared in its last seconds.
+    if (fleet.databaseUrl) await executeStatement(fleet, 'DELETE FROM waiting_routers');
     running = await TestCoordinator.start(fleet, config);
     await sync.mock.results.at(-1)?.value;
     await expectBlockers('too_few_routers');
@@ -139,25 +139,26 @@ it.each<[string, PolicyPreset, () => Caller]>([
   expect([due[0].detail, contacts]).toEqual([detail, undefined]);
 });
 
-// Replicas use the database's clock, so no time passes here.
-(server ? it : it.skip)('shares and stores the contacts of replicas', async () => {
-  await start({ databaseUrl: server?.createDatabase() });
-  await pass(0, 2);
-  await storeContacts();
-  const { contacts, due } = await readOverview();
-  expect(contacts?.[1].in_contact).toBe(true);
-  const replica = await TestCoordinator.start(fleet, config);
-  try {
-    // The routers' contacts and the members' polls reach the replica separately.
-    await until(async () => {
-      const shared = await readOverview(operator, replica);
-      return isDeepStrictEqual([shared.contacts, shared.due], [contacts, due]);
-    });
-    expect((await sync.mock.calls[1][0].read()).map(([party]) => party)).toEqual(['router-0', 'router-1']);
-  } finally {
-    await replica.stop();
-  }
-});
+// Replicas need PostgreSQL, so only repeated-on-postgres.spec.ts runs this test.
+if (CoordinatorFleet.defaultStore !== 'sqlite')
+  it('shares and stores the contacts of replicas', async () => {
+    await start();
+    await pass(0, 2);
+    await storeContacts();
+    const { contacts, due } = await readOverview();
+    expect(contacts?.[1].in_contact).toBe(true);
+    const replica = await TestCoordinator.start(fleet, config);
+    try {
+      // The routers' contacts and the members' polls reach the replica separately.
+      await until(async () => {
+        const shared = await readOverview(operator, replica);
+        return isDeepStrictEqual([shared.contacts, shared.due], [contacts, due]);
+      });
+      expect((await sync.mock.calls[1][0].read()).map(([party]) => party)).toEqual(['router-0', 'router-1']);
+    } finally {
+      await replica.stop();
+    }
+  });
 
 it('names a missing candidate until it has started', async () => {
   await start();

@@ -30,6 +30,7 @@ async function runRounds(fleet: CoordinatorFleet, plan: object, rounds: readonly
       }
       phases.push((await client.roundStatus(fleet.cluster, round, { waitMs: 30_000 }))?.phase);
     }
+    await running.waitForFinishedRounds(rounds.length);
     const signal = await client.signal(fleet.cluster);
     const metrics = await (await request(`${running.origin}/metrics`)).body.text();
     return { phases, signal, metrics };

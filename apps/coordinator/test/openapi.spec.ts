@@ -1,7 +1,9 @@
 /** Checks that the coordinator's responses conform to its OpenAPI document for any input. */
 import { Conformance } from '@secagg/fixtures/api/conformance';
 import { databaseContent } from '@secagg/fixtures/api/database-content';
+import { until } from '@secagg/test-support/wait';
 import { CoordinatorFleet } from './support/fleet';
+import { queryPostgres } from './support/statements';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
 
@@ -12,6 +14,19 @@ const limits = {
   perRouterPerSecond: 1_000_000,
   perRouterBurst: 10_000_000,
 };
+
+/** Returns a digest of each table, apart from those that a replica rewrites periodically. */
+async function readContent(fleet: CoordinatorFleet): Promise<unknown> {
+  const url = fleet.databaseUrl;
+  if (url === undefined) return databaseContent(fleet.at('data'));
+  // The round's last task deletes its contributions.
+  await until(async () => (await queryPostgres(url, 'SELECT 1 FROM tasks')).length === 0);
+  return queryPostgres(
+    url,
+    `SELECT tablename, md5(query_to_xml(format('SELECT * FROM %I AS t ORDER BY t', tablename), true, false, '')::text)
+    FROM pg_tables WHERE schemaname = 'public' AND tablename NOT IN ('snapshots', 'waiting_routers') ORDER BY tablename`,
+  );
+}
 
 describe("the coordinator's OpenAPI document", () => {
   const fleet = new CoordinatorFleet({ routers: 2, committee: { size: 1, threshold: 1 } });
@@ -51,9 +66,9 @@ describe("the coordinator's OpenAPI document", () => {
   });
 
   it('documents every response to a read, and reads change nothing', async () => {
-    const before = databaseContent(fleet.at('data'));
+    const before = await readContent(fleet);
     const statuses = await api.check(['get']);
-    expect(databaseContent(fleet.at('data'))).toEqual(before);
+    expect(await readContent(fleet)).toEqual(before);
     // Every other operation returned at least one successful body to validate.
     const refused = [...statuses].filter(([, seen]) => [...seen].every((status) => status >= 400));
     expect(refused.map(([operation]) => operation).sort()).toEqual([

@@ -9,7 +9,8 @@ import { type Bytes, type OpenRound, SecaggError } from '@secagg/schema';
 import { until } from '@secagg/test-support/wait';
 import { Pool, request } from 'undici';
 import { WaitingRouters } from '../src/fleet/waiting-routers';
-import { JournalContributionStore } from '../src/rounds/contributions';
+import { SharedContributionStore } from '../src/replicas/shared-contributions';
+import { type ContributionStore, JournalContributionStore } from '../src/rounds/contributions';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 import { HttpRouter, operatorRequest } from './support/parties';
@@ -66,10 +67,8 @@ it('accepts every retrying router with a concurrency limit of one', async () => 
   // Stall one contribution in the only slot, because a fast coordinator could serve the whole burst one at a time.
   let release = () => {};
   const released = new Promise<void>((resolve) => (release = resolve));
-  const take = jest.spyOn(JournalContributionStore.prototype, 'take').mockImplementationOnce(async function (
-    this: JournalContributionStore,
-    arrival,
-  ) {
+  const store: ContributionStore = (fleet.databaseUrl ? SharedContributionStore : JournalContributionStore).prototype;
+  const take = jest.spyOn(store, 'take').mockImplementationOnce(async function (this: ContributionStore, arrival) {
     await released;
     return this.take(arrival);
   });

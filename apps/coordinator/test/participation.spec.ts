@@ -101,6 +101,7 @@ it('reports the last published round despite late routers and aborts', async () 
     latest: { round: last.round, phase: 'aborted', contributions: last.accepted },
     published: { round: last.round - 1, result: { participants: 2 } },
   });
+  await running.waitForFinishedRounds(5);
   const counted = /^federated_rounds_completed_total\{cluster="(\w+)"\} (\d+)$/gm;
   expect(Object.fromEntries([...(await metrics()).matchAll(counted)].map(([, cluster, n]) => [cluster, n]))).toEqual({
     [fleet.cluster]: '2',

@@ -74,6 +74,7 @@ it('counts each cluster separately and adds no labels for unknown clusters', asy
   await round(fleet.cluster, 2);
   await round(fleet.cluster, 3);
   await round(other, 2);
+  await running.waitForFinishedRounds(3);
   await request(`${running.origin}/v1/clusters/${unknown}/rounds/1/contributions`, { method: 'POST', body: 'x' });
   await running.client.read(`/v1/clusters/${unknown}/signal`);
 

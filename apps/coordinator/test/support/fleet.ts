@@ -22,7 +22,7 @@ import { listSignedKeys } from '@secagg/schema/internal';
 export type Store = 'sqlite' | { createDatabase(): string };
 
 export interface CoordinatorFleetOptions extends PresetOptions {
-  /** Defaults to SQLite. */
+  /** Defaults to `CoordinatorFleet.defaultStore`. */
   readonly store?: Store | undefined;
   readonly routers: number;
   readonly committee: { readonly size: number; readonly threshold: number };
@@ -43,6 +43,9 @@ export interface CoordinatorFleetOptions extends PresetOptions {
 export const keys = ['m1:t1', 'm1:t2', 'm2:t1'];
 
 export class CoordinatorFleet extends FleetFiles {
+  /** SQLite, unless repeated-on-postgres.spec.ts has loaded the spec. */
+  static defaultStore: Store = 'sqlite';
+
   readonly routers: readonly Identity[];
   readonly operator: Identity;
   readonly coordinator: Identity;
@@ -54,7 +57,7 @@ export class CoordinatorFleet extends FleetFiles {
   private readonly readers = new Map<string, Identity>();
 
   constructor(private readonly options: CoordinatorFleetOptions) {
-    const { issuedAtMs, store = 'sqlite' } = options;
+    const { issuedAtMs, store = CoordinatorFleet.defaultStore } = options;
     super({
       name: 'test-fleet',
       folder: mkdtempSync(join(tmpdir(), 'secagg-coordinator-')),

@@ -161,6 +161,14 @@ export class TestCoordinator {
     await until(async () => (await this.client.currentEpoch()) !== undefined);
   }
 
+  /**
+   * Waits until this coordinator has stored and counted that many rounds since it started. A round's status shows its
+   * final phase before its metrics do.
+   */
+  async waitForFinishedRounds(count: number): Promise<void> {
+    await until(() => this.log.filter(({ msg }) => msg === 'round finished').length >= count);
+  }
+
   /** Resolves with the exit code or signal when the process exits for any reason. */
   async ended(): Promise<Ending> {
     const ending = await this.spawned.child.ended;
