@@ -88,6 +88,23 @@ describe('a valid proof', () => {
     expect(prove(fleet.coordinator, certificate, second.decision)).toBe(0));
 });
 
+describe('when a rollback has lost a round but not its epoch', () => {
+  const other = 'ab'.repeat(32);
+  const rollBack = (): LocalCoordinator => {
+    const coordinator = createEmpty();
+    coordinator.state.epoch = fleet.coordinator.state.epoch;
+    coordinator.state.latestRound.set(other, 900_000);
+    prove(coordinator, certificate, second.decision);
+    return coordinator;
+  };
+
+  it('also skips the rounds of other clusters', () =>
+    expect(highestRoundNumber(rollBack().state, other)).toBeGreaterThan(900_000 + 4096));
+
+  it('also skips the epochs that may have followed', () =>
+    expect(readNumbers(rollBack()).epoch).toBeGreaterThan(10 + 4096));
+});
+
 describe('an invalid proof', () => {
   const expectRejected = (code: string, shown: EpochCertificate, decision?: Decision, view?: FleetView): void => {
     const coordinator = createEmpty(view);

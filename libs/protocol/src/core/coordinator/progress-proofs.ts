@@ -43,18 +43,19 @@ export function receiveProgressProof(
   const earliestMs = epoch.not_after_ms - view.policy.committee.max_epoch_ms - view.policy.clock_tolerance_ms;
   const skip = cappedSkipSince(earliestMs, nowMs);
 
-  const isEpochLost = isUnknownEpoch(state, epoch, certificate);
-  // An unknown epoch shows that the state may also lack rounds of any cluster.
-  const reached = new Map(isEpochLost ? latestRound : []);
-  if (opened && isUnknownRound(state, opened)) reached.set(opened.cluster, opened.round);
-  else if (!isEpochLost) return noChange;
+  const isRoundLost = opened && isUnknownRound(state, opened);
+  if (!isRoundLost && !isUnknownEpoch(state, epoch, certificate)) return noChange;
+  // The state may also lack later epochs and rounds of any cluster, unless a recovery has already skipped them.
+  const isFirstRecovery = epoch.epoch > numbering.epochsSkippedTo;
+  const reached = new Map(isFirstRecovery ? latestRound : []);
+  if (isRoundLost) reached.set(opened.cluster, opened.round);
   return resumeAt(state, nowMs, {
     rounds: [...reached].map(([cluster, round]) => [
       cluster,
       Math.max(round + skip, highestRoundNumber(state, cluster)),
     ]),
     otherRounds: Math.max(numbering.skipped, skip),
-    epochs: isEpochLost ? epoch.epoch + skip : numbering.epochsSkippedTo,
+    epochs: isFirstRecovery ? epoch.epoch + skip : numbering.epochsSkippedTo,
   });
 }
 
