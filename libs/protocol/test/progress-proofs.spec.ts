@@ -122,6 +122,14 @@ describe('an invalid proof', () => {
     expectRejected('bad_signature', { body, signatures: keys.map((key) => sign(epochMessage.type, key, body)) });
   });
 
+  it('does not move a working coordinator to an epoch without a decision', () => {
+    const body = epochMessage.encode({ ...epoch, epoch: 1_000_000 as typeof epoch.epoch });
+    const findKey = (id: string) => fleet.members.find(({ identity }) => identity.id === id)!.identity.secretKey;
+    const withheld = { body, signatures: epoch.members.map(({ id }) => sign(epochMessage.type, findKey(id), body)) };
+    expect(prove(createEmpty(), withheld)).toBe(1);
+    expect(prove(fleet.coordinator, withheld)).toBe(0);
+  });
+
   it('is rejected if only revoked members and one other signed it', () =>
     expectRejected('bad_signature', certificate, undefined, revoke(3)));
 

@@ -44,7 +44,7 @@ export function receiveProgressProof(
   const skip = cappedSkipSince(earliestMs, nowMs);
 
   const isRoundLost = opened && isUnknownRound(state, opened);
-  if (!isRoundLost && !isUnknownEpoch(state, epoch, certificate)) return noChange;
+  if (!isRoundLost && !isLostEpoch(state, epoch, certificate)) return noChange;
   // The state may also lack later epochs and rounds of any cluster, unless a recovery has already skipped them.
   const isFirstRecovery = epoch.epoch > numbering.epochsSkippedTo;
   const reached = new Map(isFirstRecovery ? latestRound : []);
@@ -59,11 +59,14 @@ export function receiveProgressProof(
   });
 }
 
-function isUnknownEpoch(state: CoordinatorState, { epoch }: Epoch, { body }: EpochCertificate): boolean {
+function isLostEpoch(state: CoordinatorState, { epoch }: Epoch, { body }: EpochCertificate): boolean {
+  // Requests for seats are unsigned, so an attacker who once impersonated the coordinator may have a distant epoch that
+  // never completed. It would move a working coordinator beyond the numbers that the members accept.
+  if (state.epoch) return false;
   // A new coordinator counts its failed setups from 1, so an equal number alone does not identify an epoch.
   const proposed = state.epochs.get(epoch)?.body;
   if (proposed && sameBytes(proposed, body)) return false;
-  return epoch > Math.max(state.epoch?.body.epoch ?? 0, state.numbering.epochsSkippedTo);
+  return epoch > state.numbering.epochsSkippedTo;
 }
 
 const isUnknownRound = ({ latestRound, numbering }: CoordinatorState, { cluster, round }: VoteBody): boolean =>
