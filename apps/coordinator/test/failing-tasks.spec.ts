@@ -63,7 +63,7 @@ const rejectListen: Fault = async () => {
   const { query } = pg.Client.prototype as { query: (...args: unknown[]) => unknown };
   const spy = jest.spyOn(pg.Client.prototype, 'query').mockImplementation(function (this: unknown, ...args: unknown[]) {
     return String(args[0]).startsWith('LISTEN') ? Promise.reject(new Error('planted fault')) : query.apply(this, args);
-  } as never);
+  });
   return () => spy.mockRestore();
 };
 

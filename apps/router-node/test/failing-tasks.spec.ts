@@ -146,7 +146,6 @@ const CASES: Record<string, (skip: (ms: number) => void) => Promise<TestNode>> =
     jest.spyOn(Enrolment.prototype as unknown as { due(): object }, 'due').mockReturnValue({});
     jest.spyOn(CoordinatorClient.prototype, 'enrol').mockImplementation(async () => {
       if (isBroken) throw new SecaggError('policy', 'planted fault', { status: 403 });
-      return undefined as never;
     });
     return startNode();
   },

@@ -9,7 +9,8 @@ import { removeDirectory } from '@secagg/test-support/platform';
 import { random } from '@secagg/test-support/random';
 import { routerMigrations } from '../store/router/router-migrations';
 import { SigningKeyTable } from '../store/router/signing-keys';
-import { KeyBackup, type KeyList } from './key-backup';
+import { type KeyList } from '../secrets/key-files';
+import { KeyBackup } from './key-backup';
 
 const id = 'router-0' as PartyId;
 const [first, second, third, fourth] = Array.from({ length: 4 }, () => random(32));

@@ -14,11 +14,9 @@ import { Database } from '@secagg/journal/sqlite';
 import { sameBytes } from '@secagg/protocol';
 import { unlessRefused } from '@secagg/schema';
 import { type Config } from '../config';
+import { type KeyList } from '../secrets/key-files';
 import { routerMigrations } from '../store/router/router-migrations';
 import { SigningKeyTable } from '../store/router/signing-keys';
-
-/** The key of `identity.key`, followed by the key of `identity.key.next` if there is one. */
-export type KeyList = readonly Uint8Array[];
 
 type KeySettings = Pick<Config, 'id' | 'identityKeyFile'>;
 

@@ -26,7 +26,6 @@ import {
 import { type FleetView, type Identity, ownKey, sameBytes } from '@secagg/protocol';
 import { type PartyId, SecaggError, withoutNulls } from '@secagg/schema';
 import { type Config, named } from '../config';
-import { type KeyBackup, type KeyList } from '../recovery/key-backup';
 import { createLoginReader } from './token-file';
 
 export interface StartFiles {
@@ -122,6 +121,15 @@ export function readAliases(path: string | undefined): AliasRules {
 }
 
 const SEED_BYTES = 32;
+
+/** The key of `identity.key`, followed by the key of `identity.key.next` if there is one. */
+export type KeyList = readonly Uint8Array[];
+
+/** The copy of the keys in the database, which recovery/key-backup.ts implements. */
+interface KeyBackup {
+  save(keys: KeyList): void;
+  reconcile(inFiles: KeyList, isSealed: boolean): KeyList;
+}
 
 /**
  * Holds the node's identity keys. The node generates the next key before its certificate expires, and signs with

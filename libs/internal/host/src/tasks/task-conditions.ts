@@ -7,7 +7,7 @@ export interface Task {
   readonly name: string;
   /** A clause that states what does not happen while the task fails. */
   readonly impact: string;
-  /** What the owner should check, if the cause is unlikely to be the service's database. */
+  /** The check that the owner should make, if the cause is unlikely to be the service's database. */
   readonly remedy?: string;
   /** The reasons of conditions that report the same failure immediately, but without its cause. */
   readonly supersedes?: readonly string[];
