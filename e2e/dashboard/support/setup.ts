@@ -1,5 +1,6 @@
-/** Sets up a fleet for the dashboard's tests, with logins, a round per day and a parent that is unreachable. */
+/** Sets up a fleet for the dashboard's tests, with logins, a round per day and a parent that has no totals. */
 import { mkdirSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { rhoToBudgetUnits } from '@secagg/dp-noise';
 import { FleetFiles } from '@secagg/fixtures/fleet';
@@ -7,7 +8,7 @@ import { addRecommendedMinimum, createPairLayout, RECOMMENDED_FLEET_TERMS } from
 import { clusterTerms } from '@secagg/protocol';
 import { type PartyId, signedMessage } from '@secagg/schema';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
-import { claimUnreachableUrl } from '@secagg/test-support/ports';
+import { listen } from '@secagg/test-support/ports';
 import { type Fleet } from '../../support/fleet';
 import { MODELS, TASKS } from './traffic';
 
@@ -41,7 +42,9 @@ export async function setUpDashboards(fleet: Fleet, pairs: Pairs, tasks = Object
   }
   signPolicy(files, pairs);
   fleet.coordinatorFile = configureCoordinator(files, tasks);
-  const parent = { parentUrl: await claimUnreachableUrl(), parentKey: '00'.repeat(32) };
+  // A node would report an unreachable parent after a minute.
+  const emptyParent = createServer((_, response) => response.writeHead(204, { connection: 'close' }).end());
+  const parent = { parentUrl: await listen(emptyParent.unref()), parentKey: '00'.repeat(32) };
   fleet.getNodeSetup = (id) => ({ file: configureNode(files, id, fleet.url, id === ROUTERS[0] ? parent : {}) });
 
   return () => {

@@ -31,6 +31,8 @@ interface StartOptions {
   readonly databaseUrl?: string;
   /** Omits the periods. A fleet on PostgreSQL never has them, because the test cannot advance the database's clock. */
   readonly hasPeriods?: false;
+  /** Replaces the options of `fleet init` that choose the policy. */
+  readonly policy?: string;
 }
 
 interface FollowOptions {
@@ -50,10 +52,14 @@ export class Rehearsal {
   private printedKey = '';
 
   /** Starts the fleet, without running a round. */
-  async start({ databaseUrl, hasPeriods }: StartOptions = {}): Promise<void> {
+  async start({ databaseUrl, hasPeriods, policy }: StartOptions = {}): Promise<void> {
     const { fleet } = this;
     this.databaseUrl = databaseUrl;
-    await fleet.initialise({ options: '--models m --tasks chat', hasPeriods: databaseUrl ? false : hasPeriods });
+    await fleet.initialise({
+      policy,
+      options: '--models m --tasks chat',
+      hasPeriods: databaseUrl ? false : hasPeriods,
+    });
     cpSync(fleet.directory.at('parties', 'coordinator'), this.onServer(), { recursive: true });
     fleet.coordinatorFile = this.onServer('coordinator.json');
     await this.startCoordinator();

@@ -94,7 +94,7 @@ export class LongRunningFleet {
     const before = await this.readOverview();
     await fleet.operate(`fleet policy --cluster ${fleet.cluster} --every-s ${everyMs / 1000}`);
     await fleet.operate('fleet publish');
-    await this.waitUntilCaughtUp(before);
+    await this.waitUntilCaughtUp(before.epoch?.epoch);
     await this.restartCoordinator(() => {
       this.epochLifetimeMs = everyMs + 12 * HOUR_MS;
       fleet.configure({ trigger: { kind: 'interval', everyMs } }, { epochLifetimeMs: this.epochLifetimeMs });
@@ -113,7 +113,7 @@ export class LongRunningFleet {
       if (!needsStop) break;
       this.skipTo(stopMs);
       overview = await this.waitUntilCaughtUp();
-      if (await this.runMaintainerPass()) overview = await this.waitUntilCaughtUp(overview);
+      if (await this.runMaintainerPass()) overview = await this.waitUntilCaughtUp(overview.epoch?.epoch);
     }
     this.skipTo(dueMs);
 
@@ -204,9 +204,9 @@ export class LongRunningFleet {
 
   /**
    * Waits until every member has polled since the last skip, and the epoch needs no replacement.
-   * @param before an earlier overview, whose epoch must have been replaced if the policy has changed since
+   * @param invalidEpoch an epoch that must have been replaced
    */
-  private async waitUntilCaughtUp(before?: Overview): Promise<Overview> {
+  private async waitUntilCaughtUp(invalidEpoch?: number): Promise<Overview> {
     // A coordinator on PostgreSQL estimates the database's time, and can be slightly behind.
     const sinceMs = this.skippedToMs - POLL_SKIP_MS / 2;
     let overview!: Overview;
@@ -214,9 +214,8 @@ export class LongRunningFleet {
       // An overview is expensive, so repeated requests would slow down what they wait for.
       if (overview) await pause(OVERVIEW_POLL_MS);
       overview = await this.readOverview();
-      const { epoch, documents } = overview;
-      if (!epoch || (before && documents.policy !== before.documents.policy && epoch.epoch === before.epoch?.epoch))
-        return false;
+      const { epoch } = overview;
+      if (!epoch || epoch.epoch === invalidEpoch) return false;
       const polled = epoch.members.filter(({ last_seen }) => Date.parse(last_seen ?? '') >= sinceMs);
       const leftMs = Date.parse(epoch.not_after) - this.fleet.clock.nowMs;
       return polled.length === NODES.length && leftMs > EPOCH_RENEWAL_SHARE * this.epochLifetimeMs;
@@ -232,14 +231,14 @@ export class LongRunningFleet {
     await this.waitUntilCaughtUp();
   }
 
-  /** Returns whether the maintainer has renewed a document or a certificate. */
+  /** Returns whether the maintainer has renewed the policy or a member's key, either of which ends the epoch. */
   private async runMaintainerPass(): Promise<boolean> {
     const { maintainerEvents: events } = this.log;
     const start = events.length;
     this.maintainedAtMs = this.fleet.clock.nowMs;
     this.getProcess('maintainer').signal('SIGUSR2');
     await this.waitFor('a pass of the maintainer', () => events.includes(PASS_EVENT, start));
-    return events.slice(start).some((event) => event.startsWith('renewed'));
+    return ['policy', ...NODES].some((subject) => events.includes(`renewed ${subject}`, start));
   }
 
   private async restartCoordinator(whileStopped: () => void | Promise<void>): Promise<void> {

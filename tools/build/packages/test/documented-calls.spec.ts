@@ -148,7 +148,7 @@ describe('with an unknown option', () => {
     ),
   );
   /** These methods need a signed message before they use their options. */
-  const NEEDS_MESSAGE = /^CoordinatorClient\.(enrol|remind|send(?!Evidence)\w+)$/;
+  const NEEDS_MESSAGE = /^CoordinatorClient\.(enrol|proveProgress|remind|send(?!Evidence)\w+)$/;
 
   it.each(objects.filter(({ label }) => !NEEDS_MESSAGE.test(label)))(
     '$label reports it in argument $index',
