@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type ParentCohorts } from '@secagg/coordinator-api';
+import { ParentClient } from '@secagg/coordinator-api';
 import { speedUpFailures } from '@secagg/fixtures/tasks';
 import { listen } from '@secagg/test-support/ports';
 import { eventually } from '@secagg/test-support/wait';
@@ -33,7 +33,8 @@ it.each([
   });
   const parent = await startParent(settings, { logger: pino({ level: 'silent' }) });
   const read = (path: string) => fetch(parent.url + path);
-  const listFailing = async () => ((await (await read('/v1/cohorts')).json()) as ParentCohorts).failing_tasks;
+  const client = new ParentClient({ url: parent.url });
+  const listFailing = async () => (await client.status()).failing_tasks;
   try {
     await eventually('the condition', async () => (await listFailing())?.length === 1);
     expect((await listFailing())?.[0].detail).toMatch(new RegExp(`task ${name} .*planted fault`));
@@ -42,6 +43,7 @@ it.each([
     broken.mockRestore();
     await eventually('the end of the condition', async () => (await listFailing())?.length === 0);
   } finally {
+    await client.close();
     await parent.close();
     server.close();
   }

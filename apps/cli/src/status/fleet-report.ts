@@ -22,19 +22,19 @@ export function reportFleet(overview: Overview): CommandResult {
   return buildReport(overview.due, json, (state) => formatFleet(json, state));
 }
 
-export const reportParent = (cohorts: ParentCohorts['cohorts']): CommandResult =>
-  buildReport(
-    cohorts.flatMap(({ problem }) => (problem === null ? [] : [{ severity: 'due' }])),
-    { cohorts },
-    (state) => [
-      `parent of ${pluralise(cohorts.length, 'cohort')}: ${state}`,
-      '',
-      ...cohorts.map(({ fleet, round, taken_at: taken, problem }) => {
-        const latestRound = taken === null ? 'no round yet' : `round ${round}, received ${formatMinute(taken)}`;
-        return `cohort     ${fleet}  ${latestRound}${problem === null ? '' : `; left out: ${problem}`}`;
-      }),
-    ],
-  );
+export function reportParent({ cohorts, failing_tasks: tasks = [] }: ParentCohorts): CommandResult {
+  const isDegraded = tasks.length > 0 || cohorts.some(({ problem }) => problem !== null);
+  const json = { cohorts, ...(tasks.length > 0 && { failing_tasks: tasks }) };
+  return buildReport(isDegraded ? [{ severity: 'due' }] : [], json, (state) => [
+    `parent of ${pluralise(cohorts.length, 'cohort')}: ${state}`,
+    '',
+    ...cohorts.map(({ fleet, round, taken_at: taken, problem }) => {
+      const latestRound = taken === null ? 'no round yet' : `round ${round}, received ${formatMinute(taken)}`;
+      return `cohort     ${fleet}  ${latestRound}${problem === null ? '' : `; left out: ${problem}`}`;
+    }),
+    ...tasks.flatMap(({ reason, detail, action }) => ['', `${reason}: ${detail}`, `  -> ${action}`]),
+  ]);
+}
 
 function formatFleet(overview: Overview & { invited?: string[]; expired?: string[] }, state: string): string[] {
   const { fleet, documents, routers, committee, epoch, clusters, invited = [], expired = [] } = overview;

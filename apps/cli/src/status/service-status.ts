@@ -17,7 +17,7 @@ const fetchReport = (url: string, file?: string, token?: string): Promise<Comman
   withCoordinator(url, { tokenFile: file }, (client) => client.overview())
     .then(reportFleet)
     .catch(
-      ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.cohorts()).then(reportParent)),
+      ifNotFound(() => withClient(new ParentClient({ url, token }), (client) => client.status()).then(reportParent)),
     )
     .catch(ifNotFound(() => fetchNodeReport({ url, token, selection: listSelection(url, file) })));
 

@@ -53,7 +53,12 @@ export class ParentClient extends ServiceClient {
 
   /** Fetches the status of each cohort, as reported by the parent. */
   async cohorts(call?: CallOptions): Promise<ParentCohorts['cohorts']> {
-    return (await this.getJson(parentCohortsSchema, '/v1/cohorts', call)).cohorts;
+    return (await this.status(call)).cohorts;
+  }
+
+  /** Like {@link ParentClient.cohorts}, but also returns the parent's background tasks that keep failing. */
+  async status(call?: CallOptions): Promise<ParentCohorts> {
+    return this.getJson(parentCohortsSchema, '/v1/cohorts', call);
   }
 
   /** Fetches the proof for the sums of a round that is included in a total. */
