@@ -201,6 +201,7 @@ it.each(Object.entries(CASES))('names %s while it fails, and then clears it', as
   await eventually('readiness', async () => (await readStatus(node)).not_ready?.length === 0);
 
   isBroken = false;
+  skip();
   await eventually('the end of the condition', async () => {
     skip(1000);
     return (await listFailing(node)).length === 0;
@@ -210,10 +211,13 @@ it.each(Object.entries(CASES))('names %s while it fails, and then clears it', as
 
 describe('when the coordinator responds only with errors', () => {
   it('reports that outage, and only the failing task that it does not explain', async () => {
-    const { count } = speedUpFailures('plan_poll');
+    const { count, skip } = speedUpFailures('plan_poll');
     breakJob('loadUsage');
     const node = await withRoute(/./)();
-    await eventually('repeated failures', async () => count() > 6 && (await listFailing(node)).length > 0);
+    await eventually('repeated failures', async () => {
+      skip(10_000);
+      return count() > 6 && (await listFailing(node)).length > 0;
+    });
     expect((await node.client.status()).not_ready).not.toEqual([]);
     expect((await listFailing(node)).map(({ detail }) => detail)).toEqual([expect.stringContaining('routing_usage')]);
   });
