@@ -1,4 +1,5 @@
 /** Finds the tables that still grow at the end of a year. */
+import { RETAINED_ROUNDS } from '@secagg/regressions';
 import { type Sample } from './long-run';
 import { type TableUsage } from './storage-usage';
 
@@ -13,6 +14,9 @@ const TOLERANCE = { rows: 2, bytes: 1024, factor: 1.1 };
 const MAX_ROWS: Readonly<Record<string, number>> = {
   'router.db/event': 520,
   'committee.db/event': 520,
+  // Its size depends on whether a round or an epoch is in progress at the compaction.
+  'committee.db/snapshot': 1,
+  'observations.db/round_summary': RETAINED_ROUNDS,
   'router.db/decided_round': 1000,
   // One policy and one roster for each version that a decided round used.
   'router.db/fleet_document': 8,
