@@ -64,7 +64,10 @@ describe.each(stores)('on %s', (_name, store) => {
     });
 
     it('fails for a lost entry, although the coordinator has stopped', async () => {
-      await executeStatement(fleet, "DELETE FROM journal WHERE type = 'epoch-started'");
+      // A coordinator on PostgreSQL would notice the loss of the last entry, and recover.
+      const { position } = running.service.getJournal();
+      await running.client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
+      await executeStatement(fleet, `DELETE FROM journal WHERE id = ${position}`);
       await running.stop();
       await expect(checkCoordinators()).rejects.toThrow('the journal does not replay');
     });

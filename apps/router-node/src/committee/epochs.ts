@@ -42,7 +42,7 @@ async function remindOfEpoch(member: Member, requested: number, signal: AbortSig
   const { client, contact, log } = member;
   try {
     await contact.track(client.proveProgress(epochCertificate, undefined, { signal, attempts: 1 }), 'progress-proof');
-    log.warn({ epoch, requested }, 'the coordinator seems to have forgotten an epoch; sent it the certificate');
+    log.warn({ epoch }, 'the coordinator seems to have forgotten an epoch; sent it the certificate');
   } catch (error) {
     assertSecaggError(error, signal);
     if (isTransient(error)) throw error;
