@@ -42,6 +42,7 @@ const boundaries = [
   { sourceTag: 'lib:ai-sdk', onlyDependOnLibsWithTags: [] },
   { sourceTag: 'lib:host', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:crypto'] },
   { sourceTag: 'lib:journal', onlyDependOnLibsWithTags: ['lib:schema', 'lib:host'] },
+  { sourceTag: 'lib:postgres', onlyDependOnLibsWithTags: ['lib:host'] },
   { sourceTag: 'lib:http', onlyDependOnLibsWithTags: ['lib:schema', 'lib:conditions', 'lib:host'] },
   // Only types come from the client and the metrics.
   {
@@ -232,7 +233,7 @@ const impureModules = [
     'pino',
     'prom-client',
     '@secagg/host',
-    '@secagg/journal/postgres',
+    '@secagg/postgres',
     '@secagg/journal/sqlite',
   ]);
 

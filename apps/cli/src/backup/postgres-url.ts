@@ -6,7 +6,7 @@ import {
   type DatabaseUrl,
   ENCODING_ADVICE,
   PostgresClient,
-} from '@secagg/journal/postgres';
+} from '@secagg/postgres';
 
 export interface PostgresUrl {
   readonly url: string;

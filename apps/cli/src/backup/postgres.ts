@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type pg from 'pg';
 import { getErrorMessage, shellQuote } from '@secagg/host';
-import { CREATE_DATABASE, describeUnsuitableEncoding, PostgresClient } from '@secagg/journal/postgres';
+import { CREATE_DATABASE, describeUnsuitableEncoding, PostgresClient } from '@secagg/postgres';
 import { makeDurably } from '../files';
 import { CommandError } from '../output';
 import { requireProgram } from '../programs';

@@ -1,5 +1,5 @@
 /** PostgreSQL connections: timeouts and type conversion. */
-import { type ClientOptions, type DatabaseUrl, parseDatabaseUrl, PostgresClient } from '@secagg/journal/postgres';
+import { type ClientOptions, type DatabaseUrl, parseDatabaseUrl, PostgresClient } from '@secagg/postgres';
 import { SecaggError } from '@secagg/schema';
 import { Kysely, PostgresDialect, type PostgresPool, type PostgresPoolClient } from 'kysely';
 import pg from 'pg';

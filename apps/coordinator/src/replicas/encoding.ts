@@ -1,6 +1,6 @@
 /** Checks that a PostgreSQL database can store any name of a model or a task. */
 import { ConfigError } from '@secagg/host';
-import { CREATE_DATABASE, describeUnsuitableEncoding } from '@secagg/journal/postgres';
+import { CREATE_DATABASE, describeUnsuitableEncoding } from '@secagg/postgres';
 import { type Kysely, sql } from 'kysely';
 import { type Logger } from 'pino';
 import { type Tables } from '../store/tables';

@@ -21,7 +21,7 @@ import { ClusterShare, followScores, shareActivity, shareWaiting } from './shari
 import { isTransient, toConnectionFault, toDatabaseFault } from './startup-errors';
 import { TaskRunner } from './tasks';
 
-export { checkDatabaseUrl } from '@secagg/journal/postgres';
+export { checkDatabaseUrl } from '@secagg/postgres';
 
 /** Connections for journal transactions and reads. */
 const JOURNAL_CONNECTIONS = 2;

@@ -1,6 +1,6 @@
 /** Explains why the coordinator cannot start on a PostgreSQL database. No message contains any part of a password. */
 import { exitCodes, getErrorMessage, HostFault, isTlsCode } from '@secagg/host';
-import { type DatabaseUrl, ENCODING_ADVICE } from '@secagg/journal/postgres';
+import { type DatabaseUrl, ENCODING_ADVICE } from '@secagg/postgres';
 import { SecaggError } from '@secagg/schema';
 import { parseUrl, SETTING } from './connect';
 
