@@ -1,10 +1,12 @@
 /** Breaks each background task of a coordinator in turn, and reads its status. */
 import { TestPostgres } from '@secagg/fixtures/postgres';
 import { speedUpFailures } from '@secagg/fixtures/tasks';
+import { SecaggError } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
 import pg from 'pg';
 import { JoiningPeriod } from '../src/fleet/joining';
 import { Scores } from '../src/fleet/scores';
+import { CoordinatorJournal } from '../src/journal';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { ReplicaStore } from '../src/replicas/replica-store';
 import { SharedContributionStore } from '../src/replicas/shared-contributions';
@@ -187,6 +189,13 @@ function testCases(store: Store, cases: Record<string, Case>): void {
 }
 
 describe('on the embedded database', () => testCases('sqlite', ON_SQLITE));
+
+it('identifies itself to the doctor while its commits fail', async () => {
+  await start('sqlite', { fault: async () => () => undefined });
+  const rolledBack = new SecaggError('unavailable', 'planted fault');
+  jest.spyOn(CoordinatorJournal.prototype, 'reading').mockReturnValue(() => Promise.reject(rolledBack));
+  expect(await running.client.service({ attempts: 1 })).toMatchObject({ title: 'Secagg coordinator' });
+});
 
 (server ? describe : describe.skip)('on PostgreSQL', () => {
   const postgres = server as TestPostgres;

@@ -35,7 +35,9 @@ export function getOpenApi(title: string, operations: readonly Operation[], audi
     path: '/openapi.json',
     summary: 'Get this OpenAPI document',
     audience,
+    // `secagg doctor` identifies a service by this document, also while its writes fail.
     mayBeStale: true,
+    mayBeUncommitted: true,
     replies: { 200: describeReply(json(z.looseObject({}).describe('an OpenAPI document')), 'OpenAPI 3.1') },
     handle: async () => jsonReply((document ??= describe(title, [...operations, operation]))),
   });
