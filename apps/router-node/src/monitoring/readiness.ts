@@ -105,7 +105,8 @@ export class Readiness {
 
   /** Returns whether a reason why this node is not ready explains the error of a background task. */
   explains(error: unknown): boolean {
-    if (!isFromRequest(error)) return !this.isWritable;
+    const isStale = error instanceof SecaggError && error.code === 'stale_documents';
+    if (!isStale && !isFromRequest(error)) return !this.isWritable;
     // A node that is not ready may be unable to reach the coordinator, or may not be allowed to read from it. Its own
     // limits explain no failed request, and they can apply indefinitely.
     return this.listConditions().some(({ reason }) => reason !== ownLimits.declaration.reason);

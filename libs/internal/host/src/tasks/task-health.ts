@@ -53,7 +53,9 @@ export class TaskHealth {
 
   recordSuccess(task: Task, subject?: string): void {
     const key = getTaskKey(task, subject);
-    if (this.streaks.get(key)?.isLogged) this.log.info({ task: task.name, subject }, 'a background task has recovered');
+    const streak = this.streaks.get(key);
+    if (streak && (streak.isLogged || isPersistent(streak)))
+      this.log.info({ task: task.name, subject }, 'a background task has recovered');
     this.streaks.delete(key);
   }
 
@@ -77,7 +79,7 @@ export class TaskHealth {
     const wasPersistent = isPersistent(streak);
     Object.assign(streak, { lastMs: nowMs, failures: streak.failures + 1, error });
 
-    const isFirstLogged = !streak.isLogged && (isPersistent(streak) || !mayBeOutage(error));
+    const isFirstLogged = !streak.isLogged && !mayBeOutage(error);
     streak.isLogged ||= isFirstLogged;
     const fields = { task: task.name, subject, detail: describeCause(error) };
     if (isFirstLogged) this.log.error({ ...fields, error }, 'a background task failed');
@@ -112,9 +114,10 @@ export const getTaskKey = ({ name }: Task, subject = ''): string => `${name} ${s
 const isPersistent = ({ failures, firstMs, lastMs }: Streak): boolean =>
   failures >= MIN_FAILURES && lastMs - firstMs >= MIN_FAILING_MS;
 
-/** An unavailable database or an error response may be the start of an outage, so it is logged only if it persists. */
+/** These errors may be the start of an outage that the service will report, so only a lasting one is logged. */
 const mayBeOutage = (error: unknown): boolean =>
-  error instanceof SecaggError && (error.code === 'unavailable' || error.details.status !== undefined);
+  error instanceof SecaggError &&
+  (error.code === 'unavailable' || error.code === 'stale_documents' || error.details.status !== undefined);
 
 /** Returns the message and the code of the innermost cause, on one line. */
 function describeCause(error: unknown): string {
