@@ -16,8 +16,8 @@ it.each([
   ['postgresql://u:p@%2Frun%2Fpostgresql:5433/db', ['/run/postgresql', 5433, 'u', 'p', 'db']],
   ['postgresql://u:p@?host=/run/postgresql&port=5433&dbname=db', ['/run/postgresql', 5433, 'u', 'p', 'db']],
   [
-    'postgresql://?hostaddr=10.0.0.1&port=1&user=u@corp&password=p@ss&dbname=db',
-    ['10.0.0.1', 1, 'u@corp', 'p@ss', 'db'],
+    'postgresql://?hostaddr=10.0.0.1&port=5433&user=u@corp&password=p@ss&dbname=db',
+    ['10.0.0.1', 5433, 'u@corp', 'p@ss', 'db'],
   ],
   ['postgres://u:p%40,s@[::1]:6000/db?dbname=other\n', ['::1', 6000, 'u', 'p@,s', 'db']],
 ])('reads the address in %j as psql does', (url, address) => {
@@ -25,9 +25,12 @@ it.each([
   expect(parse(url).mayExposePassword).toBe(false);
 });
 
-it.each(['a:1,b:2/db', 'a,b/db', '/db?host=a,b', 'a/db?port=1,2'])('rejects the several hosts in %s', (rest) => {
-  expect(() => parse(`postgresql://u:p@${rest}`)).toThrow(/^DATABASE_URL: several hosts are not supported[^%]*$/);
-});
+it.each(['a:5432,b:5433/db', 'a,b/db', '/db?host=a,b', 'a/db?port=5432,5433'])(
+  'rejects the several hosts in %s',
+  (rest) => {
+    expect(() => parse(`postgresql://u:p@${rest}`)).toThrow(/^DATABASE_URL: several hosts are not supported[^%]*$/);
+  },
+);
 
 it.each([
   ['30s', '30000'],
@@ -68,8 +71,8 @@ describe('for any password', () => {
   it('reads the percent-encoded form', () => {
     fc.assert(
       fc.property(passwords, (password) => {
-        const url = `postgres://u:${encodeURIComponent(password)}@h:1/db?statement_timeout=1s`;
-        expect(resolve(url)).toEqual(['h', 1, 'u', password, 'db']);
+        const url = `postgres://u:${encodeURIComponent(password)}@h:5433/db?statement_timeout=1s`;
+        expect(resolve(url)).toEqual(['h', 5433, 'u', password, 'db']);
       }),
     );
   });
@@ -77,7 +80,7 @@ describe('for any password', () => {
   it('never exposes a piece of the unencoded form', () => {
     fc.assert(
       fc.property(passwords, (password) => {
-        const url = `postgres://u:${password}@h:1/db`;
+        const url = `postgres://u:${password}@h:5433/db`;
         let visible: string;
         try {
           visible = parse(url).mayExposePassword ? '' : resolve(url).toSpliced(3, 1).join();
@@ -96,6 +99,6 @@ it.each(['h/db&password=QZ', 'h/db;user=u;password=QZ', 'h/db?user=u?password=QZ
 );
 
 it('accepts password= in the password itself', () => {
-  expect(resolve('postgres://u:a;password=b@h:1/db')[3]).toBe('a;password=b');
-  expect(resolve('postgres://u@h:1/db?password=a?password=b')[3]).toBe('a?password=b');
+  expect(resolve('postgres://u:a;password=b@h:5433/db')[3]).toBe('a;password=b');
+  expect(resolve('postgres://u@h:5433/db?password=a?password=b')[3]).toBe('a?password=b');
 });
