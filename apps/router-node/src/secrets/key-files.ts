@@ -128,7 +128,7 @@ export type KeyList = readonly Uint8Array[];
 /** The copy of the keys in the database, which recovery/key-backup.ts implements. */
 interface KeyBackup {
   save(keys: KeyList): void;
-  reconcile(inFiles: KeyList, isSealed: boolean): KeyList;
+  reconcile(inFiles: KeyList, isSealed: boolean, certified: Uint8Array | undefined): KeyList;
 }
 
 /**
