@@ -212,7 +212,8 @@ export class Fleet {
   waitForNodes(): Promise<void> {
     // Even a fleet that anyone can read shows this count only to an operator.
     return withCoordinator(this.url, { directory: this.directory }, (client) => {
-      const isConnected = async () => Number((await client.overview()).clusters[0].waiting) >= this.nodes.size;
+      const isConnected = async () =>
+        Number((await client.overview({ timeoutMs: WAIT_LIMIT_MS })).clusters[0].waiting) >= this.nodes.size;
       return eventually('every node to poll', isConnected, WAIT_LIMIT_MS);
     });
   }
