@@ -53,8 +53,8 @@ export const mutations: readonly Mutation[] = [
     name: 'the coordinator responds before its state is durable',
     formerName: 'a coordinator answers before what it says is on disk',
     file: 'apps/coordinator/src/journal.ts',
-    find: 'settle.push(() => pending.resolve(step.reply));',
-    replace: 'pending.resolve(step.reply);',
+    find: 'settle.push(() => pending.resolve(reply));',
+    replace: 'pending.resolve(reply);',
     also: {
       find: 'await this.pendingCommit;\n      if (this.stale || generation !== this.generation)',
       replace: 'if (this.stale)',
