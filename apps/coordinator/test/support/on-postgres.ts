@@ -10,7 +10,8 @@ export function onPostgres(suites: readonly ((store: Store) => void)[]): void {
     return;
   }
   describe('on PostgreSQL', () => {
-    afterAll(() => server.stop());
     for (const suite of suites) suite(server);
+    // Jest runs these hooks in order, and a suite's own hook must stop its coordinator first.
+    afterAll(() => server.stop());
   });
 }
