@@ -1,7 +1,7 @@
 /**
  * A coordinator, a maintainer and four nodes as processes, with the recommended terms. The test skips the time in which
  * they would be idle. The clock stops before an epoch expires and when a round is due, and continues only when the
- * services have caught up, so none of them has a reason to warn.
+ * services have caught up, so no service has a reason to warn.
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

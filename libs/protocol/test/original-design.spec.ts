@@ -1,4 +1,4 @@
-/** What a program that was written for GAP-372 expects of cluster hashes, outsiders and round numbers. */
+/** Checks that cluster hashes, outsiders and round numbers behave as a program written for GAP-372 expects. */
 import {
   createSecureAggregationKeys,
   parseCoordinatorKeys,

@@ -22,7 +22,7 @@ export interface SignalReplayRequest {
   readonly roundLayout: SignalLayout;
 }
 
-/** What the node did with one signal. */
+/** The node's response to one signal. */
 export type SignalOutcome = 'accepted' | 'retry' | { readonly rejection: string };
 
 export interface SignalReplay {

@@ -41,7 +41,7 @@ export function parseDatabaseUrl(setting: string, url: string): DatabaseUrl {
     throw new ConfigError(`${setting}: ${mayExposePassword ? `invalid URL; ${ENCODING_ADVICE}` : why}`);
   };
   const given = new Map(new URLSearchParams(query));
-  // Errors quote the database, the user and the paths of files, so none of them may contain the password.
+  // Errors quote the database, the user and the paths of files, so these must not contain the password.
   const otherValues = [path, ...[...given].flatMap(([name, value]) => (name === 'password' ? [] : value))];
   if (otherValues.some((text) => /[?&;]password=/i.test(text)))
     reject('password= is not a separate parameter; put ? before the first parameter, and & between parameters');

@@ -16,7 +16,7 @@ export interface ParsedSignal {
 }
 
 /**
- * Validates a signal without its idle pairs, invalid names and empty measures, so that none of them rejects the rest.
+ * Validates a signal without its idle pairs, invalid names and empty measures, which must not cause a rejection.
  * @throws SecaggError `invalid`, with the offending field in `details.path`
  */
 export function parseLocalSignal(

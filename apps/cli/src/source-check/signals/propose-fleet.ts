@@ -27,7 +27,7 @@ export interface FleetChoices extends Pick<InitOptions, 'maxLatencyS' | 'maxUsdP
 
 export interface Proposal {
   readonly commands: Readonly<Record<'init' | 'up' | 'join', string>>;
-  /** What the owner declares by passing the options of `join`. */
+  /** The promises that the owner makes by passing the options of `join`. */
   readonly promises: readonly string[];
   readonly epsilon: number;
   readonly terms: Omit<SignalReplayRequest, 'dataDir' | 'signals'>;

@@ -113,7 +113,7 @@ describe('when a run is in progress', () => {
     ends = [];
   });
 
-  it('runs once more for all the requests that arrive meanwhile', async () => {
+  it('runs once more for all the requests that arrive during a run', async () => {
     void tasks.runUntilDone(TASK, slowWork);
     await pass(0);
     for (let i = 0; i < 3; i++) void tasks.runUntilDone(TASK, slowWork);
