@@ -1,4 +1,4 @@
-/** The options and the command that enable sampled rounds (docs/reference/earlier-fleets.md, "Sampled rounds"). */
+/** The options and the command that enable sampled rounds (docs/reference/without-owners.md, "Sampled rounds"). */
 import { type PolicyTerms } from '@secagg/protocol';
 import { changePolicy, refreshStatement } from '../authority/signing/documents';
 import { command } from '../command';

@@ -35,7 +35,7 @@ describe('the documented bounds for a changed request', () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--fleet-fields');
     const factor = epsilonToRho(Number(figures.changed_request_epsilon), delta) / Number(figures.rho);
     const bounds = computeBounds(factor);
-    const rows = readPage('docs/reference/earlier-fleets.md').matchAll(
+    const rows = readPage('docs/reference/without-owners.md').matchAll(
       /^\| \[?(?:Ordinary|Sampled)[^|]*\| [\d.]+ \| ([\d.]+) \|$/gm,
     );
     expect([...rows].map(([, bound]) => bound)).toEqual(bounds);
@@ -77,7 +77,7 @@ describe('the documented bounds for a changed request', () => {
   it('cover a fleet without a latency count', () => {
     const factor = getChangedRequestFactor(defaultFields(DEFAULT_ROUND_PLAN.fields), 100);
     const stated = /the last column is ([\d.]+), ([\d.]+) and ([\d.]+)\./.exec(
-      readPage('docs/reference/earlier-fleets.md'),
+      readPage('docs/reference/without-owners.md'),
     );
     expect(stated?.slice(1)).toEqual(computeBounds(factor));
   });

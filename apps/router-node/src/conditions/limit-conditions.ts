@@ -22,7 +22,7 @@ export const nodeLimitReached = defineCondition<{ omitted: number; limit: number
 
 export const scoresDiscarded = defineCondition<{ discarded: number; limit: number }>({
   reason: 'scores_discarded',
-  summary: "The round's [limit on scores](earlier-fleets.md#choose-the-limits) excluded some of yours.",
+  summary: "The round's [limit on scores](without-owners.md#choose-the-limits) excluded some of yours.",
   severity: 'due',
   detail: ({ discarded, limit }) =>
     `the latest round accepted ${limit} scores from each node, so it left out ${discarded} of this node's scores`,

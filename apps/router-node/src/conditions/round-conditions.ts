@@ -183,7 +183,7 @@ export const budgetModeDiffers = defineCondition<{ rounds: number; days: number 
 export const drawnEpsilonNotAccepted = defineCondition<{ limit: number }>({
   reason: 'drawn_epsilon_not_accepted',
   summary:
-    'The policy allows [sampled rounds](earlier-fleets.md#privacy-of-sampled-rounds), and `maxDrawnEpsilon` is ' +
+    'The policy allows [sampled rounds](without-owners.md#privacy-of-sampled-rounds), and `maxDrawnEpsilon` is ' +
     'unset.',
   severity: 'due',
   detail: ({ limit }) =>
