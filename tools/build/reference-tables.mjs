@@ -18,9 +18,12 @@ function formatItem(name, description) {
   return `- \`${name}\`: ${clause[0].toUpperCase()}${clause.slice(1)}.`;
 }
 
+/** Returns the command with its arguments, as in the usage line of `--help`. */
+const formatUsage = (command, path) => `${path} ${command.usage()}`.replace(' [options]', '').replace(/ +/g, ' ');
+
 const formatCommand = (command, path) =>
   command.commands.length === 0
-    ? formatItem(path, command.description())
+    ? formatItem(formatUsage(command, path), command.description())
     : command.commands.map((child) => formatCommand(child, `${path} ${child.name()}`.trim())).join('\n');
 
 async function listCommands() {
