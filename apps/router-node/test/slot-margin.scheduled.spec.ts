@@ -1,6 +1,7 @@
 /**
  * Measures the CPU time for preparing a round from a full store, with and without `scoresPerPair`, and prints the
- * margins for docs/reference/rounds.md, "When a router sends". The times depend on the machine, so only counts are asserted.
+ * margins for docs/design/scaling.md, "Margins of the send time". The times depend on the machine, so only
+ * counts are asserted.
  */
 import { randomBytes } from 'node:crypto';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
