@@ -25,6 +25,7 @@ beforeEach(async () => {
   nowMs = Date.UTC(2026, 0, 1);
   directory = mkdtempSync(join(tmpdir(), 'secagg-logins-'));
   writeFileSync(join(directory, 'index.html'), '<!doctype html>');
+  writeFileSync(join(directory, 'main-5QX2ZK7A.js'), 'export {};');
   const logins = new Logins(
     () => operators,
     new Uint8Array(32),
@@ -142,4 +143,33 @@ it('restricts the page to same-origin resources', async () => {
   for (const kind of ['base-uri', 'form-action', 'frame-ancestors']) expect(directives.get(kind)).toBe("'none'");
   for (const [, sources] of directives) expect(["'none'", "'self'"]).toContain(sources);
   expect(headers).toMatchObject({ 'x-content-type-options': 'nosniff', 'referrer-policy': 'no-referrer' });
+});
+
+describe('Cache-Control', () => {
+  it.each([
+    ['GET', '/dashboard', 308],
+    ['GET', '/dashboard/', 200],
+    ['GET', '/dashboard/index.html', 200],
+    ['GET', '/dashboard/main-MISSING0.js', 404],
+    ['GET', '/dashboard/%ff', 400],
+    ['GET', '/nowhere', 404],
+    ['GET', '/v1/things', 401],
+    ['DELETE', '/v1/things', 405],
+  ] as const)('forbids storing the response to %s %s', async (method, path, status) => {
+    expect(await call(method, path)).toMatchObject({ status, headers: { 'cache-control': 'no-store' } });
+  });
+
+  it('forbids storing a login and the responses that it authorises', async () => {
+    const headers = { 'cache-control': 'no-store' };
+    const login = await logIn("alice's token");
+    expect(login).toMatchObject({ status: 200, headers });
+    expect(await call('GET', '/v1/things', pair(login))).toMatchObject({ status: 204, headers });
+  });
+
+  it('allows caching an asset, which needs no login', async () => {
+    expect(await call('GET', '/dashboard/main-5QX2ZK7A.js')).toMatchObject({
+      status: 200,
+      headers: { 'cache-control': 'max-age=31536000, immutable' },
+    });
+  });
 });

@@ -60,6 +60,7 @@ export interface Reply {
   readonly stream?: AsyncIterable<string>;
   /** An alternative to `body` for a response that is too large to hold in memory. */
   readonly download?: Download;
+  /** `cache-control` defaults to `no-store`. cache-control.ts explains which responses may override it. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 

@@ -2,6 +2,7 @@
 import { type ServerResponse } from 'node:http';
 import { isDiskFault } from '@secagg/host';
 import { problems, SecaggError } from '@secagg/schema';
+import { NO_STORE } from './cache-control';
 import { type Reply } from './operation';
 
 export const PROBLEM_TYPE = 'application/problem+json';
@@ -43,6 +44,7 @@ export function sendProblem(response: ServerResponse, problem: SecaggError, isLa
   const all = {
     'content-type': type,
     'content-length': length,
+    'cache-control': NO_STORE,
     ...headers,
     ...(isLast ? { connection: 'close' } : {}),
   };

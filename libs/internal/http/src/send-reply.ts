@@ -1,5 +1,6 @@
 /** Sends responses in chunks as the client reads them, so that a stalled client cannot pin them in memory. */
 import { type Response } from 'express';
+import { NO_STORE } from './cache-control';
 import { type Limits } from './limits';
 import { type Download, type Reply } from './operation';
 
@@ -31,6 +32,7 @@ export async function sendReply(
   if (closing.aborted) response.setHeader('connection', 'close');
   if (now) response.setHeader('date', new Date(now()).toUTCString());
   response.statusCode = status;
+  response.setHeader('cache-control', NO_STORE);
   for (const [name, value] of Object.entries(headers ?? {})) response.setHeader(name, value);
   if (type !== undefined) response.setHeader('content-type', type);
   const length = body === undefined ? download?.length : Buffer.byteLength(body);

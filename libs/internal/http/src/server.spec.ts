@@ -206,6 +206,7 @@ describe('when no operation accepts a request', () => {
     const answer = await ended;
     expect(answer).toMatch(new RegExp(`^HTTP/1.1 ${problems[code].status} `));
     expect(answer).toContain('content-type: application/problem+json');
+    expect(answer).toContain('cache-control: no-store');
     expect(JSON.parse(answer.slice(answer.indexOf('\r\n\r\n')))).toMatchObject({ code, status: problems[code].status });
     expect(rejected.map((problem) => problem.code)).toEqual([code]);
   });
@@ -268,7 +269,7 @@ describe('connection reuse', () => {
   it('works after a HEAD request for an event stream', async () => {
     await start();
     expect(await answersTo('HEAD /v1/events HTTP/1.1\r\nhost: x\r\n\r\n')).toMatch(
-      /^HTTP\/1.1 200 [^:]*content-type: text\/event-stream.*HTTP\/1.1 200 /is,
+      /^HTTP\/1.1 200 .*content-type: text\/event-stream.*HTTP\/1.1 200 /is,
     );
   });
 });

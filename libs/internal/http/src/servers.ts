@@ -10,6 +10,7 @@ import { SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type Access, createAccess, withEarlyRejection } from './access';
 import { Admission, WorkQueue } from './admission';
+import { NO_STORE } from './cache-control';
 import { DirectCaller } from './direct-caller';
 import { type Limits } from './limits';
 import { restrictResults } from './monitor-access';
@@ -242,6 +243,7 @@ function rejectUnreadableRequests(
       `HTTP/1.1 ${status} ${problem.code}`,
       `content-type: ${type}`,
       `content-length: ${Buffer.byteLength(body as string)}`,
+      `cache-control: ${NO_STORE}`,
       'connection: close',
     ];
     socket.end(`${head.join('\r\n')}\r\n\r\n${body as string}`);
