@@ -11,6 +11,8 @@ export interface RequestExpectations {
   readonly isUnlimited?: boolean;
   /** Whether an exporter may have truncated long texts. Incomplete JSON is then not the model's fault. */
   readonly mayBeShortened?: boolean;
+  /** Returns true if the report shows that this text is whole, despite `mayBeShortened`. */
+  readonly isWhole?: (text: string) => boolean;
 }
 
 interface Part {
@@ -84,25 +86,21 @@ export function isUseless(response: unknown, expected: RequestExpectations): boo
 export const listFinishReasons = (response: unknown): unknown[] =>
   parseAnswers(response)?.flatMap(({ finishReasons }) => finishReasons) ?? [];
 
-function fails(
-  parts: readonly Part[],
-  { json = false, mayBeShortened = false }: RequestExpectations,
-  isOffered: (tool: string) => boolean,
-): boolean {
-  const isRead = (value: unknown): boolean => isJson(value, mayBeShortened);
+function fails(parts: readonly Part[], expected: RequestExpectations, isOffered: (tool: string) => boolean): boolean {
+  const isRead = (value: unknown): boolean => isJson(value, expected);
   const calls = parts.flatMap(({ call }) => call ?? []);
   if (calls.some(({ name, input }) => !isRead(input) || (name !== undefined && !isOffered(name)))) return true;
   if (calls.length > 0 || parts.some(({ text, call }) => text === undefined && !call)) return false;
   const text = parts.map((part) => part.text).join('');
-  return text.trim() === '' || (json && !isRead(text));
+  return text.trim() === '' || (expected.json === true && !isRead(text));
 }
 
 /** Returns true for valid JSON, and for empty input, because a tool without parameters may be called with none. */
-function isJson(value: unknown, mayBeShortened: boolean): boolean {
+function isJson(value: unknown, { mayBeShortened = false, isWhole }: RequestExpectations): boolean {
   if (typeof value !== 'string' || value.trim() === '' || REDACTED.has(value)) return true;
   checkJsonStructure(value, 'the JSON in the response');
   const syntax = checkSyntax(value);
-  return syntax === 'valid' || (mayBeShortened && syntax === 'truncated');
+  return syntax === 'valid' || (mayBeShortened && syntax === 'truncated' && !isWhole?.(value));
 }
 
 function parseAnswers(response: unknown): Answer[] | undefined {

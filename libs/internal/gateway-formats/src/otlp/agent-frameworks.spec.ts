@@ -39,7 +39,7 @@ describe("OpenAI's Agents SDK", () => {
     ['an invalid image in a stream', 'caller_failure', {}, raise(`"${failed}(code='invalid_image')."`)],
     ["the caller's output limit", 'success', { [PARAMETERS]: '{"max_tokens":5}' }, limit],
     ["the model's output limit", 'failure', { [PARAMETERS]: '{}' }, limit],
-    ['a call that records neither content nor usage', 'success', { [PARAMETERS]: '{}' }],
+    ['a call that records neither content nor usage', 'success', { [PARAMETERS]: '{}' }, { status: { code: 1 } }],
     ['a hidden answer', 'success', { 'output.value': '__REDACTED__' }],
     ['a call without its requested usage', 'client_gone', { [PARAMETERS]: '{"include_usage":true}' }],
   ]);

@@ -13,7 +13,7 @@ import { findSpanRules } from './instrumentations';
 import { readPrompt } from './span-content';
 import { hasError, readFailure } from './span-ending';
 import { findUnknownOperation, isModelCall } from './span-operation';
-import { judgeSpan } from './span-outcome';
+import { isUnanswered, judgeSpan } from './span-outcome';
 import { endsBeforeEvents, extendStart, readTimes } from './span-times';
 import { hasSeveralChoices, readSpanUsage, readUsage } from './span-usage';
 
@@ -150,7 +150,10 @@ export function describeFailedSpan(span: JsonObject, settings: GenAiSettings) {
     model: asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes),
     requester: readRequester(attributes, settings),
     error: readFailure(span, attributes),
-    hasResponded: findSpanRules(attributes).mayHaveResponded(attributes),
+    // A span that records nothing of the response can also belong to a stream that had started.
+    hasResponded:
+      findSpanRules(attributes).mayHaveResponded(attributes) ||
+      isUnanswered({ span, attributes, usage: readUsage(attributes) }),
   };
 }
 

@@ -15,6 +15,9 @@ const RESPONSE_OBJECTS: ReadonlySet<unknown> = new Set([
 
 const ANSWER_ROLES: ReadonlySet<unknown> = new Set(['assistant', 'model', 'tool']);
 
+/** The attributes that have the whole answer as one JSON text, and whose tracers never shorten the strings in it. */
+const SERIALIZED_ANSWERS = ['output.value', 'ai.response.toolCalls'];
+
 export function readPrompt(attributes: Attributes): unknown {
   return (
     readStructure(attributes, 'gen_ai.input.messages') ??
@@ -45,6 +48,19 @@ export function readRawResponse(attributes: Attributes): unknown {
   const item = asObject(Array.isArray(output) && output.length === 1 ? output[0] : output);
   if (isProviderResponse(item)) return item;
   return Array.isArray(output) && item?.role === 'assistant' ? [{ message: item }] : undefined;
+}
+
+/** Returns the strings in the serialized answer. None is truncated, because the JSON around them would be invalid. */
+export function listWholeTexts(attributes: Attributes): ReadonlySet<string> {
+  const texts = new Set<string>();
+  // The parser limits nesting, which bounds this recursion.
+  const collect = (value: unknown): void => {
+    if (typeof value === 'string') texts.add(value);
+    else for (const item of Array.isArray(value) ? asList(value) : Object.values(asObject(value) ?? {})) collect(item);
+  };
+  for (const name of SERIALIZED_ANSWERS)
+    if (typeof attributes.get(name) === 'string') collect(readStructure(attributes, name));
+  return texts;
 }
 
 function readOutputMessages(attributes: Attributes): unknown {

@@ -63,3 +63,49 @@ describe('a span with only an error message', () => {
     expect(outcome({}, { code: 2, message })).toEqual(reason === undefined ? false : { skip: reason }),
   );
 });
+
+describe('a span of OpenInference without a response', () => {
+  const call = { 'openinference.span.kind': 'LLM', 'input.value': 'Hello' };
+
+  it.each(['agno', 'dspy', 'openai', 'unknown'])('is skipped in the scope of %s', (library) => {
+    const values = { ...call, 'otel.scope.name': `openinference.instrumentation.${library}` };
+    for (const code of [undefined, 0, 'STATUS_CODE_UNSET'])
+      expect(outcome(values, { code })).toEqual({ skip: 'client_gone' });
+  });
+
+  it.each<[string, object, object]>([
+    ['the status OK', {}, { code: 1 }],
+    ['a hidden output', { 'output.value': '__REDACTED__' }, {}],
+    ['a message without its text', { 'llm.output_messages.0.message.role': 'assistant' }, {}],
+    ['output tokens', { 'llm.token_count.completion': 5 }, {}],
+    ['a total of tokens', { 'llm.token_count.total': 5 }, {}],
+    ['a finish reason', { 'llm.finish_reason': 'stop' }, {}],
+  ])('still counts with %s', (_, values, status) => expect(outcome({ ...call, ...values }, status)).toBe(true));
+});
+
+describe('a span whose tool arguments are unfinished JSON', () => {
+  const UNFINISHED = '{"city": "Tromsø"';
+  const flattened = { 'llm.output_messages.0.message.tool_calls.0.tool_call.function.arguments': UNFINISHED };
+  function respond(text: string, reason: string | null, maxLength?: number): object {
+    const message = { role: 'assistant', tool_calls: [{ function: { name: 'weather', arguments: text } }] };
+    const response = JSON.stringify({ choices: [{ message, finish_reason: reason }] });
+    return { 'output.mime_type': 'application/json', 'output.value': response.slice(0, maxLength) };
+  }
+
+  it.each<[string, object]>([
+    ['an intact response has the same text', { ...flattened, ...respond(UNFINISHED, 'tool_calls') }],
+    ['only the intact response has them', respond(UNFINISHED, 'stop')],
+    [
+      "the AI SDK's list is intact",
+      { 'ai.response.finishReason': 'tool-calls', 'ai.response.toolCalls': JSON.stringify([{ input: UNFINISHED }]) },
+    ],
+  ])('is a failure if %s', (_, values) => expect(outcome(values)).toBe(false));
+
+  it.each<[string, object]>([
+    ['it has no raw response', { 'llm.finish_reason': 'tool_calls' }],
+    ['the response is truncated too', { 'llm.finish_reason': 'tool_calls', ...respond(UNFINISHED, 'tool_calls', -5) }],
+    ['the response has the complete arguments', respond(`${UNFINISHED}}`, 'tool_calls')],
+    ["the caller's limit cut them off", respond(UNFINISHED, 'length')],
+    ['it has no finish reason', respond(UNFINISHED, null)],
+  ])('is a success if %s', (_, values) => expect(outcome({ ...flattened, ...values })).toBe(true));
+});

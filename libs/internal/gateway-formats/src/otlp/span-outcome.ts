@@ -1,6 +1,6 @@
 /** Decides whether the span of a model call is a success, a failure, or no evidence about the model. */
 import { classifyError, findRaisedFinishReason, type ReportedError } from '../error-kinds';
-import { isCutByRequest, isUnfinished, isUseless, listFinishReasons } from '../failures';
+import { isCutByRequest, isUnfinished, isUseless, listFinishReasons, type RequestExpectations } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
 import { findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
@@ -10,9 +10,15 @@ import { listUnknownReasons } from '../unknown-names';
 import { readReasoningTokens, type Usage } from './conventions';
 import { type Attributes, readStructure } from './format';
 import { findSpanRules, type SpanRules } from './instrumentations';
-import { readAnswer, readRawResponse, readRequestExpectations, requestsBackground } from './span-content';
+import {
+  listWholeTexts,
+  readAnswer,
+  readRawResponse,
+  readRequestExpectations,
+  requestsBackground,
+} from './span-content';
 import { hasError, readFailure, readFinishReasons } from './span-ending';
-import { type CallSpan } from './span-rules';
+import { type CallSpan, lacksUsage } from './span-rules';
 
 export type SpanOutcome =
   | ({ readonly success: boolean } & Pick<ReportedRow, 'unknownReasons' | 'unknownErrorType'>)
@@ -22,6 +28,10 @@ type OutcomeSettings = Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'>;
 
 /** Providers bill a few tokens even for an empty answer. */
 const MAX_TOKENS_OF_EMPTY_ANSWER = 4;
+
+const STATUS_UNSET: readonly unknown[] = [0, 'STATUS_CODE_UNSET'];
+/** If OpenInference hides an output, it still sets `output.value`, to a placeholder. */
+const OUTPUT_ATTRIBUTE = /^(?:output\.value$|llm\.(?:output_messages|choices|function_call)|gen_ai\.output\.messages$)/;
 
 export function judgeSpan(
   span: JsonObject,
@@ -46,6 +56,7 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
   if (reasons.length === 0) {
     if (rules.isStopped(call)) return { skip: 'client_gone' };
     if (isQueued(call, rules)) return { skip: 'call_type' };
+    if (isUnanswered(call)) return { skip: 'client_gone' };
     if (rules.inferFinishReason) reasons = [rules.inferFinishReason(call)];
   }
   const answer = readAnswer(attributes);
@@ -65,6 +76,14 @@ function judgeError(error: ReportedError, attributes: Attributes, settings: Outc
   return skip ? { skip } : { success: false, unknownErrorType: unknownType };
 }
 
+/** OpenInference sets a status when a call returns or raises an error. Python's cancellation bypasses both. */
+export function isUnanswered(call: CallSpan): boolean {
+  const { span, attributes, usage } = call;
+  if (!attributes.has('openinference.span.kind') || !lacksUsage(call) || usage.tokens) return false;
+  if (!STATUS_UNSET.includes(asObject(span.status)?.code ?? 0) || hasError(span, attributes)) return false;
+  return ![...attributes.keys()].some((name) => OUTPUT_ATTRIBUTE.test(name)) && readAnswer(attributes) === undefined;
+}
+
 const isQueued = (call: CallSpan, rules: SpanRules): boolean =>
   rules.isQueued?.(call) === true || (!call.usage.output && requestsBackground(call.attributes));
 
@@ -78,12 +97,27 @@ function isUsable(reasons: readonly unknown[], answer: unknown, call: CallSpan, 
   const verdict = judgeFinishReasons(omitFailedChoices(reasons, attributes));
   if (verdict === 'failed' || rules.isBroken?.(call, reasons)) return false;
   if (answer === undefined) return verdict !== 'stop' || !rules.isEmpty(call);
-  const expected = { ...readRequestExpectations(attributes), mayBeShortened: true };
+  const expected = readExpectations(reasons, attributes);
   if (isCutByRequest(verdict, expected) || !isUseless(answer, expected)) return true;
   if (!rules.recordsToolCalls?.(call) && isPlaceholder(answer, attributes, usage)) return true;
   // OpenInference's flattened messages omit some items of the Responses API, such as generated images.
   const response = readRawResponse(attributes);
   return asObject(response)?.object === 'response' && !isUseless(response, expected);
+}
+
+/** Unfinished JSON is the model's fault only if the span shows that the model ended there by itself. */
+function readExpectations(reasons: readonly unknown[], attributes: Attributes): RequestExpectations {
+  const requested = readRequestExpectations(attributes);
+  const hasEndedByItself = (): boolean => {
+    const stated = [...reasons, ...listFinishReasons(readRawResponse(attributes))].filter(Boolean);
+    return stated.length > 0 && !isCutByRequest(judgeFinishReasons(stated), requested);
+  };
+  let wholeTexts: ReadonlySet<string> | undefined;
+  const isWhole = (text: string): boolean => {
+    wholeTexts ??= hasEndedByItself() ? listWholeTexts(attributes) : new Set();
+    return wholeTexts.has(text);
+  };
+  return { ...requested, mayBeShortened: true, isWhole };
 }
 
 /** One usable choice is enough. If the caller requested only one, several reasons belong to the steps of one answer. */
