@@ -24,7 +24,7 @@ describe.each(vectors.cases)('RFC 9180 $name', (vector) => {
   });
 
   it('derives the key and the nonce', () => {
-    const [{ key, nonce }] = keySchedule(dhkemX25519, aead)([bytes(vector.shared_secret)], bytes(vector.info));
+    const { key, nonce } = keySchedule(dhkemX25519, aead)(bytes(vector.shared_secret), bytes(vector.info));
     expect(hex(key)).toBe(vector.key);
     expect(hex(nonce)).toBe(vector.base_nonce);
   });

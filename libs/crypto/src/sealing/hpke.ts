@@ -89,21 +89,17 @@ export interface Hpke {
 
 /** Builds an HPKE suite from a KEM and an AEAD, with HKDF-SHA256. */
 export function hpke(kem: Kem, aead: Aead): Hpke {
-  const deriveMessageKeys = keySchedule(kem, aead);
+  const deriveMessageKey = keySchedule(kem, aead);
   const getRecipient = boundedCache(maxCachedRecipients, kem.recipient);
-  const sealAll = (
-    messages: readonly Omit<AddressedMessage, 'recipient'>[],
+  const sealBox = (
+    { associatedData, plaintext }: Omit<AddressedMessage, 'recipient'>,
     info: Uint8Array,
-    encapsulated: readonly Encapsulated[],
-  ): Sealed[] => {
-    const secrets = encapsulated.map(({ sharedSecret }) => sharedSecret);
-    const keys = deriveMessageKeys(secrets, info);
-    const sealed = messages.map(({ associatedData, plaintext }, i) => ({
-      encapsulation: encapsulated[i].encapsulation,
-      ciphertext: aead.seal(keys[i].key, keys[i].nonce, associatedData, plaintext),
-    }));
-    wipe(...secrets, ...keys.map(({ key }) => key));
-    return sealed;
+    { sharedSecret, encapsulation }: Encapsulated,
+  ): Sealed => {
+    const { key, nonce } = deriveMessageKey(sharedSecret, info);
+    const ciphertext = aead.seal(key, nonce, associatedData, plaintext);
+    wipe(sharedSecret, key);
+    return { encapsulation, ciphertext };
   };
   const withSeed = <T>(random: RandomBytes, use: (seed: Uint8Array) => T): T => {
     const seed = drawBytes(random, kem.encapsulationSeedLength);
@@ -134,10 +130,7 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
       checkBytes('associatedData', associatedData);
       checkBytes('plaintext', plaintext);
       requireSameKem(kem, 'recipient', recipient);
-      return withSeed(
-        random,
-        (seed) => sealAll([{ associatedData, plaintext }], info, [recipient.encapsulate(seed)])[0],
-      );
+      return withSeed(random, (seed) => sealBox({ associatedData, plaintext }, info, recipient.encapsulate(seed)));
     },
 
     sealEach(info, messages, random) {
@@ -156,7 +149,7 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
       const encapsulated = encapsulateEach
         ? withSeed(random, (seed) => encapsulateEach(recipients, seed))
         : recipients.map((recipient) => withSeed(random, (seed) => recipient.encapsulate(seed)));
-      return sealAll(messages, info, encapsulated);
+      return messages.map((message, i) => sealBox(message, info, encapsulated[i]));
     },
 
     opener: kem.opener,
@@ -168,7 +161,7 @@ export function hpke(kem: Kem, aead: Aead): Hpke {
       checkBytes('ciphertext', ciphertext);
       requireSameKem(kem, 'opener', opener);
       const sharedSecret = opener.decapsulate(encapsulation);
-      const [{ key, nonce }] = deriveMessageKeys([sharedSecret], info);
+      const { key, nonce } = deriveMessageKey(sharedSecret, info);
       const plaintext = aead.open(key, nonce, associatedData, ciphertext);
       sharedSecret.fill(0);
       key.fill(0);
@@ -197,26 +190,22 @@ const none = new Uint8Array(0);
  */
 export function keySchedule(kem: Kem, aead: Aead) {
   const suiteId = hpkeSuiteId(kem.id, kdfId, aead.id);
-  const [pskIdHash] = labeledExtract(suiteId, 'psk_id_hash')([none], [none]);
+  const pskIdHash = labeledExtract(suiteId, 'psk_id_hash')(none, none);
   const extractInfo = labeledExtract(suiteId, 'info_hash');
   // Cache the hash, because `info` is public and is the same for every box of a round.
-  const hashInfo = boundedCache(maxCachedInfos, (info) => extractInfo([none], [info])[0]);
+  const hashInfo = boundedCache(maxCachedInfos, (info) => extractInfo(none, info));
   const extractSecret = labeledExtract(suiteId, 'secret');
   const expandKey = labeledExpand(suiteId, 'key', aead.keyLength);
   const expandNonce = labeledExpand(suiteId, 'base_nonce', nonceLength);
 
-  /** Derives the key and nonce for the single message under each shared secret. */
-  return (sharedSecrets: readonly Uint8Array[], info: Uint8Array) => {
-    const infoHash = hashInfo(info);
-    const secrets = extractSecret(
-      sharedSecrets,
-      sharedSecrets.map(() => none),
-    );
-    const contexts = secrets.map(() => [modeBase, pskIdHash, infoHash]);
-    const keys = expandKey(secrets, contexts);
-    const nonces = expandNonce(secrets, contexts);
-    wipe(...secrets);
-    return keys.map((key, i) => ({ key, nonce: nonces[i] }));
+  /** Derives the key and nonce for the single message under a shared secret. */
+  return (sharedSecret: Uint8Array, info: Uint8Array): { key: Uint8Array; nonce: Uint8Array } => {
+    const context = [modeBase, pskIdHash, hashInfo(info)];
+    const secret = extractSecret(sharedSecret, none);
+    const key = expandKey(secret, ...context);
+    const nonce = expandNonce(secret, ...context);
+    wipe(secret);
+    return { key, nonce };
   };
 }
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { SecaggError } from '@secagg/schema';
 import { checkByteList, checkBytes } from '@secagg/schema/internal';
-import { shortDigest } from './hashing';
+import { sha256 } from './hashing';
 
 /**
  * A Merkle tree over an ordered list of byte strings, as defined for Certificate Transparency (RFC 6962 section 2.1):
@@ -131,14 +131,14 @@ const innerNode = new Uint8Array(1 + 2 * HASH_BYTES).fill(1);
 function leafHash(data: Uint8Array): Uint8Array {
   const message = data.length === HASH_BYTES ? hashLeaf : new Uint8Array(1 + data.length);
   message.set(data, 1);
-  return shortDigest(message);
+  return sha256(message);
 }
 
 /** Both arguments must be 32 bytes long. */
 function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
   innerNode.set(left, 1);
   innerNode.set(right, 1 + HASH_BYTES);
-  return shortDigest(innerNode);
+  return sha256(innerNode);
 }
 
 // A value's absence from a sorted list is proven by the two adjacent leaves between which it would belong.

@@ -23,8 +23,10 @@ export function collectGarbage(isThorough = false): void {
 
 /**
  * Collects garbage on a fixed schedule, regardless of activity, to free memory after a busy period. Otherwise an
- * idle thread would stay at its peak usage for days. Runs until the signal is aborted and does not keep the process
- * alive.
+ * idle thread would stay at its peak usage for days. This collection also erases secrets: it is all that frees a
+ * keystream's cipher, and therefore its key, in an idle process.
+ *
+ * Runs until the signal is aborted, and does not keep the process alive.
  */
 export async function collectRegularly(collect: (isThorough: boolean) => void, signal?: AbortSignal): Promise<void> {
   for (let isFirst = true; ; isFirst = false) {

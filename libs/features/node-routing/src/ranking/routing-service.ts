@@ -1,5 +1,5 @@
 /** Runs the routing pipeline with the node's clock, randomness, priors and aliases. */
-import { hash as digest } from 'node:crypto';
+import { createHmac } from 'node:crypto';
 import { aliasedKey } from '@secagg/gateway-formats/aliases';
 import {
   type KeyedHash,
@@ -58,9 +58,8 @@ export class RoutingService {
   ) {
     this.coverage = new RankingCoverage(node.now);
     // The key is never persisted, because the tables that it protects exist only in memory.
-    // A ranking needs six hashes, and a secret prefix is much cheaper than HMAC. Truncation prevents length extension.
-    const key = Buffer.from(node.random(32)).toString('hex');
-    const hash = (text: string) => digest('sha256', key + text, 'binary').slice(0, HASH_BYTES);
+    const key = node.random(32);
+    const hash = (text: string): string => createHmac('sha256', key).update(text).digest('binary').slice(0, HASH_BYTES);
     this.hashCaller = cacheCallers(node.hashCaller, hash);
     const resolveModel = (model: string) => node.aliases.model(model);
     this.bills = new BillLedger({ hash, hashCaller: this.hashCaller, resolveModel });
