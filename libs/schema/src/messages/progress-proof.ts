@@ -1,5 +1,5 @@
 /** Shows a coordinator the numbers that its fleet has reached (docs/design/protocol.md, "Numbers and backups"). */
-import { z } from 'zod';
+import * as z from 'zod';
 import { defineMessage } from './define';
 import { epochCertificateSchema } from './epoch';
 import { version } from './fields';

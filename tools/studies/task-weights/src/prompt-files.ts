@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readJsonLines } from '@secagg/sandbox/json-lines';
 import { TASKS } from '@secagg/tasks';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const task = z.enum(TASKS);
 const prompt = z.object({ text: z.string().min(1), source: z.string() });

@@ -4,7 +4,7 @@ import { combineVerdicts, type Outcome, type Preference } from '@secagg/comparis
 import { decodeTextFile, parseStrictJson } from '@secagg/host';
 import { type Judge } from '@secagg/sandbox/compare/simulated-judge';
 import { type Uniform } from '@secagg/test-support/random';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const PREFERENCES: Record<string, Preference> = { b: 'baseline', c: 'challenger', t: 'tie' };
 /** People were divided if their mean vote, from -1 to 1, is closer to 0 than this. */

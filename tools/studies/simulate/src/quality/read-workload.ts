@@ -5,7 +5,7 @@ import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
 import { findTask, SAFE_TASKS } from '@secagg/tasks';
 import { type Prompt, type Workload } from '@secagg/sandbox/quality/workload';
 import { hashSeed } from '@secagg/test-support/random';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The number of parts into which the prompts are split. One of them is held out for testing. */
 export const FOLDS = 4;

@@ -9,7 +9,7 @@ import { uniform } from '@secagg/test-support/random';
 import { type Outcomes, tabulateOutcomes } from '@secagg/sandbox/regressions/traffic';
 import { writeJson } from '@secagg/sandbox/report';
 import { DEFAULT_TASKS, modelSchema } from '@secagg/schema';
-import { z } from 'zod';
+import * as z from 'zod';
 import { measureRecorded } from './recorded-study';
 import { readRecordings } from './recordings';
 import { measureRegressions } from './study';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { decodeTextFile } from '@secagg/host';
 import { parse } from 'csv-parse/sync';
-import { z } from 'zod';
+import * as z from 'zod';
 
 const number = z.string().min(1).transform(Number).pipe(z.number().min(0));
 const rate = z.union([z.literal('').transform(() => undefined), number.pipe(z.number().max(1))]);
