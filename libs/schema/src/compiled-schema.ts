@@ -1,4 +1,4 @@
-import { compile, type z } from 'zod';
+import * as z from 'zod';
 
 /** A schema is compiled after this many uses. Compiling takes 2 ms and saves 2 to 10 microseconds per use. */
 const COMPILE_AFTER_USES = 200;
@@ -12,6 +12,6 @@ export class LazilyCompiled<Schema extends z.ZodType> {
   countUses(uses: number): void {
     if (this.uses >= COMPILE_AFTER_USES) return;
     this.uses += uses;
-    if (this.uses >= COMPILE_AFTER_USES) this.schema = compile(this.schema);
+    if (this.uses >= COMPILE_AFTER_USES) this.schema = z.compile(this.schema);
   }
 }

@@ -2,7 +2,7 @@
 import { findSyntaxError } from './settings/text-file';
 import { checkJsonStructure, missingFieldMessage, SecaggError, withoutNulls } from '@secagg/schema';
 import { describeFirstIssue } from '@secagg/schema/internal';
-import { type z } from 'zod';
+import type * as z from 'zod';
 
 /** The maximum size of an object or list that is validated entry by entry. */
 const MAX_ENTRIES = 1000;

@@ -3,7 +3,7 @@
  * and stops it on a signal or failure.
  */
 import { type DestinationStream, pino } from 'pino';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { Command, CommanderError } from 'commander';
 import { version } from '../package.json';
 import { enableFailpoints } from './failpoint';

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type NotReady, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { toHostFault } from './faults';
 import { logCryptoImplementation } from './log-crypto';
 import { closeAll, type Part } from './parts';

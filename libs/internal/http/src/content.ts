@@ -1,6 +1,6 @@
 /** The body types that operations declare, which also appear in the OpenAPI document. */
 import { type Message } from '@secagg/schema';
-import { type z } from 'zod';
+import type * as z from 'zod';
 
 export const CBOR_TYPE = 'application/cbor';
 export const JSON_TYPE = 'application/json';

@@ -4,7 +4,7 @@
  */
 import { type LoginRole } from '@secagg/host';
 import { type Message, type SecaggError, type Signed, signedMessage } from '@secagg/schema';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { CBOR_TYPE, type Content, JSON_TYPE, type ReplyContent } from './content';
 
 /** Parameter schemas by name. Each parses the text in the request into the value that the handler receives. */

@@ -1,7 +1,7 @@
 /** Helpers for sending and storing binary protocol messages as JSON. */
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { isBytes } from '@secagg/schema/internal';
-import { type z } from 'zod';
+import type * as z from 'zod';
 
 export const toBase64 = (bytes: Bytes): string =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');

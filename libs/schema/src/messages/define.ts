@@ -1,4 +1,4 @@
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { type Bytes, decodeCanonical, encodeCanonical, viewCanonical } from '../codec/canonical-cbor';
 import { type ItemLimits, computeItemLimits } from '../codec/item-limits';
 import { LazilyCompiled } from '../compiled-schema';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import { getErrorMessage } from '@secagg/host';
-import { type z } from 'zod';
+import type * as z from 'zod';
 
 /** @throws Error that names the file and the cause */
 export const readJson = <T>(path: string, schema: z.ZodType<T>): T => parse(schema, readText(path), path);

@@ -3,14 +3,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 
-/** Returns the workspace's files that are in a service's bundle or in its page. */
-function listInputs(service: 'coordinator' | 'router-node'): string[] {
+/** Returns the matching files in a service's bundle or in its page, by default those of the workspace. */
+function listInputs(service: 'coordinator' | 'router-node', pattern = /^(apps|libs)\//): string[] {
   const directory = dirname(findShippedProgram(service));
   const maps = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.map'));
   const sources = maps.flatMap((name): string[] => JSON.parse(readFileSync(join(directory, name), 'utf8')).sources);
   // Every bundle is built three directories below the workspace.
   const paths = sources.map((source) => posix.join('a/b/c', source));
-  return [...new Set(paths)].filter((path) => /^(apps|libs)\//.test(path));
+  return [...new Set(paths)].filter((path) => pattern.test(path));
 }
 
 describe("the coordinator's bundle", () => {
@@ -44,4 +44,9 @@ describe("the node's bundle", () => {
   it('contains nothing from another app', () => {
     expect(listInputs('router-node').filter((path) => /^apps\/(?!router-node\/)/.test(path))).toEqual([]);
   });
+});
+
+// If a module imports `z` by name instead of as a namespace, esbuild retains zod's messages in 60 languages.
+it.each(['coordinator', 'router-node'] as const)('bundles only the English messages of zod into %s', (service) => {
+  expect(listInputs(service, /zod\/v4\/locales\//).map((path) => posix.basename(path))).toEqual(['en.js']);
 });

@@ -7,7 +7,7 @@ import { KEY_VARIABLE, parseGatewayKey, readPriceFile } from '@secagg/gateway-cl
 import { commonVariables, readKeyFile, readSettings, shellQuote } from '@secagg/host';
 import { decodeKeyText } from '@secagg/schema/internal';
 import { comparisonSettings, isEnabled, trafficEntry } from '@secagg/node-comparison/settings';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { getConfigPath, type NodeSettings } from '../../node/node-directory';
 import { isWritten, replaceSecret } from '../../files';
 import { UsageError } from '../../output';

@@ -1,6 +1,6 @@
 /** An API other than chat completions, whose requests are repeated in their own format. */
 import { type JsonObject } from '@secagg/gateway-formats/json-values';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { type Completion, type RequestProblem } from '../chat';
 
 export interface EndpointRequest {

@@ -7,7 +7,7 @@ import {
   type Signed,
 } from '@secagg/schema';
 import { checkObject } from '@secagg/schema/internal';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { CALL_OPTIONS, checkCall } from './options';
 import { type CallOptions, type Reply, type Request, Transport, type TransportOptions } from './transport';
 

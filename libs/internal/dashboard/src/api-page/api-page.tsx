@@ -1,6 +1,6 @@
 /** API reference page, generated from the OpenAPI document of the service that serves it. */
 import { useEffect, useState } from 'preact/hooks';
-import { type z } from 'zod';
+import type * as z from 'zod';
 import { type ApiResult, request } from '../api/request';
 import { Command, Empty } from '../parts/panel';
 import { renderInlineCode } from '../parts/verdict';
