@@ -1,6 +1,6 @@
 /**
  * Derives 95% intervals from a noisy histogram. The rules are empirical, because noise can hide an arbitrarily
- * slow tail. docs/reference/measures.md, "Intervals", states their tested coverage.
+ * slow tail. docs/design/estimates.md, "Intervals from histograms", states their tested coverage.
  *
  * The allowance for percentiles is tuned on recorded agent calls, whose p95 was otherwise often above its interval at
  * 1,000 to 1,500 requests.
