@@ -102,11 +102,12 @@ describe('the standard error', () => {
   });
 });
 
-it('returns the middle of the range for too few values', () => {
+it('usually, but not always, returns the middle for an empty list', () => {
   const budget = createBudget();
   const releases = Array.from({ length: 200 }, () => budget.mean([], { lower: 2, upper: 8, epsilon: 1 }));
   expect(releases.every(({ value, standardError }) => value >= 2 && value <= 8 && standardError <= 3)).toBe(true);
   expect(releases.filter(({ value, standardError }) => value === 5 && standardError === 3).length).toBeGreaterThan(150);
+  expect(releases.some(({ value }) => value !== 5)).toBe(true);
 });
 
 describe.each(METHODS)('%s', (method) => {

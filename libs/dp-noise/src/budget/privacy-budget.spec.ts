@@ -278,3 +278,25 @@ describe('a histogram', () => {
     expect(budget.remaining().epsilon).toBe(1);
   });
 });
+
+describe.each([365, 2000])('a small budget that is divided into %i equal parts', (parts) => {
+  function spendParts(round: (rho: number) => number): void {
+    const budget = new PrivacyBudget({ epsilon: 0.1 });
+    const rho = round(budget.remaining().rho / parts);
+    for (let part = 0; part < parts; part++) budget.spend({ rho });
+  }
+
+  it('explains why the last part does not fit', () => {
+    expect(() => spendParts((rho) => rho)).toThrow('fit only as Math.floor(rho * 2 ** 40) / 2 ** 40');
+  });
+
+  it('accepts every part if the caller follows that advice', () => {
+    expect(() => spendParts((rho) => Math.floor(rho * 2 ** 40) / 2 ** 40)).not.toThrow();
+  });
+});
+
+it('shows two different amounts if a query barely exceeds the budget', () => {
+  const budget = new PrivacyBudget({ epsilon: 1 });
+  const { rho } = budget.remaining();
+  expect(() => budget.count(0, { rho: rho + 2 ** -40 })).toThrow(`costs rho ${rho + 2 ** -40}, but ${rho} remains`);
+});

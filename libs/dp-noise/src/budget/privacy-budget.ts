@@ -60,6 +60,8 @@ export interface PrivacyBudgetJSON extends PrivacyLimit {
 
 /** From this cost on, one unit is less than a millionth of the cost. */
 const MIN_UNITS_TO_ROUND_DOWN = 2 ** 20;
+const ROUNDING_ADVICE =
+  '; spend rounds such a small rho up, so equal parts of a budget fit only as Math.floor(rho * 2 ** 40) / 2 ** 40';
 
 // eslint-disable-next-line no-restricted-properties -- the high-level API has a default clock
 const systemClock = (): number => Date.now();
@@ -139,17 +141,18 @@ export class PrivacyBudget {
   /**
    * Charges the cost of a query whose noise you add yourself.
    * @returns the charged amount, which is the cost rounded to a multiple of 2^-40 rho. Your mechanism must satisfy
-   * zCDP with this `rho`. It is at most a millionth below a requested `rho`.
+   * zCDP with this `rho`. It is at most a millionth below a requested `rho`, so a `rho` below 2^-20 is rounded up. To
+   * divide a budget into such small parts, first round each part down to a multiple of 2^-40.
    * @throws DpNoiseError `invalid`, or `budget_exhausted` with `details.availableAtMs`, which is the time at which the
    * cost will fit, or null if it never will. Nothing is charged in either case.
    */
   spend(cost: PrivacyCost): PrivacyAmount {
-    let units = this.parseCost(cost);
+    const roundedDown = this.parseCost(cost);
     // The caller may have calibrated its noise to the requested rho, so round up unless the difference is negligible.
-    if (cost.rho !== undefined && units < MIN_UNITS_TO_ROUND_DOWN) units = Math.ceil(cost.rho * UNITS_PER_RHO);
-    this.charge(units);
-    const rho = unitsToRho(units);
-    return { epsilon: rhoToEpsilon(rho, this.limit.delta), rho };
+    const isSmall = cost.rho !== undefined && roundedDown < MIN_UNITS_TO_ROUND_DOWN;
+    const units = isSmall ? Math.ceil(cost.rho * UNITS_PER_RHO) : roundedDown;
+    this.charge(units, units > roundedDown ? ROUNDING_ADVICE : '');
+    return this.toAmount(units);
   }
 
   /**
@@ -208,7 +211,8 @@ export class PrivacyBudget {
    * Like {@link PrivacyBudget.sum}, but returns the mean, which always lies within the bounds. The number of values is
    * private, so the one cost covers a noisy sum and a noisy count, and the standard error is estimated from those two.
    *
-   * If there are too few values for an estimate, `value` is the middle of the range and `standardError` is half its width.
+   * If the noisy count is too low for an estimate, `value` is the middle of the range and `standardError` is half its
+   * width. The noise affects that decision, so even an empty list sometimes gives another value.
    * @throws DpNoiseError as {@link PrivacyBudget.sum} does
    */
   mean(values: Iterable<number>, options: PrivacyCost & ValueBounds): NoisyValue {
@@ -256,6 +260,11 @@ export class PrivacyBudget {
     return rhoToBudgetUnits(epsilonToRho(epsilon, this.limit.delta));
   }
 
+  private toAmount(units: number): PrivacyAmount {
+    const rho = unitsToRho(units);
+    return { epsilon: rhoToEpsilon(rho, this.limit.delta), rho };
+  }
+
   private parseCost(cost: PrivacyCost, otherFields: readonly string[] = []): number {
     const given = [cost?.epsilon, cost?.rho].filter((value) => value !== undefined);
     if (given.length !== 1 || !isPositive(given[0]))
@@ -267,7 +276,7 @@ export class PrivacyBudget {
     return Math.max(1, this.toUnits(cost));
   }
 
-  private charge(units: number): void {
+  private charge(units: number, advice = ''): void {
     const nowMs = this.now();
     const availableAtMs = availableAt(this.ledger, this.budget, units, nowMs);
     if (availableAtMs === nowMs) {
@@ -275,16 +284,22 @@ export class PrivacyBudget {
       return;
     }
     const remaining = this.remaining();
-    const needed = rhoToEpsilon(unitsToRho(units), this.limit.delta);
+    const amounts = describeShortfall(this.toAmount(units), remaining);
     const retryAt = new Date(availableAtMs ?? NaN);
     const retry = Number.isNaN(retryAt.getTime()) ? '' : `; retry at ${retryAt.toISOString()}`;
-    throw new DpNoiseError(
-      'budget_exhausted',
-      `privacy budget exhausted: the query costs epsilon ${needed.toPrecision(3)}, but ` +
-        `${remaining.epsilon.toPrecision(3)} remains${retry}`,
-      { remaining, availableAtMs },
-    );
+    throw new DpNoiseError('budget_exhausted', `privacy budget exhausted: ${amounts}${advice}${retry}`, {
+      remaining,
+      availableAtMs,
+    });
   }
+}
+
+/** Uses the exact values of rho if the rounded epsilons would look equal. */
+function describeShortfall(needed: PrivacyAmount, remaining: PrivacyAmount): string {
+  const [cost, rest] = [needed, remaining].map(({ epsilon }) => epsilon.toPrecision(3));
+  return cost === rest
+    ? `the query costs rho ${needed.rho}, but ${remaining.rho} remains`
+    : `the query costs epsilon ${cost}, but ${rest} remains`;
 }
 
 const isPositive = (value: unknown): boolean => Number.isFinite(value) && (value as number) > 0;
