@@ -96,7 +96,9 @@ describe('with signalMeasures', () => {
 describe('without signalMeasures', () => {
   it('warns once for all nodes, and states the declaration', () => {
     runRound({ owners: 'several' }, {});
-    expect(listWarnings()).toEqual([expect.stringMatching(/substitute.*signalMeasures.*60 s.*unweighted.*epsilon/)]);
+    expect(listWarnings()).toEqual([
+      expect.stringMatching(/substitute.*signalMeasures.*60 s.*unweighted and unrounded.*epsilon/),
+    ]);
   });
 
   it('does not warn with the unit router', () => {

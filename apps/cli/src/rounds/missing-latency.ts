@@ -6,7 +6,7 @@ import { type VerifiedResult } from './verified-results';
 const NOTE =
   'no router supplied a latency, or too few did, so avg_latency is a substitute; a signal supplies its latency, ' +
   "quality and cost only if they are declared; if every request has them, within the fleet's bounds and in an " +
-  'unweighted mean, pass --signal-measures all to secagg join, or restart secagg fleet up --local with that option';
+  'unweighted, unrounded mean, pass --signal-measures all to secagg join, or restart secagg fleet up --local with that option';
 
 /** Returns a note if the results have requests, but no pair in them has enough latencies to be decoded. */
 export function describeMissingLatency(results: readonly Pick<VerifiedResult, 'result' | 'layout'>[]): string[] {
