@@ -39,6 +39,10 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/one or two routers.*guarantees nothing/);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/which models .* --min-participants all/);
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/dominate quality.* its volume/);
+  for (const text of [out, whole])
+    expect(text.replace(/\s+/g, ' ')).toMatch(
+      /up to 0\.73 per round and 12\.1 in any 30 days\. Rarer cases.* higher still/,
+    );
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));
   expect(result).not.toHaveProperty('privacySummary');

@@ -45,15 +45,14 @@ describe('the documented bounds for a changed request', () => {
   it('match the command for a signed layout', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--input', 'requests');
     const bound = roundUp(Number(figures.changed_request_epsilon));
-    expect(readPage('README.md')).toContain(`ε rises to ${bound}`);
-    expect(readPage('docs/guide/privacy.md')).toContain(`the request took place. | ${bound},`);
+    expect(readPage('docs/reference/privacy.md')).toContain(`the request took place. | ${bound},`);
     expect(readPage('docs/reference/privacy.md')).toContain(`is ${bound} for a request`);
   });
 
   it('match the command for signals', async () => {
     const figures = await json('privacy', 'plan', '--epsilon', '0.5', '--input', 'signals');
     const bound = roundUp(Number(figures.changed_request_epsilon));
-    expect(readPage('docs/guide/privacy.md')).toContain(`took place. | 0.75, or ${bound} with signals`);
+    expect(readPage('docs/reference/privacy.md')).toContain(`took place. | 0.75, or ${bound} with signals`);
   });
 
   // The factors on rho are derived in docs/design/privacy-analysis.md.
@@ -62,13 +61,14 @@ describe('the documented bounds for a changed request', () => {
     ['All three limits', 64],
     ['This case is rare', 2.38],
     ['daily limit of shared comparisons', 5.9],
-    ['counts twice', 4],
+    ['counts twice, because', 4],
+    ['counts twice at one limit', 8.55],
     ['added anything to the sum', 1.38],
     ['The verdict of', 3.45],
     ['the alternative pair', 4.27],
     ['in the rare case', 2 * 2.38],
   ])('match the analysis in the row "%s"', (text, factor) => {
-    const row = readPage('docs/guide/privacy.md')
+    const row = readPage('docs/reference/privacy.md')
       .split('\n')
       .find((line) => line.includes(text));
     expect(row).toContain(`| ${roundUp(rhoToEpsilon(factor * epsilonToRho(0.5, delta), delta))}`);

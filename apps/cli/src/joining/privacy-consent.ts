@@ -17,6 +17,7 @@ import { describeExposure, hasSpeed } from '../authority/policy/signed-terms/des
 import { type NodeSettings } from '../node/node-directory';
 import { pluralise } from '../output';
 import { boundChangedRequest, MAX_CHANGED_FACTOR } from '../privacy/changed-request';
+import { roundUpCost } from '../privacy/round-up';
 
 const DEFAULT_DELTA = 1e-6;
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
@@ -88,14 +89,38 @@ function describeExtraScores(policy: ClusterPolicy, settings: NodeSettings): str
   ];
 }
 
+/** Returns how many times the charged rho a request can cost at one limit. Only signed pairs have a tighter bound. */
+const getLimitFactor = ({ layout }: ClusterPolicy): number =>
+  layout?.pairs
+    ? boundChangedRequest(layout.input, buildSignedFields(layout), listSignedKeys(layout.pairs).length)
+    : MAX_CHANGED_FACTOR;
+
+function describeSpan(policy: ClusterPolicy): string {
+  const { window, protects } = clusterBudget(policy);
+  return protects === 'event' || window === 'lifetime' ? 'in total' : `in any ${pluralise(window.days, 'day')}`;
+}
+
+/** States the epsilons of requests at one limit, in a round and if the node spends the policy's whole budget. */
+function describeLimitCost(policy: ClusterPolicy, delta: number): string {
+  const toEpsilon = (units: number): number => rhoToEpsilon(getLimitFactor(policy) * unitsToRho(units), delta);
+  const round = roundUp(toEpsilon(policy.max_round_rho_units));
+  const total = roundUpCost(toEpsilon(clusterBudget(policy).units), 3);
+  return `up to ${round} per round and ${total} ${describeSpan(policy)}`;
+}
+
+const describeBusyRouter = (policy: ClusterPolicy, delta: number): string =>
+  'A busy router usually reaches a limit on its requests, and the ledger does not charge the higher cost. In ordinary ' +
+  `rounds, its requests then have an epsilon of ${describeLimitCost(policy, delta)}. Rarer cases, such as a ` +
+  'request that counts twice, are higher still.';
+
 function describePairLimit(
-  { layout, max_round_rho_units: round }: ClusterPolicy,
+  policy: ClusterPolicy,
   { maxRequestsPerRound: ownLimit }: NodeSettings,
   toEpsilon: (units: number) => number,
 ): string[] {
+  const { layout, max_round_rho_units: round } = policy;
   if (!layout?.pairs) return [];
-  const factor = boundChangedRequest(layout.input, buildSignedFields(layout), listSignedKeys(layout.pairs).length);
-  const displacedUnits = Math.ceil(factor * round);
+  const displacedUnits = Math.ceil(getLimitFactor(policy) * round);
   return [
     `The policy signs the ${describePairs(layout.pairs)}.`,
     ...(typeof ownLimit === 'number'
@@ -120,6 +145,7 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
     `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
       `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
     ...describePairLimit(policy, settings, toEpsilon),
+    ...(unit === 'request' ? [describeBusyRouter(policy, delta)] : []),
     ...describeExtraScores(policy, settings),
     ...describeSpeed(policy),
   ];
@@ -136,14 +162,15 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
 /** Shortens {@link describeGuarantee} for a terminal. */
 export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
   const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
-  const { units, window, protects } = clusterBudget(policy);
+  const { units } = clusterBudget(policy);
   const round = policy.max_round_rho_units;
-  const span = protects === 'event' || window === 'lifetime' ? 'in total' : `in any ${pluralise(window.days, 'day')}`;
   const lines = [
     `Noise protects each ${unit}${unit === 'example' ? ' that your trainer clips' : ''} with an epsilon of at most ` +
-      `${toEpsilon(round)} per round and ${toEpsilon(units)} ${span}, at delta ${delta}.`,
+      `${toEpsilon(round)} per round and ${toEpsilon(units)} ${describeSpan(policy)}, at delta ${delta}.`,
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
-    'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
+    unit === 'request'
+      ? `For a known request's outcome, or at a limit that busy routers usually reach, epsilon is ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`
+      : 'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
     ...(describeExtraScores(policy, settings).length > 0 ? [EXTRA_SCORES_NOTE] : []),
     ...describeSpeed(policy),

@@ -55,6 +55,6 @@ export function summariseSpending(privacy: Spending, epsilon: Epsilons): string[
     );
   return [
     ...lines,
-    'Each epsilon compares data with its absence. `secagg privacy plan` also covers a changed request.',
+    'Each epsilon compares data with its absence. `secagg privacy plan` also covers a changed request and a busy router.',
   ];
 }

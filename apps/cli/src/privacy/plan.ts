@@ -25,8 +25,10 @@ import {
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
+import { DEFAULT_BUDGET_EPSILON } from '../authority/policy/policy-terms';
 import { UsageError, pluralise } from '../output';
 import { boundChangedRequest } from './changed-request';
+import { roundUpCost } from './round-up';
 
 /** The options of `privacy plan`, whose help describes them. */
 interface PlanOptions {
@@ -171,13 +173,16 @@ export function planPrivacy(given: PlanOptions) {
   const charged = unitsToRho(worstCase.units);
   const spent = unitsToRho(actual.units);
   const variance = shareVariance.numerator / shareVariance.denominator;
+  const changedFactor = boundChangedRequest(options.input, fields, keys);
+  const window = planWindow(options, rounds, charged);
   return {
     epsilon: epsilon(charged),
-    changed_request_epsilon: epsilon(boundChangedRequest(options.input, fields, keys) * charged),
+    changed_request_epsilon: epsilon(changedFactor * charged),
     compares:
       '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
       'values of a request, such as a good and a bad answer, and also applies to a request that displaces another ' +
       'at a limit; a request that changes its model or task at a limit costs up to twice the rho of that change',
+    ...summariseLimit(options, window, changedFactor),
     rho: charged,
     tau: worstCase.tau,
     delta: atDelta,
@@ -190,7 +195,8 @@ export function planPrivacy(given: PlanOptions) {
     rho_with_all_participants: spent,
     /** The cost for all of one requester's requests at one router, if the maximum number is included. */
     epsilon_per_requester: epsilon(requestsPerRequester ** 2 * charged),
-    ...summariseRequesterWindow(options, rounds, charged),
+    epsilon_per_requester_in_window: epsilon(requestsPerRequester ** 2 * window.rho),
+    rounds_in_window: window.rounds,
     ...summariseBudget(options, rounds, { chargeUnits: worstCase.units, costUnits: actual.units }),
     noise_per_router: Math.sqrt(variance),
     sensitivity,
@@ -258,16 +264,45 @@ function countRounds(options: PlanOptions): PlannedCount | undefined {
   return { count: countWindowRounds(perDay, budgetDays), everyMs: DAY_MS / perDay };
 }
 
-/** Returns the cost for a requester who has the maximum number of requests in every round of the budget's window. */
-function summariseRequesterWindow(options: PlanOptions, rounds: PlannedCount | undefined, roundRho: number) {
-  const { requestsPerRequester, budgetEpsilon, budgetDays, budgetProtects, delta: atDelta } = options;
+interface WindowCost {
+  readonly rounds: number;
+  readonly rho: number;
+}
+
+/** Returns the cost for one request in every round of the budget's window. */
+function planWindow(options: PlanOptions, rounds: PlannedCount | undefined, roundRho: number): WindowCost {
+  const { budgetEpsilon, budgetDays, budgetProtects, delta: atDelta } = options;
   const count = rounds?.count ?? countWindowRounds(DAY_MS / DEFAULT_ROUND_PLAN.intervalMs, budgetDays);
   // With `event`, the budget does not limit the total of different requests.
   const isLimited = budgetEpsilon !== undefined && budgetProtects === 'window';
   const rho = Math.min(count * roundRho, isLimited ? epsilonToRho(budgetEpsilon, atDelta) : Infinity);
+  return { rounds: count, rho };
+}
+
+interface LimitCost {
+  readonly at_limit_epsilon_in_window: number;
+  /** Absent in the budget mode `event`, which does not limit the total. */
+  readonly at_limit_epsilon_of_budget?: number;
+  readonly at_limit: string;
+}
+
+/**
+ * Returns the cost of requests at a limit, which is `factor` times what the ledger charges
+ * (docs/design/privacy-analysis.md, "One request in every round of the window").
+ */
+function summariseLimit(options: PlanOptions, window: WindowCost, factor: number): LimitCost {
+  const { budgetEpsilon = DEFAULT_BUDGET_EPSILON, budgetProtects, delta: atDelta } = options;
+  const inWindow = rhoToEpsilon(factor * window.rho, atDelta);
+  const ofBudget = rhoToEpsilon(factor * epsilonToRho(budgetEpsilon, atDelta), atDelta);
+  const hasTotal = budgetProtects === 'window';
   return {
-    epsilon_per_requester_in_window: rhoToEpsilon(requestsPerRequester ** 2 * rho, atDelta),
-    rounds_in_window: count,
+    at_limit_epsilon_in_window: inWindow,
+    ...(hasTotal && { at_limit_epsilon_of_budget: ofBudget }),
+    at_limit:
+      'a busy router usually reaches a limit, at which a request costs more than the ledger charges; one such ' +
+      `request per round has an epsilon of up to ${roundUpCost(inWindow, 3)} over ${pluralise(window.rounds, 'round')}` +
+      (hasTotal ? `, or ${roundUpCost(ofBudget, 3)} if a node spends a whole budget of ${budgetEpsilon}` : '') +
+      '; rarer cases are higher still (docs/reference/privacy.md)',
   };
 }
 
