@@ -90,6 +90,15 @@ describe('npm test without arguments', () => {
   });
 });
 
+describe("a project's test target in Nx", () => {
+  it("runs only that project's specs of the core tier", () => {
+    const [{ command }] = JSON.parse(readText('nx.json')).targetDefaults.test;
+    const [, ...args] = command.replace('{projectRoot}', 'apps/parent').split(' ');
+    const specs = run(process.execPath, ...args, '--listTests').map((path) => relative(root, path));
+    expect(specs.sort()).toEqual(listSpecs('core apps/parent').sort());
+  });
+});
+
 describe('the scheduled tier', () => {
   it('prints a new seed each time', () => {
     const args = ['tools/testing/run-jest.mjs', 'unit', '--tier=scheduled', '--version'];
