@@ -22,7 +22,7 @@ const subtract = (a: Element, b: Element): Element => add(a, multiply(b, lift(-1
 const sum = (elements: readonly Element[]): Element => elements.reduce(add, ZERO);
 const range = (length: number): number[] => [...Array(length).keys()];
 
-function power(base: Element, exponent: bigint | number): Element {
+export function power(base: Element, exponent: bigint | number): Element {
   let result = ONE;
   for (let rest = BigInt(exponent), square = base; rest > 0n; rest >>= 1n, square = multiply(square, square))
     if (rest & 1n) result = multiply(result, square);
@@ -76,7 +76,7 @@ export const keystream = (key: Uint8Array, length: number): bigint[] =>
     .filter((word) => word < P)
     .slice(0, length);
 
-const toElements = (words: readonly bigint[]): Element[] =>
+export const toElements = (words: readonly bigint[]): Element[] =>
   range(words.length / 3).map((i) => [words[3 * i], words[3 * i + 1], words[3 * i + 2]]);
 
 /** @param constant 1 for digits or a ciphertext, and 0 for a keystream. */
