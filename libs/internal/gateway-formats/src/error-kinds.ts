@@ -41,6 +41,7 @@ export interface ErrorKind {
 const MAX_MESSAGE_LENGTH = 1000;
 
 const TIMEOUT = 408;
+const GATEWAY_TIMEOUT = 504;
 
 /** Maps the error names that provider-codes.ts lacks, such as those of gateways, to statuses. */
 const NAMED: readonly (readonly [RegExp, number])[] = [
@@ -57,9 +58,11 @@ const NAMED: readonly (readonly [RegExp, number])[] = [
   [/authenticationerror|unauthenticated|unauthorized|invalidapikey|permission(?:denied|error)|forbidden/, 401],
 ];
 
+const TIMEOUT_TYPE = /time_?out|timed_?out|deadline_?exceeded/i;
+
 /** The types of timeouts, broken connections and server errors. OpenAI's SDK for .NET reports no response as `0`. */
 const PROVIDER_FAILURE_TYPES: readonly RegExp[] = [
-  /time_?out|timed_?out|deadline_?exceeded/i,
+  TIMEOUT_TYPE,
   /connect(?:ion)?_?(?:error|exception|reset|refused|closed|aborted)|serverdisconnected|prematureclose|socket/i,
   /(?:remoteprotocol|protocol|read|write|network|brokenpipe|chunkedencoding|responsestreaming|net\.op)error/i,
   /(?:io|modelnetwork|httprequest|resourceaccess|webclientrequest)exception|incompleteread|^E(?:CONN|PIPE|NOTFOUND)|^0$/i,
@@ -106,6 +109,15 @@ export function classifyError(
   if (status === 424 && BEDROCK_MODEL_ERROR.test(text)) return { cause: 'error' };
   const skip = status !== RATE_LIMIT ? 'caller_failure' : countRateLimits ? undefined : 'rate_limit';
   return POLICY_ERROR.test(text) ? { skip } : { skip, cause: findRejectionCause(status, text) };
+}
+
+export function isTimeout(error: ReportedError): boolean {
+  const { names, start } = readTexts(error);
+  const message = unwrapMessage(start);
+  const status = findStatus(error, names, message);
+  // A span without an exception has the error's class only in the prefixes of its message.
+  const types = [...names, start.slice(0, start.length - message.length)];
+  return status === TIMEOUT || status === GATEWAY_TIMEOUT || types.some((type) => TIMEOUT_TYPE.test(type));
 }
 
 /** Returns the finish reason for which an SDK raised this error after a complete response. */

@@ -84,14 +84,22 @@ export interface AddedRequest extends Pick<ScoredRequest, 'key' | 'caller'> {
   readonly outputTokens: number | undefined;
 }
 
+/** A child span has shown that its request had the other outcome. */
+export interface Correction {
+  readonly request: Omit<ScoredRequest, 'before'>;
+  readonly before: RewardObservation;
+  readonly after: RewardObservation;
+}
+
 export type StoreEvent = Readonly<
   | { kind: 'added'; requests: readonly AddedRequest[]; nowMs: number }
   /** A further report of a request has a ranking id. */
   | { kind: 'routed'; id: number; observation: RewardObservation; nowMs: number }
   /** `request` is undefined if a round has claimed the request. */
   | { kind: 'scored'; id: number; quality: number; request: ScoredRequest | undefined }
-  /** A request has proved to be a duplicate. Only a sampled request still has its observation. */
+  /** A request has proved to be a duplicate or a skipped call. Only a sampled request still has its observation. */
   | { kind: 'withdrawn'; request: ScoredRequest; observation?: RewardObservation }
+  | ({ kind: 'corrected' } & Correction)
   | { kind: 'moved'; from: number; to: number }
   /** `vector` is a copy of the node's sums before noise. */
   | { kind: 'contributed'; roundKey: string; vector: Float64Array; nowMs: number }

@@ -63,6 +63,11 @@ export class KnownNames {
     return true;
   }
 
+  /** Returns true if a link connects this report to an earlier one. */
+  isLinked(ids: RequestIds): boolean {
+    return this.linkedObservations(ids).length > 0;
+  }
+
   put({ own, others, links = [] }: RequestIds, observation: number): void {
     // The name of a link stays with the first report that had it.
     const free = links.map(({ name }) => name).filter((name) => !this.known.has(name));
@@ -86,7 +91,8 @@ export class KnownNames {
     for (const duplicate of this.duplicates.splice(0)) this.absorb(duplicate);
   }
 
-  private lookUp(names: readonly string[]): void {
+  /** Reads these names from the store, so that {@link first} finds them. */
+  lookUp(names: readonly string[]): void {
     const { log, hasher } = this;
     if (log.hasLegacyNames) this.find(names, (name) => hashWholeName(this.hash, name));
     const candidates = names.filter((name) => log.mayContainId(hasher.getIdPrefix(name)));

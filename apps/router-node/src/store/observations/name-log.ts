@@ -3,7 +3,7 @@
  * so the index is in memory and is rebuilt at startup. Every hit is checked against its row, so a rollback needs no
  * undo.
  *
- * A span has up to nine names, and the index needs eight bytes for each. For the same reason, any other index that
+ * A span has up to ten names, and the index needs eight bytes for each. For the same reason, any other index that
  * every report writes should start with the report's id or time.
  */
 import { type Database } from '@secagg/journal/sqlite';
@@ -80,6 +80,10 @@ export class NameLog {
 
   move(from: number, to: number): void {
     this.database.run('UPDATE request_names SET observation = ? WHERE observation = ?', to, from);
+  }
+
+  delete(observation: number): void {
+    this.database.run('DELETE FROM request_names WHERE observation = ?', observation);
   }
 
   /** Deletes up to `limit` rows whose value in `column` is below `bound`. @returns whether none remain */

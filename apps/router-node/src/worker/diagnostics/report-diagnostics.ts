@@ -13,7 +13,7 @@ export class ReportDiagnostics {
   /** Records any report of a call, even a duplicate. */
   addReport(row: ReportedRow, nowMs: number): void {
     const isSpan = row.hasUntestedTracer !== undefined;
-    if (isSpan) this.tracers.addCallSpan(nowMs);
+    if (isSpan) this.tracers.addCallSpan(row, nowMs);
   }
 
   /**

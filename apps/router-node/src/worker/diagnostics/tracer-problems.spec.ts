@@ -38,7 +38,7 @@ it('clears a problem a day after its last span', () => {
 
 describe('when 20 spans of a tracer show no response', () => {
   const addCall = (tracer: string, success: boolean) =>
-    problems.addCall({ kind: 'observation', observation: { ...observation, success }, tracer }, 0);
+    problems.addCallSpan({ kind: 'observation', observation: { ...observation, success }, tracer }, 0);
   const addUnanswered = (atMs: number) => {
     for (let i = 0; i < 20; i++) problems.addUnansweredCall('tracer', atMs);
   };

@@ -3,6 +3,7 @@
  * text, so only the status shows them.
  */
 import { type Condition } from '@secagg/conditions';
+import { nameEvidence, nameSkippedChild, type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { type ReportedRow, type SkipReason } from '@secagg/gateway-formats/rows';
 import { limitName, toTracerName } from '@secagg/gateway-formats/unknown-names';
 import { DAY_MS } from '@secagg/schema/internal';
@@ -15,6 +16,7 @@ import {
   spansWithoutResponse,
   untestedTracers,
 } from '../../conditions/report-conditions';
+import { AwaitedSubstitutes } from './awaited-substitutes';
 
 const MIN_SPANS = 20;
 
@@ -41,6 +43,7 @@ export class TracerProblems {
   private untimed: Tallies = new Map();
   private partlyTimed: Tallies = new Map();
   private readonly unattributed: Tallies = new Map();
+  private readonly awaited = new AwaitedSubstitutes();
   private readonly successful: Tallies = new Map();
   private readonly unanswered: Tallies = new Map();
   private readonly cancelled: Tallies = new Map();
@@ -49,25 +52,35 @@ export class TracerProblems {
   private lastCallSpanMs: number | null = null;
 
   addCall(row: ReportedRow, atMs: number): void {
-    const { observation, tracer, hasUntestedTracer, hasUnknownLatency, hasPartialLatency } = row;
-    if (observation.success && tracer !== undefined) this.unanswered.delete(countSpan(this.successful, tracer, atMs));
+    const { tracer, hasUntestedTracer, hasUnknownLatency, hasPartialLatency } = row;
     if (hasUntestedTracer) countSpan(this.untested, tracer, atMs);
     if (hasUnknownLatency) countSpan(this.untimed, tracer, atMs);
     if (hasPartialLatency) countSpan(this.partlyTimed, tracer, atMs);
   }
 
   /** Records a span that describes a call, even if another report of that call arrived first. */
-  addCallSpan(atMs: number): void {
+  addCallSpan({ observation, tracer, ids, nesting }: ReportedRow, atMs: number): void {
     this.lastCallSpanMs = atMs;
     this.skipped.clear();
+    if (observation.success && tracer !== undefined) this.unanswered.delete(countSpan(this.successful, tracer, atMs));
+    if (this.awaited.isEmpty) return;
+    for (const { name } of ids?.links ?? []) this.addSubstitute(name);
+    const evidence = nesting && nameEvidence(nesting.place, nesting.evidence);
+    if (evidence !== undefined) this.addSubstitute(evidence);
+  }
+
+  addSkippedChild(child: SkippedChild): void {
+    this.addSubstitute(nameSkippedChild(child));
   }
 
   addSkippedSpans(reason: SkipReason, spans: number, atMs: number): void {
     this.skipped.set(reason, { spans: (this.skipped.get(reason)?.spans ?? 0) + spans, atMs });
   }
 
-  addFailureWithoutModel(tracer: string | undefined, atMs: number): void {
-    countSpan(this.unattributed, tracer, atMs);
+  /** @param substitutes the names of the spans whose arrival would show that the failure was not lost */
+  addFailureWithoutModel(tracer: string | undefined, atMs: number, substitutes: readonly string[] = []): void {
+    const isNew = this.awaited.add(limitName(this.unattributed, toTracerName(tracer)), substitutes);
+    if (isNew) countSpan(this.unattributed, tracer, atMs);
   }
 
   /** A recent success shows that the tracer records responses, so this call was cancelled or timed out. */
@@ -108,6 +121,15 @@ export class TracerProblems {
     if (cancelled.length > 0) conditions.push(spansLookCancelled(Object.fromEntries(cancelled)));
     if (untested.length > 0) conditions.push(untestedTracers(Object.fromEntries(untested)));
     return conditions;
+  }
+
+  /** Stops counting the failure without a model that the span with this name makes up for. */
+  private addSubstitute(name: string): void {
+    const tracer = this.awaited.resolve(name);
+    if (tracer === undefined) return;
+    const tally = this.unattributed.get(tracer);
+    if (tally && tally.spans > 1) this.unattributed.set(tracer, { ...tally, spans: tally.spans - 1 });
+    else this.unattributed.delete(tracer);
   }
 
   private checkSkipped(nowMs: number, lastArrivalMs: number | null): Condition[] {

@@ -4,6 +4,7 @@ import { IngestResponseBuilder } from '@secagg/gateway-formats/ingest-response';
 import { type ParsedRow, type RowReader } from '@secagg/gateway-formats/json/json-rows';
 import { LateScopeError } from '@secagg/gateway-formats/json/scoped-rows';
 import { type Names } from '@secagg/gateway-formats/names';
+import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
 import { FailureWithoutModelError, type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
 import {
@@ -30,12 +31,16 @@ export interface IngestStore {
   acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
   /** Keeps the earlier failures of these calls out of rounds. */
   withdraw?(attempts: readonly CallAttempt[]): Promise<void>;
+  /** Skips the parents that describe the same calls as these spans. */
+  skipParents?(children: readonly SkippedChild[]): Promise<void>;
+  /** Returns true if a stored report has one of these names. */
+  knowsAny?(names: readonly string[]): boolean;
   /** Receives each report while its prompt is available. */
   readReport?(report: RawReport): void;
   /** Receives the skipped rows that have an unknown operation, once the other rows of their batch are stored. */
   countUnknownOperation?(row: Row): void;
   /** Receives the tracer of each failed call that names no model, at the same time. */
-  countFailureWithoutModel?(tracer: string | undefined): void;
+  countFailureWithoutModel?(tracer: string | undefined, substitutes: readonly string[]): void;
   /** Receives the tracer of each call that was skipped because its span shows no response, at the same time. */
   countUnansweredCall?(tracer: string | undefined): void;
   /** Receives the number of spans that were skipped for each reason, at the same time. */
@@ -93,6 +98,9 @@ export class IngestSession {
   /** The skipped rows on which a feature has a note. */
   private readonly skipped: SettledRow<ByFeature>[] = [];
   private readonly withdrawn: CallAttempt[] = [];
+  private readonly skippedChildren: SkippedChild[] = [];
+  /** These spans are rejected only if no other span describes their call. */
+  private readonly withoutModel: { readonly index: number; readonly error: FailureWithoutModelError }[] = [];
   /** The changes to the status's counters, which wait for the commit because a retry would repeat them. */
   private readonly deferredCounts: (() => void)[] = [];
   private readonly skippedSpans = new Map<SkipReason, number>();
@@ -125,8 +133,7 @@ export class IngestSession {
     try {
       for await (const rows of this.read(piece, isLast)) {
         for (const row of rows) this.takeRow(row);
-        const buffered = this.pending.length + this.skipped.length + this.withdrawn.length + this.deferredCounts.length;
-        if (buffered > MAX_BATCH) await this.commit();
+        if (this.countBuffered() > MAX_BATCH) await this.commit();
       }
     } catch (error) {
       // The rows before a syntax error still count.
@@ -134,6 +141,18 @@ export class IngestSession {
       throw error;
     }
     if (isLast) await this.commit();
+  }
+
+  private countBuffered(): number {
+    const lists = [
+      this.pending,
+      this.skipped,
+      this.withdrawn,
+      this.skippedChildren,
+      this.withoutModel,
+      this.deferredCounts,
+    ];
+    return lists.reduce((sum, { length }) => sum + length, 0);
   }
 
   private takeRow(parsed: ParsedRow): void {
@@ -148,17 +167,15 @@ export class IngestSession {
       }
     } catch (error) {
       if (!(error instanceof SecaggError)) throw error;
-      if (error instanceof FailureWithoutModelError) {
-        const { tracer } = error;
-        this.deferredCounts.push(() => this.store.countFailureWithoutModel?.(tracer));
-      }
-      this.answer.reject(index, error);
+      if (error instanceof FailureWithoutModelError) this.withoutModel.push({ index, error });
+      else this.answer.reject(index, error);
     }
   }
 
   private skipRow(row: SkippedRow, note: ByFeature | undefined): void {
     if (note) this.skipped.push({ row, note });
     if (row.withdraws) this.withdrawn.push(row.withdraws);
+    if (row.place) this.skippedChildren.push({ reason: row.reason, place: row.place });
     if (row.unknownOperation !== undefined) this.deferredCounts.push(() => this.store.countUnknownOperation?.(row));
     if (row.unansweredTracer !== undefined)
       this.deferredCounts.push(() => this.store.countUnansweredCall?.(row.unansweredTracer));
@@ -168,6 +185,11 @@ export class IngestSession {
 
   private async commit(): Promise<void> {
     const start = this.settled.length;
+    // The children come first, so that their parents in this body never count.
+    while (this.skippedChildren.length > 0) {
+      const children = this.skippedChildren.splice(0, ROWS_PER_COMMIT);
+      await this.store.skipParents?.(children);
+    }
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);
@@ -181,10 +203,24 @@ export class IngestSession {
       const attempts = this.withdrawn.splice(0, ROWS_PER_COMMIT);
       await this.store.withdraw?.(attempts);
     }
+    await this.settleFailuresWithoutModel();
     // Skipped rows settle only if every write succeeded, because the store cannot recognise them in a retry.
     this.settled.splice(start, 0, ...this.skipped.splice(0));
     for (const count of this.deferredCounts.splice(0)) count();
     for (const [reason, spans] of this.skippedSpans) this.store.countSkippedSpans?.(reason, spans);
     this.skippedSpans.clear();
+  }
+
+  private async settleFailuresWithoutModel(): Promise<void> {
+    while (this.withoutModel.length > 0) {
+      for (const { index, error } of this.withoutModel.splice(0, ROWS_PER_COMMIT)) {
+        if (this.store.knowsAny?.(error.substitutes)) this.answer.skip('duplicate');
+        else {
+          this.answer.reject(index, error);
+          this.store.countFailureWithoutModel?.(error.tracer, error.substitutes);
+        }
+      }
+      if (this.withoutModel.length > 0) await yieldToEventLoop();
+    }
   }
 }

@@ -6,7 +6,8 @@ import { type BatchOutcome, type IngestProgress, type IngestState, type IngestSt
 import { type StoreParts } from '../store-parts';
 import { AtomicBatches } from './atomic-batch';
 import { CallTags } from './call-tags';
-import { type IngestStore, OpenBatches } from './open-batch';
+import { createIngestStore } from './ingest-store';
+import { OpenBatches } from './open-batch';
 
 export class ReportJobs {
   private readonly atomicBatches: AtomicBatches;
@@ -43,16 +44,3 @@ const describeIngestState = ({ sample, writer }: StoreParts): IngestState => ({
   isFullOfUnlisted: sample.isFullOfUnlisted,
   stale: writer.rows.counts.stale,
 });
-
-function createIngestStore({ tables, writer, now }: StoreParts): IngestStore {
-  const { tracers, unknownNames } = writer.rows.diagnostics;
-  return {
-    acceptRows: (rows) => writer.acceptRows(rows),
-    withdraw: (attempts) => writer.withdraw(attempts),
-    readReport: (report) => tables.pairDraws.read(report),
-    countUnknownOperation: (row) => unknownNames.add(row),
-    countUnansweredCall: (tracer) => tracers.addUnansweredCall(tracer, now()),
-    countSkippedSpans: (reason, spans) => tracers.addSkippedSpans(reason, spans, now()),
-    countFailureWithoutModel: (tracer) => tracers.addFailureWithoutModel(tracer, now()),
-  };
-}

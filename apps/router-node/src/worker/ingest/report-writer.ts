@@ -1,4 +1,5 @@
 /** Writes reports to the disk in group commits, and keeps the state in memory consistent with each commit's outcome. */
+import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { type CallAttempt, type IncomingRow, type RowOutcome } from '@secagg/gateway-formats/rows';
 import { type Jobs } from '@secagg/host';
 import { type ObservationTables } from '../../store/observations/observation-tables';
@@ -36,6 +37,10 @@ export class ReportWriter {
 
   withdraw(attempts: readonly CallAttempt[]): Promise<void> {
     return this.write(attempts.length * ROW_BYTES, (rows) => rows.withdraw(attempts));
+  }
+
+  skipParents(children: readonly SkippedChild[]): Promise<void> {
+    return this.write(children.length * ROW_BYTES, (rows) => rows.skipParents(children));
   }
 
   private transact<T>(work: () => T): T {

@@ -1,4 +1,5 @@
 /** Builds the rows of a batch's new requests, and inserts them together, because each SQL statement is expensive. */
+import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type IncomingRow, type ReportedRow } from '@secagg/gateway-formats/rows';
 import { addOutputTokens, readAnswerLength } from '@secagg/gateway-formats/token-usage';
 import { type AddedRequest } from '@secagg/node-feature/worker';
@@ -54,6 +55,11 @@ export class RowBatch {
     }
   }
 
+  /** Queues a call that does not count, so that its further reports are duplicates. */
+  addPlaceholder(ids: RequestIds, key: string): void {
+    this.queue({ ids }, { key, quality: undefined, caller: null, isExcluded: true });
+  }
+
   /** Inserts the queued rows and their names, in the caller's transaction. */
   write(): void {
     const { nowMs, unwritten, unannounced } = this;
@@ -65,7 +71,7 @@ export class RowBatch {
     this.names.write(nowMs);
   }
 
-  private queue({ ids }: ReportedRow, row: StoredRow | UnsampledRequest): void {
+  private queue({ ids }: Pick<ReportedRow, 'ids'>, row: StoredRow | UnsampledRequest): void {
     this.unwritten.push(row);
     if (ids) this.names.put(ids, this.nextId);
     this.nextId += 1;

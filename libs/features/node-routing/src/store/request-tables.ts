@@ -31,6 +31,8 @@ export class RequestTables {
         return compared.score(event.id, event.quality);
       case 'withdrawn':
         return this.withdraw(event.request, event.observation);
+      case 'corrected':
+        return this.amend(event.request, addStatistics(statisticsOf(event.after), statisticsOf(event.before), -1));
       case 'moved':
         return compared.move(event.from, event.to);
       case 'contributed':
@@ -72,7 +74,7 @@ export class RequestTables {
     if (counted) this.amend(request, addStatistics(noOwnStatistics, counted, -1));
   }
 
-  private amend({ key, receivedAtMs, caller }: ScoredRequest, change: OwnStatistics): void {
+  private amend({ key, receivedAtMs, caller }: Omit<ScoredRequest, 'before'>, change: OwnStatistics): void {
     this.own.amend(key, change, receivedAtMs, caller);
   }
 }

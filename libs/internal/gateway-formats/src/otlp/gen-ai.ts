@@ -3,7 +3,8 @@ import { SecaggError } from '@secagg/schema';
 import { readSpanCaller } from '../caller';
 import { asList, asObject, asText, type JsonObject, readCall, toRequesterId } from '../fields';
 import { type Names } from '../names';
-import { idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId } from '../rows';
+import { canSkipParent, listSubstitutes } from '../nested-spans';
+import { idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId, type SpanPlace } from '../rows';
 import { readRequestedModel, readSpanModels } from '../served-model';
 import { type FormatSettings } from '../settings';
 import { NAMES, SCOPE_ATTRIBUTE, withMetadataPrefixes } from './conventions';
@@ -14,7 +15,7 @@ import { readPrompt } from './span-content';
 import { hasError, readFailure } from './span-ending';
 import { findUnknownOperation, isModelCall } from './span-operation';
 import { isUnanswered, judgeSpan } from './span-outcome';
-import { endsBeforeEvents, extendStart, readTimes } from './span-times';
+import { endsBeforeEvents, extendStart, hasTimes, readTimes } from './span-times';
 import { hasSeveralChoices, readSpanUsage, readUsage } from './span-usage';
 
 export interface GenAiSettings extends Pick<
@@ -27,7 +28,11 @@ export interface GenAiSettings extends Pick<
 
 /** Rejects a failed call without a model. If the tracer's successes have one, its models appear never to fail. */
 export class FailureWithoutModelError extends SecaggError {
-  constructor(readonly tracer: string | undefined) {
+  /** @param substitutes the names of the other spans that would describe the same call */
+  constructor(
+    readonly tracer: string | undefined,
+    readonly substitutes: readonly string[],
+  ) {
     super('invalid', 'item model: the span of a failed call names no model; set gen_ai.request.model', {
       path: 'model',
     });
@@ -80,18 +85,18 @@ function observationRow(
   const usage = readUsage(attributes);
   const outcome = judgeSpan(span, attributes, usage, settings);
   if ('skip' in outcome) return skipSpan(span, attributes, outcome.skip);
-  const { success, unknownReasons, unknownErrorType } = outcome;
+  const { success, evidence, unknownReasons, unknownErrorType } = outcome;
   const { tokens, costUsd: cost } = usage;
   const model = asText(findScalar(attributes, NAMES.model)) ?? readRequestedModel(attributes) ?? null;
   const tracer = asText(attributes.get(SCOPE_ATTRIBUTE));
-  if (model === null && !success) throw new FailureWithoutModelError(tracer);
+  const place = readPlace(span, attributes);
+  if (model === null && !success)
+    throw new FailureWithoutModelError(tracer, place ? listSubstitutes(place, evidence) : []);
   const task = asText(findScalar(attributes, [...withMetadataPrefixes(taskAttribute), 'gen_ai.prompt.name']));
-  const id = toSpanId(span.traceId, span.spanId);
   const response = asText(attributes.get('gen_ai.response.id'));
   const rules = findSpanRules(attributes);
   const partialDuration = rules.readPartialDuration?.(attributes);
   const times = extendStart(readTimes(span), partialDuration);
-  const parent = rules.isEarlierAttempt?.(attributes) ? undefined : hexId(span.parentSpanId);
   const hasUnknownLatency = endsBeforeEvents(span, times, rules);
   const { observation, endedAtMs, dropped, taskOrigin } = readCall({
     name: names.of(model, task, { messages: readPrompt(attributes) }),
@@ -112,7 +117,8 @@ function observationRow(
   return {
     kind: 'observation',
     observation,
-    ids: id && idsOfSpan({ trace: id[0], span: id[1], parent, response }, times),
+    ids: place && idsOfSpan({ trace: place.trace, span: place.span, parent: place.parent, response }, times),
+    nesting: place && { place, evidence },
     attempt,
     call,
     servedModel,
@@ -129,13 +135,23 @@ function observationRow(
   };
 }
 
+/** Returns undefined if the span lacks its ids or times. */
+function readPlace(span: JsonObject, attributes: Attributes): SpanPlace | undefined {
+  const id = toSpanId(span.traceId, span.spanId);
+  if (!id || !hasTimes(span)) return undefined;
+  const parent = findSpanRules(attributes).isEarlierAttempt?.(attributes) ? undefined : hexId(span.parentSpanId);
+  const { start, end } = readTimes(span);
+  return { trace: id[0], span: id[1], parent, start, end };
+}
+
 function skipSpan(span: JsonObject, attributes: Attributes, reason: SkipReason): SkippedRow {
+  const place = canSkipParent(reason) ? readPlace(span, attributes) : undefined;
+  const row: SkippedRow = { kind: 'skip', reason, place: place?.parent === undefined ? undefined : place };
   if (reason === 'client_gone' && !hasError(span, attributes))
-    return { kind: 'skip', reason, unansweredTracer: asText(attributes.get(SCOPE_ATTRIBUTE)) };
+    return { ...row, unansweredTracer: asText(attributes.get(SCOPE_ATTRIBUTE)) };
   const rules = findSpanRules(attributes);
-  if (!rules.recordsOnlyLastCause || (reason !== 'caller_failure' && reason !== 'rate_limit'))
-    return { kind: 'skip', reason };
-  return { kind: 'skip', reason, withdraws: rules.readAttempt?.(span, attributes, readTimes(span)) };
+  if (!rules.recordsOnlyLastCause || (reason !== 'caller_failure' && reason !== 'rate_limit')) return row;
+  return { ...row, withdraws: rules.readAttempt?.(span, attributes, readTimes(span)) };
 }
 
 function readRequester(attributes: Attributes, { requesterAttribute }: GenAiSettings): string | undefined {

@@ -1,10 +1,10 @@
 /** Decides whether the span of a model call is a success, a failure, or no evidence about the model. */
-import { classifyError, findRaisedFinishReason, type ReportedError } from '../error-kinds';
+import { classifyError, findRaisedFinishReason, isTimeout, type ReportedError } from '../error-kinds';
 import { isCutByRequest, isUnfinished, isUseless, listFinishReasons, type RequestExpectations } from '../failures';
 import { asList, asNumber, asObject, asText, isTrue, type JsonObject } from '../fields';
 import { classifyLogin, CALL_TAG_ATTRIBUTES } from '../internal-calls';
 import { findFinishStatus, findFinishVerdict, judgeFinishReasons } from '../provider-codes';
-import { type ReportedRow, type SkipReason } from '../rows';
+import { type ReportedRow, type SkipReason, type SpanEvidence } from '../rows';
 import { type FormatSettings } from '../settings';
 import { listUnknownReasons } from '../unknown-names';
 import { readReasoningTokens, type Usage } from './conventions';
@@ -21,7 +21,10 @@ import { hasError, readFailure, readFinishReasons } from './span-ending';
 import { type CallSpan, lacksUsage } from './span-rules';
 
 export type SpanOutcome =
-  | ({ readonly success: boolean } & Pick<ReportedRow, 'unknownReasons' | 'unknownErrorType'>)
+  | ({ readonly success: boolean; readonly evidence: SpanEvidence } & Pick<
+      ReportedRow,
+      'unknownReasons' | 'unknownErrorType'
+    >)
   | { readonly skip: SkipReason };
 
 type OutcomeSettings = Pick<FormatSettings, 'countRateLimits' | 'hasOwnTag'>;
@@ -65,15 +68,27 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
   if (recorded.some(isUnfinished)) return { skip: 'call_type' };
   const status = findFinishStatus(recorded);
   if (status !== undefined) return judgeError({ codes: [status] }, attributes, settings);
-  return { success: isUsable(reasons, answer, call, rules), unknownReasons: listUnknownReasons(recorded) };
+  const isStated = recorded.some(Boolean) || rules.isBroken?.(call, reasons) === true;
+  const success = isUsable(reasons, answer, call, rules);
+  return { success, evidence: toEvidence(success, isStated), unknownReasons: listUnknownReasons(recorded) };
+}
+
+/** @param isStated true if the span states how its call ended */
+function toEvidence(success: boolean, isStated: boolean): SpanEvidence {
+  if (success) return isStated ? 'answer' : 'assumed_success';
+  return isStated ? 'model_failure' : 'unexplained_failure';
 }
 
 function judgeError(error: ReportedError, attributes: Attributes, settings: OutcomeSettings): SpanOutcome {
   const reason = findRaisedFinishReason(error);
-  if (reason !== undefined)
-    return { success: isCutByRequest(judgeFinishReasons([reason]), readRequestExpectations(attributes)) };
+  if (reason !== undefined) {
+    const success = isCutByRequest(judgeFinishReasons([reason]), readRequestExpectations(attributes));
+    return { success, evidence: toEvidence(success, true) };
+  }
   const { skip, unknownType } = classifyError(error, settings);
-  return skip ? { skip } : { success: false, unknownErrorType: unknownType };
+  if (skip) return { skip };
+  const evidence = isTimeout(error) ? 'timeout' : toEvidence(false, unknownType === undefined);
+  return { success: false, evidence, unknownErrorType: unknownType };
 }
 
 /** OpenInference sets a status when a call returns or raises an error. Python's cancellation bypasses both. */

@@ -21,6 +21,12 @@ export function readTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: Js
   return { start: from / 1e9, end: to / 1e9 };
 }
 
+/** Returns true if {@link readTimes} accepts the span. */
+export function hasTimes({ startTimeUnixNano: start, endTimeUnixNano: end }: JsonObject): boolean {
+  const from = asNumber(start) ?? NaN;
+  return from > 0 && (asNumber(end) ?? NaN) >= from;
+}
+
 /** Moves the start of a span back by the time that it reports in an attribute. An invalid duration is ignored. */
 export const extendStart = ({ start, end }: CallTimes, durationS = 0): CallTimes => ({
   start: durationS > 0 && durationS < start ? start - durationS : start,

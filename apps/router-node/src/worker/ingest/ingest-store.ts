@@ -1,0 +1,18 @@
+/** Connects the reader of streamed bodies to the node's tables and diagnostics. */
+import { type StoreParts } from '../store-parts';
+import { type IngestStore } from './open-batch';
+
+export function createIngestStore({ tables, writer, now }: Pick<StoreParts, 'tables' | 'writer' | 'now'>): IngestStore {
+  const { tracers, unknownNames } = writer.rows.diagnostics;
+  return {
+    acceptRows: (rows) => writer.acceptRows(rows),
+    withdraw: (attempts) => writer.withdraw(attempts),
+    skipParents: (children) => writer.skipParents(children),
+    knowsAny: (names) => tables.requests.known(names).first(names) !== undefined,
+    readReport: (report) => tables.pairDraws.read(report),
+    countUnknownOperation: (row) => unknownNames.add(row),
+    countUnansweredCall: (tracer) => tracers.addUnansweredCall(tracer, now()),
+    countSkippedSpans: (reason, spans) => tracers.addSkippedSpans(reason, spans, now()),
+    countFailureWithoutModel: (tracer, substitutes) => tracers.addFailureWithoutModel(tracer, now(), substitutes),
+  };
+}
