@@ -13,7 +13,7 @@ async function main(): Promise<void> {
   const [host, { configSchema }, { checkStart }, { startCoordinator }] = await Promise.all([
     import('@secagg/host'),
     import('./config'),
-    import('./key-files'),
+    import('./startup/key-files'),
     import('./service'),
   ]);
   void host.collectRegularly(host.collectGarbage);

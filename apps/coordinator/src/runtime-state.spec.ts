@@ -3,7 +3,7 @@ import { Changes, poll } from '@secagg/http';
 import { type CoordinatorEvent, emptyCoordinator, LocalFleet } from '@secagg/protocol';
 import { memoryJournal, memoryLog } from '../test/support/memory-journal';
 import { pollState, wakeOnEvents } from './runtime-state';
-import { type EventListener } from './journal';
+import { type EventListener } from './journal/journal';
 
 const nowMs = Date.UTC(2026, 0, 1);
 const { view } = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random: randomBytes, nowMs });

@@ -3,7 +3,7 @@ import { type BackgroundTasks } from '@secagg/host';
 import { type Changes, poll } from '@secagg/http';
 import { type CoordinatorContext, type CoordinatorEvent } from '@secagg/protocol';
 import { roundConfigMessage, type RoundPhase } from '@secagg/schema';
-import { type CoordinatorJournal } from './journal';
+import { type CoordinatorJournal } from './journal/journal';
 import { type ContributionStore } from './rounds/contributions';
 import { type RoundStore } from './store/round-store';
 

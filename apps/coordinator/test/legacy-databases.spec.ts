@@ -13,7 +13,7 @@ import { Changes } from '@secagg/http';
 import { startEpoch } from '@secagg/protocol';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
-import { openStorageBackend } from '../src/load-state';
+import { openStorageBackend } from '../src/startup/load-state';
 import expected from './legacy-databases/expected.json';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-legacy-databases-'));

@@ -19,7 +19,7 @@ import { type Bytes, defaultFields, encodeCanonical, receiptMessage, SecaggError
 import pg from 'pg';
 import { pino } from 'pino';
 import { type Config } from '../src/config';
-import { encodeEntry } from '../src/journal-entries';
+import { encodeEntry } from '../src/journal/journal-entries';
 import { openReplica } from '../src/replicas';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { splitLaneCapacity, OpenRounds } from '../src/replicas/open-rounds';

@@ -8,7 +8,7 @@ import pg from 'pg';
 import { pino } from 'pino';
 import { freePort } from '@secagg/test-support/ports';
 import { configSchema } from '../src/config';
-import { checkStart } from '../src/key-files';
+import { checkStart } from '../src/startup/key-files';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { isTransient, toDatabaseFault } from '../src/replicas/startup-errors';
 import { startCoordinator } from '../src/service';

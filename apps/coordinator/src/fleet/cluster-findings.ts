@@ -11,8 +11,8 @@ import {
   tooSmallForRouting,
 } from '../conditions/round-conditions';
 import { invalidInputs, routersDecline, suspects } from '../conditions/router-conditions';
-import { type NextFacts } from '../rounds/obstacles';
-import { explainRound } from '../rounds/round-advice';
+import { type NextFacts } from '../schedule/obstacles';
+import { explainRound } from '../results/round-advice';
 
 export interface ClusterFacts extends Pick<NextFacts, 'cluster' | 'budget'> {
   /** Recent rounds, latest first. */

@@ -4,8 +4,8 @@ import { LocalFleet } from '@secagg/protocol';
 import { type PartyId } from '@secagg/schema';
 import { listDue } from '../conditions/render';
 import { lowTraffic } from '../conditions/schedule-conditions';
-import { explainWait, listObstacles, type NextFacts } from '../rounds/obstacles';
-import { explainRound } from '../rounds/round-advice';
+import { explainWait, listObstacles, type NextFacts } from '../schedule/obstacles';
+import { explainRound } from '../results/round-advice';
 import { type ClusterFacts, listClusterFindings } from './cluster-findings';
 import { checkFleet, type FleetFacts } from './fleet-actions';
 

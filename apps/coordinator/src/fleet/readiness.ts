@@ -19,7 +19,7 @@ import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { summarise } from '../conditions/render';
 import { planConflict, shuttingDown, storeUnwritable } from '../conditions/service-conditions';
 import { type RuntimeState } from '../runtime-state';
-import { planProblems, planProblemText } from '../rounds/plan-problems';
+import { planProblems, planProblemText } from '../planning/plan-problems';
 import { type JoiningPeriod } from './joining';
 
 type Problem = NotReady<CoordinatorReason>;

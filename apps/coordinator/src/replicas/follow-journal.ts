@@ -1,7 +1,7 @@
 /** Follows the entries that other replicas append to the journal, through notifications and by polling. */
 import { type BackgroundTasks } from '@secagg/host';
 import { PostgresClient } from '@secagg/postgres';
-import { type CoordinatorJournal } from '../journal';
+import { type CoordinatorJournal } from '../journal/journal';
 import { createUnavailableError } from '../store/store-failures';
 import { TASKS } from '../tasks';
 import { beginSession, clientOptions } from './connect';

@@ -1,6 +1,6 @@
 import { createTasks } from '@secagg/fixtures/tasks';
 import { type CoordinatorEvent, type CoordinatorState } from '@secagg/protocol';
-import { type CoordinatorJournal, type EventListener } from '../journal';
+import { type CoordinatorJournal, type EventListener } from '../journal/journal';
 import { followScores } from './sharing';
 
 const published = (key: string): CoordinatorEvent => ({ type: 'round-published', key, sums: [] });

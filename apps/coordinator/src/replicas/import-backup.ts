@@ -6,7 +6,7 @@ import { isArrayBuffer } from 'node:util/types';
 import { acceptedContribution } from '@secagg/protocol';
 import { type Kysely, sql } from 'kysely';
 import Libsql from 'libsql';
-import { encodeEntry } from '../journal-entries';
+import { encodeEntry } from '../journal/journal-entries';
 import { type Migration, migrate, migrations, postgresTypes, rejectUnknownVersions } from '../store/migrations';
 import { type Tables } from '../store/tables';
 import { kyselyOn, NO_LIMITS, openPool } from './connect';

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { sql } from 'kysely';
 import type pg from 'pg';
-import { type StorageBackend, type StorageOptions, openJournal } from '../storage-backend';
+import { type StorageBackend, type StorageOptions, openJournal } from '../startup/storage-backend';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
 import { StoreFailures } from '../store/store-failures';
 import { kyselyOn, NO_LIMITS, openPool } from './connect';

@@ -6,7 +6,7 @@
 import { acceptedHeader, type CoordinatorState, type RoundState } from '@secagg/protocol';
 import { type PartyId, SecaggError, type Signed } from '@secagg/schema';
 import { failpoint } from '../failpoint';
-import { type CoordinatorJournal } from '../journal';
+import { type CoordinatorJournal } from '../journal/journal';
 import { type Arrival, type ContributionStore, type StoreResult } from '../rounds/contributions';
 import { createUnavailableError } from '../store/store-failures';
 import { type Lane, splitLaneCapacity, type NewContribution, type OpenRounds } from './open-rounds';

@@ -6,7 +6,7 @@ import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from '../fleet/member-liveness';
 import { type RouterActivity } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';
-import { type LiveClusters, type OtherReplicas } from '../rounds/clusters';
+import { type LiveClusters, type OtherReplicas } from '../planning/clusters';
 import { TASKS } from '../tasks';
 import { type ReplicaStore } from './replica-store';
 import { type RoundFinisher } from '../rounds/round-finisher';

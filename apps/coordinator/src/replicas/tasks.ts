@@ -10,7 +10,7 @@ import {
 } from '@secagg/protocol';
 import { sql } from 'kysely';
 import { type RuntimeState } from '../runtime-state';
-import { getRoundKey } from '../journal-entries';
+import { getRoundKey } from '../journal/journal-entries';
 import { isFinal } from '../rounds/live-rounds';
 import { publish } from '../rounds/round-driver';
 import { type RoundFinisher } from '../rounds/round-finisher';

@@ -14,7 +14,7 @@ import {
   type VerifiedRound,
 } from '@secagg/protocol';
 import { type Bytes, type Signed } from '@secagg/schema';
-import { type CoordinatorJournal } from '../journal';
+import { type CoordinatorJournal } from '../journal/journal';
 
 /** The maximum body size for any round (see `contributionMessage`). */
 export const HARD_CAP_BYTES = 17 * 1024 * 1024;

@@ -9,7 +9,7 @@ import {
   type RoundStatus,
   SecaggError,
 } from '@secagg/schema';
-import { type CoordinatorJournal } from '../journal';
+import { type CoordinatorJournal } from '../journal/journal';
 import { type RoundStore } from '../store/round-store';
 import { type ContributionStore } from './contributions';
 

@@ -23,7 +23,7 @@ import {
   tickRound,
 } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
-import { getRoundKey } from '../journal-entries';
+import { getRoundKey } from '../journal/journal-entries';
 import { type RuntimeState } from '../runtime-state';
 import { type RoundStore } from '../store/round-store';
 import { TASKS } from '../tasks';

@@ -25,7 +25,7 @@ import { decisionMessage, SecaggError } from '@secagg/schema';
 import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
 import { addRound, type PollRecords } from '../fleet/round-attendance';
 import { countRound } from '../fleet/scores';
-import { encodeSummary } from '../regressions/round-summaries';
+import { encodeSummary } from '../results/round-summaries';
 import { type RuntimeState } from '../runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundOutput } from '../store/round-store';

@@ -1,7 +1,7 @@
 /** Emits an OpenTelemetry span at the end of each phase of a round, and another at the end of the whole round. */
 import { type Traces } from '@secagg/host';
 import { type RoundState } from '@secagg/protocol';
-import { getRoundKey } from '../journal-entries';
+import { getRoundKey } from '../journal/journal-entries';
 import { type RuntimeState } from '../runtime-state';
 import { isFinal } from './live-rounds';
 

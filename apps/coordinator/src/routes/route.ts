@@ -9,12 +9,12 @@ import { type Readiness } from '../fleet/readiness';
 import { type RouterActivity } from '../fleet/router-activity';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type Scores } from '../fleet/scores';
-import { type RegressionReports } from '../regressions/regression-reports';
-import { type LiveClusters } from '../rounds/clusters';
+import { type RegressionReports } from '../results/regression-reports';
+import { type LiveClusters } from '../planning/clusters';
 import { type ProofSource, type ViewSource } from '../rounds/proofs';
-import { type RoundLister, type ServedSignals } from '../rounds/results';
+import { type RoundLister, type ServedSignals } from '../results/results';
 import { type RoundFinisher } from '../rounds/round-finisher';
-import { type RoundTriggers } from '../rounds/start-rounds';
+import { type RoundTriggers } from '../schedule/start-rounds';
 
 /** The services that operations use in addition to the runtime state. */
 export interface RouteParts {

@@ -4,9 +4,9 @@ import { readServiceSettings, type Settings, splitSettings } from '@secagg/host'
 import { SecaggError } from '@secagg/schema';
 import { configSchema } from '../config';
 import { type Coordinator } from '../handle';
-import { ClusterReloader } from '../rounds/clusters';
-import { logUnsignedModels } from '../rounds/unsigned-models';
-import { type ReplicaParts } from '../storage-backend';
+import { ClusterReloader } from '../planning/clusters';
+import { logUnsignedModels } from '../planning/unsigned-models';
+import { type ReplicaParts } from './storage-backend';
 import { type Monitoring } from './monitoring';
 import { type RoundParts } from './rounds';
 import { warnAboutSchedules } from './schedule';

@@ -4,7 +4,7 @@ import { freshnessOf, freshnessProblem, secondsLeft, waitingEnrolments } from '@
 import { assessHealth } from '../fleet/health';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { Readiness } from '../fleet/readiness';
-import { computeBudgetMetrics } from '../rounds/budget';
+import { computeBudgetMetrics } from '../planning/budget';
 import { TASKS } from '../tasks';
 import { type RoundParts } from './rounds';
 import { type Schedule } from './schedule';

@@ -1,9 +1,9 @@
 /** Creates the parts that advance a round after its announcement, and that store and serve its result. */
 import { EvidenceRecorder } from '../fleet/misbehaviour';
-import { RegressionReports } from '../regressions/regression-reports';
+import { RegressionReports } from '../results/regression-reports';
 import { isFinal } from '../rounds/live-rounds';
 import { ProofSource, ViewSource } from '../rounds/proofs';
-import { RoundLister, ServedSignals } from '../rounds/results';
+import { RoundLister, ServedSignals } from '../results/results';
 import { RoundDriver } from '../rounds/round-driver';
 import { RoundFinisher } from '../rounds/round-finisher';
 import { type RouteParts } from '../routes/route';

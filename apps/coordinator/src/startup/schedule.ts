@@ -2,10 +2,10 @@
 import { type Part } from '@secagg/host';
 import { type Config } from '../config';
 import { AutoEpochs } from '../fleet/epochs';
-import { getActiveDuration } from '../rounds/duration';
-import { scheduleWarnings } from '../rounds/plan-problems';
-import { RoundTriggers } from '../rounds/start-rounds';
-import { logUnsignedModels } from '../rounds/unsigned-models';
+import { getActiveDuration } from '../planning/duration';
+import { scheduleWarnings } from '../planning/plan-problems';
+import { RoundTriggers } from '../schedule/start-rounds';
+import { logUnsignedModels } from '../planning/unsigned-models';
 import { TASKS } from '../tasks';
 import { type SharedParts } from './shared-parts';
 

@@ -7,9 +7,9 @@ import { JoiningPeriod } from '../fleet/joining';
 import { MemberLiveness } from '../fleet/member-liveness';
 import { RouterActivity } from '../fleet/router-activity';
 import { WaitingRouters } from '../fleet/waiting-routers';
-import { type LoadedState } from '../load-state';
+import { type LoadedState } from './load-state';
 import { attachLogsAndMetrics } from '../logs-and-metrics';
-import { type LiveClusters } from '../rounds/clusters';
+import { type LiveClusters } from '../planning/clusters';
 
 /** Records which routers and committee members have polled recently. */
 interface Presence {

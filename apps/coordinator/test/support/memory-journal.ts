@@ -1,7 +1,7 @@
 /** A coordinator journal without storage, for testing code that acts on the state. */
 import { Journal } from '@secagg/journal';
 import { coordinatorRole, type CoordinatorState } from '@secagg/protocol';
-import { CoordinatorJournal } from '../../src/journal';
+import { CoordinatorJournal } from '../../src/journal/journal';
 import { EMPTY_POSITION } from '../../src/store/checkpoint';
 import { type JournalEntry, type JournalLog, type JournalTransaction } from '../../src/store/journal-log';
 

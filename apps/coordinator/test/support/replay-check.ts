@@ -1,7 +1,7 @@
 /** Checks that a coordinator's journal replays to the state in its memory, so that a restart would change nothing. */
 import { inspect, types } from 'node:util';
-import { type CoordinatorJournal } from '../../src/journal';
-import { replayJournal } from '../../src/journal-replay';
+import { type CoordinatorJournal } from '../../src/journal/journal';
+import { replayJournal } from '../../src/journal/journal-replay';
 import { type JournalEntry } from '../../src/store/journal-log';
 
 interface StoredJournal {

@@ -24,8 +24,8 @@ import { assessHealth } from '../../src/fleet/health';
 import { NodeClocks } from '../../src/fleet/node-clocks';
 import { RouterActivity } from '../../src/fleet/router-activity';
 import { WaitingRouters } from '../../src/fleet/waiting-routers';
-import { type NextRound } from '../../src/rounds/next-round';
-import { createAnnouncementStep, RoundTriggers } from '../../src/rounds/start-rounds';
+import { type NextRound } from '../../src/schedule/next-round';
+import { createAnnouncementStep, RoundTriggers } from '../../src/schedule/start-rounds';
 import { type RuntimeState } from '../../src/runtime-state';
 import { memoryJournal } from './memory-journal';
 

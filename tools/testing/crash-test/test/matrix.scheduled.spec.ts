@@ -17,7 +17,7 @@ it('detects a coordinator that issues receipts before contributions are durable'
   const edits = [
     { file: 'libs/internal/http/src/serve.ts', find: 'await settled?.();', replace: '' },
     {
-      file: 'apps/coordinator/src/journal.ts',
+      file: 'apps/coordinator/src/journal/journal.ts',
       find: 'settle.push(() => pending.resolve(step.reply));',
       replace: 'pending.resolve(step.reply); await new Promise((sent) => setTimeout(sent, 100));',
     },

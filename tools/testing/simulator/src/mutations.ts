@@ -52,7 +52,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the coordinator responds before its state is durable',
     formerName: 'a coordinator answers before what it says is on disk',
-    file: 'apps/coordinator/src/journal.ts',
+    file: 'apps/coordinator/src/journal/journal.ts',
     find: 'settle.push(() => pending.resolve(reply));',
     replace: 'pending.resolve(reply);',
     also: {
@@ -64,7 +64,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the journal stalls after its first transaction',
     formerName: 'a step that comes after others were written wakes nobody',
-    file: 'apps/coordinator/src/journal.ts',
+    file: 'apps/coordinator/src/journal/journal.ts',
     find: '.finally(() => {\n        this.running = undefined;',
     replace: '.finally(() => {',
   },
@@ -210,7 +210,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a brief clock jump deletes round data early',
     formerName: 'what is old is deleted by a clock that is ahead for a moment',
-    file: 'apps/coordinator/src/rounds/retention.ts',
+    file: 'apps/coordinator/src/results/retention.ts',
     find: 'if (earlier.length === 0) return 0;',
     replace: 'return this.now() - retentionMs;',
     scene: 'clocks-ahead',
@@ -257,7 +257,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'a round does not wait for the outcome of an interrupted round',
-    file: 'apps/coordinator/src/rounds/period-wait.ts',
+    file: 'apps/coordinator/src/schedule/period-wait.ts',
     find: 'if (announcedAtMs <= publishedMs) return 0;',
     replace: 'return 0;',
     scene: 'period-outages',

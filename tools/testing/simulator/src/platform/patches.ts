@@ -53,7 +53,7 @@ export const hooks: readonly Patch[] = [
   },
   // Let a malicious coordinator announce any round.
   {
-    file: 'apps/coordinator/src/rounds/start-rounds.ts',
+    file: 'apps/coordinator/src/schedule/start-rounds.ts',
     find: '= requireStart(',
     replace: `= ${importTampering(4)} ? undefined : requireStart(`,
   },

@@ -4,7 +4,7 @@ import { LocalFleet, runCommittee, worstCaseUnits } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import { cluster } from '../cluster-config';
 import { estimateNextCost, withTargetCost } from './round-cost';
-import { nextRound } from './next-round';
+import { nextRound } from '../schedule/next-round';
 import { listWarnings } from './plan-problems';
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -5,7 +5,7 @@ import { type ClusterPlan } from '../cluster-config';
 import { withAdaptiveMinimum } from './adaptive-minimum';
 import { withTargetCost } from './round-cost';
 import { withOverrides } from './clusters';
-import { nextDue } from './next-round';
+import { nextDue } from '../schedule/next-round';
 
 const INTERVAL_MS = 6 * 3_600_000;
 const START = Date.UTC(2026, 0, 1);

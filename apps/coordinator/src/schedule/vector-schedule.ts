@@ -7,7 +7,7 @@
  */
 import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
-import { isFinal } from './live-rounds';
+import { isFinal } from '../rounds/live-rounds';
 
 /** The longest time that nodes get to reconnect and fetch the last result after the coordinator has started. */
 const MAX_START_DELAY_MS = 60_000;

@@ -18,11 +18,11 @@ import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protoco
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { findCluster } from '../fleet/routers';
-import { findRetryTime } from './adaptive-minimum';
-import { getAccount } from './budget';
-import { estimateNextCost } from './round-cost';
-import { getSamplingPpm, withActiveInterval } from './sampling';
-import { waitOfPhase } from './live-rounds';
+import { findRetryTime } from '../planning/adaptive-minimum';
+import { getAccount } from '../planning/budget';
+import { estimateNextCost } from '../planning/round-cost';
+import { getSamplingPpm, withActiveInterval } from '../planning/sampling';
+import { waitOfPhase } from '../rounds/live-rounds';
 import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
 import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 

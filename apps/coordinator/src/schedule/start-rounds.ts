@@ -8,15 +8,15 @@ import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
 import { type UsedNonce } from '../store/journal-log';
 import { TASKS } from '../tasks';
-import { withAdaptiveMinimum } from './adaptive-minimum';
-import { withTargetCost } from './round-cost';
-import { getActiveDuration } from './duration';
-import { collectingRounds, isFinal, liveRound, toOpenRound } from './live-rounds';
+import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
+import { withTargetCost } from '../planning/round-cost';
+import { getActiveDuration } from '../planning/duration';
+import { collectingRounds, isFinal, liveRound, toOpenRound } from '../rounds/live-rounds';
 import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
-import { withRosterLimit } from './participant-limit';
+import { withRosterLimit } from '../planning/participant-limit';
 import { PeriodWaits } from './period-wait';
 import { findNextPeriod, type Marks, requireStart, withPeriodMinimum } from './periods';
-import { assertMinimumAccepted, assertPlanAllowed } from './plan-problems';
+import { assertMinimumAccepted, assertPlanAllowed } from '../planning/plan-problems';
 import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 /** The delay after a failed start (no epoch yet, budget exhausted), because an immediate retry would fail too. */

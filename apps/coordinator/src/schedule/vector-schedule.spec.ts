@@ -5,7 +5,7 @@ import { memoryJournal } from '../../test/support/memory-journal';
 import { cluster } from '../cluster-config';
 import { WaitingRouters } from '../fleet/waiting-routers';
 import { type RuntimeState } from '../runtime-state';
-import { scheduleWarnings } from './plan-problems';
+import { scheduleWarnings } from '../planning/plan-problems';
 import { RoundTriggers } from './start-rounds';
 
 const START_MS = Date.UTC(2026, 0, 1);

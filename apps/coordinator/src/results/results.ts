@@ -12,7 +12,7 @@ import { decisionMessage, voteBodyMessage } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
-import { isFinal, getRoundStatus } from './live-rounds';
+import { isFinal, getRoundStatus } from '../rounds/live-rounds';
 import { roundAdvice } from './round-advice';
 
 type Result = ListedRound['result'];

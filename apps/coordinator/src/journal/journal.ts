@@ -15,7 +15,7 @@
  */
 import { type CoordinatorEvent, type CoordinatorState, type Step } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
-import { failpoint } from './failpoint';
+import { failpoint } from '../failpoint';
 import { type CoordinatorRole, type Decide, JournalBatch, type Memory } from './journal-batch';
 import { decodeEntry } from './journal-entries';
 import { recoverFromRollback } from './journal-recovery';
@@ -26,9 +26,9 @@ import {
   type ContributionKey,
   type JournalPosition,
   RolledBack,
-} from './store/checkpoint';
-import { type JournalLog, type Newer, type UsedNonce } from './store/journal-log';
-import { createUnavailableError } from './store/store-failures';
+} from '../store/checkpoint';
+import { type JournalLog, type Newer, type UsedNonce } from '../store/journal-log';
+import { createUnavailableError } from '../store/store-failures';
 
 /** @param elsewhere Whether the event came from another replica. */
 export type EventListener = (event: CoordinatorEvent, elsewhere: boolean) => void;

@@ -15,8 +15,8 @@ import { unlessRefused } from '@secagg/schema';
 import { type CoordinatorRole, type Decide, JournalBatch } from './journal-batch';
 import { parseEpochKey } from './journal-entries';
 import { type ReplayedJournal, replayJournal } from './journal-replay';
-import { advancePosition } from './store/checkpoint';
-import { type JournalLog, type JournalTransaction, readPages } from './store/journal-log';
+import { advancePosition } from '../store/checkpoint';
+import { type JournalLog, type JournalTransaction, readPages } from '../store/journal-log';
 
 interface Recovery extends ReplayedJournal {
   /** The events that this process has appended. Empty if another replica has already recovered the journal. */

@@ -15,14 +15,14 @@ import { whenUnlocked } from '@secagg/journal/sqlite';
 import { type FleetView, takeFreshness, type VerifiedFreshness } from '@secagg/protocol';
 import { freshnessMessage, type FreshnessProof, SecaggError, unlessRefused } from '@secagg/schema';
 import { type StorageBackend, type StorageOptions, openJournal } from './storage-backend';
-import { type Config, formatSetting } from './config';
-import { type RuntimeState, wakeOnEvents } from './runtime-state';
-import { Scores } from './fleet/scores';
+import { type Config, formatSetting } from '../config';
+import { type RuntimeState, wakeOnEvents } from '../runtime-state';
+import { Scores } from '../fleet/scores';
 import { checkDocuments, readStartFiles } from './key-files';
-import { JournalContributionStore } from './rounds/contributions';
-import { RoundStore } from './store/round-store';
-import { openSqlite, sqliteLog } from './store/sqlite';
-import { isUnavailable, StoreFailures } from './store/store-failures';
+import { JournalContributionStore } from '../rounds/contributions';
+import { RoundStore } from '../store/round-store';
+import { openSqlite, sqliteLog } from '../store/sqlite';
+import { isUnavailable, StoreFailures } from '../store/store-failures';
 
 export type LoadedState = Awaited<ReturnType<typeof loadState>>;
 
@@ -78,7 +78,7 @@ function isSuperseded(proof: FreshnessProof, stored: VerifiedFreshness | undefin
 /** Opens the configured backend. The replica code is loaded only if the database is PostgreSQL. */
 export async function openStorageBackend(needs: StorageOptions): Promise<StorageBackend> {
   const { databaseUrl } = needs.config;
-  return databaseUrl === undefined ? openEmbedded(needs) : (await import('./replicas')).openReplica(needs, databaseUrl);
+  return databaseUrl === undefined ? openEmbedded(needs) : (await import('../replicas')).openReplica(needs, databaseUrl);
 }
 
 async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {

@@ -12,7 +12,7 @@ import { SecaggError } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { eligibleRouters, findCluster } from '../fleet/routers';
-import { isFinal } from './live-rounds';
+import { isFinal } from '../rounds/live-rounds';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
 export const MAX_WAIT_MS = 600_000;

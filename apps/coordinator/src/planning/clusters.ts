@@ -4,7 +4,7 @@ import { type RoundOverrides, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { type Config } from '../config';
-import { type CoordinatorJournal } from '../journal';
+import { type CoordinatorJournal } from '../journal/journal';
 import { checkPlans } from './plan-problems';
 import { withActiveFields } from './sampling';
 

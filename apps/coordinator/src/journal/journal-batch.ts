@@ -2,9 +2,9 @@
 import { type Journal } from '@secagg/journal';
 import { type CoordinatorEvent, type CoordinatorState, type Role, type Step } from '@secagg/protocol';
 import { encodeCanonical, SecaggError } from '@secagg/schema';
-import { failpoint } from './failpoint';
+import { failpoint } from '../failpoint';
 import { encodeEntry, getRoundKey, listDeletedKeys, roundsClosedBy } from './journal-entries';
-import { type JournalEntry, type JournalTransaction, type TaskChange, type UsedNonce } from './store/journal-log';
+import { type JournalEntry, type JournalTransaction, type TaskChange, type UsedNonce } from '../store/journal-log';
 
 export type CoordinatorRole = Role<CoordinatorState, CoordinatorEvent>;
 export type Memory = Journal<CoordinatorState, CoordinatorEvent>;

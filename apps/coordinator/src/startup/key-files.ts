@@ -13,8 +13,8 @@ import {
 } from '@secagg/host';
 import { type FleetDocuments, type FleetView, sameBytes, verifyFleet } from '@secagg/protocol';
 import { type Bytes, freshnessProofMessage, type Message, SecaggError, signedMessage } from '@secagg/schema';
-import { type Config, formatSetting } from './config';
-import { checkPlans } from './rounds/plan-problems';
+import { type Config, formatSetting } from '../config';
+import { checkPlans } from '../planning/plan-problems';
 
 /** Validates the startup files without opening the database, and throws if any are invalid. */
 export async function checkStart(config: Config, environment: Record<string, string | undefined>): Promise<void> {
@@ -65,7 +65,7 @@ export async function readStartFiles(
   if (loginsFile !== undefined) await faults.attempt(() => void readLogins(formatSetting('loginsFile'), loginsFile));
   if (databaseUrl !== undefined)
     await faults.attempt(async () =>
-      (await import('./replicas')).checkDatabaseUrl(formatSetting('databaseUrl'), databaseUrl),
+      (await import('../replicas')).checkDatabaseUrl(formatSetting('databaseUrl'), databaseUrl),
     );
   faults.raise();
   return { ...(keys as NonNullable<typeof keys>), authorityKey: authorityKey as Bytes, documents, freshness };

@@ -3,8 +3,8 @@ import { type Condition } from '@secagg/conditions';
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { type TriggeredCluster } from '../cluster-config';
 import { resultOverdue } from '../conditions/schedule-conditions';
-import { getActiveDuration } from './duration';
-import { isFinal } from './live-rounds';
+import { getActiveDuration } from '../planning/duration';
+import { isFinal } from '../rounds/live-rounds';
 import { type NextRound } from './next-round';
 
 /** A round waits up to ten minutes for absent routers, and the committee has 5 to 14 minutes to decide. */

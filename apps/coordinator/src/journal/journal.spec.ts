@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { emptyCoordinator, LocalFleet, startEpoch } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
-import { memoryJournal, memoryLog } from '../test/support/memory-journal';
+import { memoryJournal, memoryLog } from '../../test/support/memory-journal';
 import { type CoordinatorJournal } from './journal';
-import { type JournalEntry, type JournalLog } from './store/journal-log';
+import { type JournalEntry, type JournalLog } from '../store/journal-log';
 
 const now = Date.UTC(2026, 0, 1);
 const { view } = new LocalFleet({ routers: 3, committee: { size: 1, threshold: 1 }, random: randomBytes, nowMs: now });

@@ -16,18 +16,18 @@ import {
 } from '@secagg/protocol';
 import { type Bytes, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { type TriggeredCluster } from './cluster-config';
-import { type Config, formatSetting } from './config';
-import { type RuntimeState } from './runtime-state';
-import { encodeEntry } from './journal-entries';
-import { CoordinatorJournal, type JournalOptions } from './journal';
-import { recoverFromBackup, repairJournal } from './journal-recovery';
-import { BrokenHistory, type ReplayedJournal, replayJournal } from './journal-replay';
-import { type OtherReplicas } from './rounds/clusters';
-import { type ContributionStore } from './rounds/contributions';
-import { type RoundStore } from './store/round-store';
-import { type StoreFailures } from './store/store-failures';
-import { type RouteParts } from './routes/route';
+import { type TriggeredCluster } from '../cluster-config';
+import { type Config, formatSetting } from '../config';
+import { type RuntimeState } from '../runtime-state';
+import { encodeEntry } from '../journal/journal-entries';
+import { CoordinatorJournal, type JournalOptions } from '../journal/journal';
+import { recoverFromBackup, repairJournal } from '../journal/journal-recovery';
+import { BrokenHistory, type ReplayedJournal, replayJournal } from '../journal/journal-replay';
+import { type OtherReplicas } from '../planning/clusters';
+import { type ContributionStore } from '../rounds/contributions';
+import { type RoundStore } from '../store/round-store';
+import { type StoreFailures } from '../store/store-failures';
+import { type RouteParts } from '../routes/route';
 
 export interface StorageBackend {
   readonly journal: CoordinatorJournal;

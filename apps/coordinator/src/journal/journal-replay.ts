@@ -4,8 +4,8 @@ import { Journal } from '@secagg/journal';
 import { type Bytes, decodeCanonical, SecaggError } from '@secagg/schema';
 import { type CoordinatorRole, type Memory } from './journal-batch';
 import { decodeEntry, getEntryKey } from './journal-entries';
-import { advancePosition, EMPTY_POSITION, type JournalPosition } from './store/checkpoint';
-import { type JournalEntry } from './store/journal-log';
+import { advancePosition, EMPTY_POSITION, type JournalPosition } from '../store/checkpoint';
+import { type JournalEntry } from '../store/journal-log';
 
 export interface ReplayedJournal {
   readonly memory: Memory;

@@ -9,7 +9,7 @@ import {
   RETAINED_ROUNDS,
 } from '@secagg/regressions';
 import { historyRecovering, historyRestored, retentionTooShort } from '../conditions/service-conditions';
-import { withActiveInterval } from '../rounds/sampling';
+import { withActiveInterval } from '../planning/sampling';
 import { type RouteParts } from '../routes/route';
 
 type Sources = Pick<RouteParts, 'regressions' | 'clusters' | 'config'>;

@@ -4,7 +4,7 @@ import { clusterLedger, coordinatorRole, LocalFleet, pastRounds, runCommittee } 
 import { accumulate, type ClusterPolicy, decodeCanonical, defaultFields, encodeCanonical } from '@secagg/schema';
 import { type ClusterPlan } from '../cluster-config';
 import { type Interval, nextDue, type Deferral, findDeferral } from './next-round';
-import { getSamplingPpm } from './sampling';
+import { getSamplingPpm } from '../planning/sampling';
 
 const start = Date.UTC(2026, 0, 1);
 const HOUR = 3_600_000;

@@ -9,7 +9,7 @@ import { type Config } from '../config';
 import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
 import { TASKS } from '../tasks';
-import { isFinal } from './live-rounds';
+import { isFinal } from '../rounds/live-rounds';
 
 /** Pruning resumes in the next run after this long, so that a backlog does not delay the removal of rounds. */
 const MAX_PRUNE_MS = 30_000;
