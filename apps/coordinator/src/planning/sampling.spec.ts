@@ -4,7 +4,7 @@ import { LocalFleet, runCommittee, worstCaseUnits } from '@secagg/protocol';
 import { type ClusterPolicy } from '@secagg/schema';
 import { cluster } from '../cluster-config';
 import { estimateNextCost, withTargetCost } from './round-cost';
-import { nextRound } from '../schedule/next-round';
+import { type Interval, nextDue } from '../schedule/next-round';
 import { listWarnings } from './plan-problems';
 
 const NOW = Date.UTC(2026, 0, 1);
@@ -34,7 +34,8 @@ function setUp(settings: object = {}, policy: Partial<ClusterPolicy> = {}, versi
   const { state } = fleet.coordinator;
   const announce = () => fleet.announce(withTargetCost(state, configured.plan, NOW), NOW);
   const situation = { lastMs: NOW, nowMs: NOW, waiting: { now: 2, atAnnouncement: 2 } };
-  const getHours = () => (Number(nextRound(state, configured, situation).atMs) - NOW) / HOUR_MS;
+  const getHours = () =>
+    (nextDue(state, configured.plan, configured.trigger as Interval, situation).atMs - NOW) / HOUR_MS;
   return { fleet, state, configured, announce, getHours };
 }
 

@@ -1,7 +1,7 @@
 /**
- * Determines when a cluster's next round starts, and why none is running now. The result has three forms, each with its
- * own set of reasons:
- * - {@link nextDue} gives the start time, and the reason if it is later than the interval.
+ * Determines when an interval schedules a cluster's next round, and why none is running now. start-rounds.ts applies
+ * these rules. The result has three forms, each with its own set of reasons:
+ * - {@link nextDue} gives the scheduled time, and the reason if it is later than the interval.
  * - {@link waitsFor} feeds the metric that alerts are based on.
  * - obstacles.ts gives the advice shown by the overview and `secagg status`.
  *
@@ -16,7 +16,7 @@ import { availableAt, windowMs } from '@secagg/dp-noise';
 import { type RoundWait } from '@secagg/metrics';
 import { type CoordinatorState, epochInForce, pastRounds } from '@secagg/protocol';
 import { type ProblemCode, type PutOffReason } from '@secagg/schema';
-import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
+import { type ClusterPlan, type Trigger } from '../cluster-config';
 import { findCluster } from '../fleet/routers';
 import { findRetryTime } from '../planning/adaptive-minimum';
 import { getAccount } from '../planning/budget';
@@ -24,7 +24,6 @@ import { estimateNextCost } from '../planning/round-cost';
 import { getSamplingPpm, withActiveInterval } from '../planning/sampling';
 import { waitOfPhase } from '../rounds/live-rounds';
 import { findPeriodAfterSilence, findQuietPeriod } from './quiet-schedule';
-import { isAwaitingResult, isScheduleFinished } from './vector-schedule';
 
 export interface NextRound {
   /** The earliest time that the round starts automatically. Undefined unless the trigger is an interval. */
@@ -57,22 +56,6 @@ export interface Situation {
   /** The error from the last attempt to start a round, if it failed. */
   readonly refusal?: ProblemCode | undefined;
   readonly nowMs: number;
-}
-
-export function nextRound(
-  state: CoordinatorState,
-  { plan, trigger }: TriggeredCluster,
-  situation: Situation,
-): NextRound {
-  if (isScheduleFinished(state, plan))
-    return {
-      finishedAfter: plan.maxRounds,
-      waitsFor: waitsFor(state, plan.cluster, 'manual', { nowMs: situation.nowMs }, false),
-    };
-  const lastMs = isAwaitingResult(state, plan, situation.nowMs) ? situation.nowMs : situation.lastMs;
-  const due: Pick<NextRound, 'atMs' | 'deferral'> =
-    trigger.kind === 'interval' ? nextDue(state, plan, trigger, { ...situation, lastMs }) : {};
-  return { ...due, waitsFor: waitsFor(state, plan.cluster, trigger.kind, situation, due.deferral !== undefined) };
 }
 
 /** Returns what each round in progress is waiting for. Includes the next round if none is collecting contributions. */

@@ -1,4 +1,7 @@
-/** Starts rounds on a schedule, when enough routers are waiting, or at an operator's request. */
+/**
+ * Starts rounds on a schedule, when enough routers are waiting, or at an operator's request.
+ * {@link RoundTriggers.findStart} decides when the next round starts, for both the timer and the status.
+ */
 import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
@@ -12,7 +15,7 @@ import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
 import { withTargetCost } from '../planning/round-cost';
 import { getActiveDuration } from '../planning/duration';
 import { collectingRounds, isFinal, liveRound, toOpenRound } from '../rounds/live-rounds';
-import { nextDue, type NextRound, nextRound, type Deferral, type Situation } from './next-round';
+import { nextDue, type NextRound, type Deferral, type Situation, waitsFor } from './next-round';
 import { withRosterLimit } from '../planning/participant-limit';
 import { PeriodWaits } from './period-wait';
 import { findNextPeriod, type Marks, requireStart, withPeriodMinimum } from './periods';
@@ -23,6 +26,14 @@ import { isAwaitingReconnection, isAwaitingResult, isScheduleFinished } from './
 const RETRY_DELAY_MS = 1000;
 /** These errors are failures of the coordinator itself. The status has its own condition for each of the others. */
 const TASK_ERRORS: readonly ProblemCode[] = ['internal', 'unavailable'];
+
+interface RoundStart {
+  /** The time that the trigger chooses. */
+  readonly scheduledMs: number;
+  /** The time after any wait for the round's period and its routers. */
+  readonly atMs: number;
+  readonly deferral: Deferral | undefined;
+}
 
 export class RoundTriggers {
   private readonly notBeforeMs = new Map<string, number>();
@@ -63,18 +74,42 @@ export class RoundTriggers {
     const found = this.clusters.find(({ plan }) => plan.cluster === cluster);
     if (!found) return undefined;
     const { state } = journal;
-    const plan = withPeriodMinimum(state.view, found.plan);
-    const next = nextRound(state, { ...found, plan }, this.situation(state, cluster));
-    if (next.atMs === undefined) return next;
-    const atMs = this.waits.findScheduledStart(state, plan, next.atMs);
-    if (atMs === Infinity)
-      return {
-        waitsFor: new Set(
-          [...next.waitsFor].map((reason) => (reason === 'interval' || reason === 'put_off' ? 'routers' : reason)),
-        ),
-      };
-    const expectedMs = this.findExpectedStart(state, plan, next.atMs);
-    return { ...next, atMs: next.deferral ? atMs : Math.max(now(), atMs), expectedMs };
+    const { plan, trigger } = found;
+    if (isScheduleFinished(state, plan))
+      return { finishedAfter: plan.maxRounds, waitsFor: waitsFor(state, cluster, 'manual', { nowMs: now() }, false) };
+    const situation = this.situation(state, cluster);
+    if (trigger.kind !== 'interval') return { waitsFor: waitsFor(state, cluster, trigger.kind, situation, false) };
+    const start = this.findStart(state, plan, trigger, situation);
+    // Too few routers accept any period, so the round waits for routers instead of its interval.
+    if (!start) return { waitsFor: waitsFor(state, cluster, 'waiting', situation, false) };
+    const { scheduledMs, atMs, deferral } = start;
+    return {
+      ...(deferral ? { atMs, deferral } : { atMs: Math.max(now(), atMs) }),
+      waitsFor: waitsFor(state, cluster, 'interval', situation, deferral !== undefined),
+      expectedMs: this.findExpectedStart(state, plan, scheduledMs),
+    };
+  }
+
+  /**
+   * Returns when a cluster's next round starts automatically. Returns undefined if the trigger is manual, the schedule
+   * has finished, or too few routers accept any period. If the round is due, this also starts or continues its wait for
+   * absent routers.
+   */
+  private findStart(
+    state: CoordinatorState,
+    plan: ClusterPlan,
+    trigger: Trigger,
+    situation: Situation,
+  ): RoundStart | undefined {
+    if (trigger.kind === 'manual' || isScheduleFinished(state, plan)) return undefined;
+    // The interval of a vector cluster begins at its result, so it cannot have begun while that result is pending.
+    const lastMs = isAwaitingResult(state, plan, situation.nowMs) ? situation.nowMs : situation.lastMs;
+    const { atMs: scheduledMs, deferral } =
+      trigger.kind === 'interval'
+        ? nextDue(state, withPeriodMinimum(state.view, plan), trigger, { ...situation, lastMs })
+        : { atMs: lastMs + trigger.atMostEveryMs };
+    const atMs = this.waits.findScheduledStart(state, plan, scheduledMs);
+    return atMs === Infinity ? undefined : { scheduledMs, atMs, deferral };
   }
 
   /** Returns from when `secagg round start` is good advice, or Infinity if too few routers are connected. */
@@ -99,7 +134,7 @@ export class RoundTriggers {
   check(): void {
     const { state } = this.runtime.journal;
     for (const { plan, trigger } of this.clusters)
-      if (trigger.kind === 'interval') this.reportDeferral(state, plan.cluster);
+      if (trigger.kind === 'interval') this.reportDeferral(state, plan, trigger);
     for (const { plan, trigger } of this.clusters) if (this.isDue(state, plan, trigger)) void this.run(plan, trigger);
   }
 
@@ -115,31 +150,34 @@ export class RoundTriggers {
   }
 
   /** Reports a change in deferral. Waits while a round is in progress, because its outcome and cost are unknown. */
-  private reportDeferral(state: CoordinatorState, cluster: string): void {
+  private reportDeferral(state: CoordinatorState, plan: ClusterPlan, trigger: Trigger): void {
+    const { cluster } = plan;
     for (const { phase, verified: round } of state.rounds.values())
       if (round.config.cluster === cluster && !isFinal(phase)) return;
-    const found = this.next(cluster)?.deferral;
+    const found = this.findStart(state, plan, trigger, this.situation(state, cluster))?.deferral;
     const before = this.reportedDeferrals.get(cluster);
     this.reportedDeferrals.set(cluster, found?.reason);
     if (before !== found?.reason) this.onDeferred(cluster, found);
   }
 
   private isDue(state: CoordinatorState, plan: ClusterPlan, trigger: Trigger): boolean {
-    const { now } = this.runtime;
+    // Check this first, so that a blocked round does not begin its wait for absent routers here.
+    if (this.isBlocked(state, plan, trigger)) return false;
+    const start = this.findStart(state, plan, trigger, this.situation(state, plan.cluster));
+    return start !== undefined && this.runtime.now() >= start.atMs;
+  }
+
+  /** Returns whether a temporary condition prevents a round, even if its start time has passed. */
+  private isBlocked(state: CoordinatorState, plan: ClusterPlan, trigger: Trigger): boolean {
+    const nowMs = this.runtime.now();
     const { cluster } = plan;
-    const pauseMs = (this.notBeforeMs.get(cluster) ?? 0) - now();
-    if (trigger.kind === 'manual' || (pauseMs > 0 && pauseMs <= RETRY_DELAY_MS)) return false;
-    if (collectingRounds(state, cluster).length > 0) return false;
-    if (isScheduleFinished(state, plan) || isAwaitingResult(state, plan, now())) return false;
-    if (isAwaitingReconnection(state, plan, trigger, now() - this.startedAtMs)) return false;
-    const situation = this.situation(state, cluster);
-    if (trigger.kind === 'waiting' && situation.waiting.now < trigger.routers) return false;
-    if (isAwaitingFirstRouters(state, plan, situation.waiting.now)) return false;
-    const atMs =
-      trigger.kind === 'interval'
-        ? nextDue(state, withPeriodMinimum(state.view, plan), trigger, situation).atMs
-        : situation.lastMs + trigger.atMostEveryMs;
-    return now() >= atMs && now() >= this.waits.findScheduledStart(state, plan, atMs);
+    const pauseMs = (this.notBeforeMs.get(cluster) ?? 0) - nowMs;
+    if (pauseMs > 0 && pauseMs <= RETRY_DELAY_MS) return true;
+    if (collectingRounds(state, cluster).length > 0 || isAwaitingResult(state, plan, nowMs)) return true;
+    if (isAwaitingReconnection(state, plan, trigger, nowMs - this.startedAtMs)) return true;
+    const waiting = this.waiting.countWaiting(cluster);
+    if (trigger.kind === 'waiting' && waiting < trigger.routers) return true;
+    return isAwaitingFirstRouters(state, plan, waiting);
   }
 
   private async run(plan: ClusterPlan, trigger: Trigger): Promise<void> {
