@@ -7,27 +7,16 @@
  * outcome is unknown, the state is discarded and rebuilt from the journal. No client has seen the discarded state,
  * because the pending replies fail with `unavailable`.
  *
- * Every query also verifies that a shared database still has the commits that this process knows. If a failover has
- * lost them, the journal is recovered before any step runs.
- *
- * Writing, following other replicas and rebuilding live in one file because they share the journal position and the
- * flag that records whether memory is stale.
+ * journal-follower.ts holds the state, applies other replicas' entries and rebuilds the state.
  */
 import { type CoordinatorEvent, type CoordinatorState, type Step } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { failpoint } from '../failpoint';
-import { type CoordinatorRole, type Decide, JournalBatch, type Memory } from './journal-batch';
-import { decodeEntry } from './journal-entries';
-import { recoverFromRollback } from './journal-recovery';
-import { type ReplayedJournal, replayJournal } from './journal-replay';
-import {
-  advancePosition,
-  type Checkpoint,
-  type ContributionKey,
-  type JournalPosition,
-  RolledBack,
-} from '../store/checkpoint';
-import { type JournalLog, type Newer, type UsedNonce } from '../store/journal-log';
+import { type Decide, type JournalBatch } from './journal-batch';
+import { EntriesMissed, JournalFollower, type JournalOptions } from './journal-follower';
+import { type ReplayedJournal } from './journal-replay';
+import { type ContributionKey, RolledBack } from '../store/checkpoint';
+import { type UsedNonce } from '../store/journal-log';
 import { createUnavailableError } from '../store/store-failures';
 
 /** @param elsewhere Whether the event came from another replica. */
@@ -37,19 +26,6 @@ type EventSource = (state: CoordinatorState) => readonly CoordinatorEvent[];
 const toStep =
   (events: EventSource): Decide<undefined> =>
   (state) => ({ events: events(state), reply: undefined });
-
-export interface JournalOptions {
-  readonly role: CoordinatorRole;
-  readonly log: JournalLog;
-  /** Called for every database failure, and for entries that cannot be applied. */
-  readonly onStoreError: (error: unknown) => void;
-  /** Called with the database's time whenever a query returns it. */
-  readonly onClock?: (nowMs: number) => void;
-  /** Called after the state has been rebuilt from the journal. */
-  readonly onRestored?: () => void;
-  /** Called after the database has lost commits, with the events that this process has appended to recover. */
-  readonly onRolledBack?: (events: readonly CoordinatorEvent[]) => void;
-}
 
 interface WaitingReader {
   resolve(): void;
@@ -72,22 +48,7 @@ const STEPS_PER_TRANSACTION = 256;
 const BYTES_PER_TRANSACTION = 8 * 1024 * 1024;
 
 export class CoordinatorJournal {
-  private memory: Memory;
-  /** The latest entry that is known to be committed. */
-  private latest: JournalPosition;
-  /** The batch whose events are in memory, but are not known to be committed. */
-  private uncommitted: JournalBatch | undefined;
-  /** This process's acknowledged contributions that the next query verifies, in the order of their commits. */
-  private contributions: ContributionKey[] = [];
-  /** When this process last had every entry, on the monotonic clock. */
-  private followedAtMs = performance.now();
-  /**
-   * Set if memory may contain uncommitted events, or has missed entries that were since deleted. Stale state must be
-   * rebuilt before use.
-   */
-  private stale = false;
-  /** Incremented each time the state is discarded. */
-  private generation = 0;
+  private readonly follower: JournalFollower;
   /** Set while memory is ahead of the database. Resolves when that transaction commits or fails. */
   private pendingCommit: Promise<void> | undefined;
   private readonly listeners: EventListener[] = [];
@@ -98,20 +59,19 @@ export class CoordinatorJournal {
 
   constructor(
     readonly options: JournalOptions,
-    { memory, position }: ReplayedJournal,
+    replayed: ReplayedJournal,
   ) {
-    this.memory = memory;
-    this.latest = position;
+    this.follower = new JournalFollower(options, replayed, (event) => this.emit(event, true));
   }
 
   /** The state as this process knows it. Do not cache the result, because a rebuild replaces the object. */
   get state(): CoordinatorState {
-    return this.memory.state;
+    return this.follower.state;
   }
 
   /** The id of the latest entry applied to the state. */
   get position(): number {
-    return this.latest.id + (this.uncommitted?.entries.length ?? 0);
+    return this.follower.position;
   }
 
   /**
@@ -131,7 +91,7 @@ export class CoordinatorJournal {
 
   /** Like {@link record}, but skips the transaction if the current state yields no events. Intended for timers. */
   async recordIfDue(events: EventSource): Promise<void> {
-    if (this.stale) await this.fresh();
+    if (this.follower.isStale) await this.fresh();
     const decide = toStep(events);
     const step = decide(this.state);
     if (step.events.length > 0) await this.enqueue({ decide, early: { step, version: this.version } });
@@ -147,20 +107,20 @@ export class CoordinatorJournal {
 
   /** Registers a contribution that was committed outside the journal, so that its loss counts as a rollback. */
   watchContribution(contribution: ContributionKey): void {
-    this.contributions.push(contribution);
+    this.follower.watchContribution(contribution);
   }
 
   /** Resolves when the state contains only committed events. That remains true until this process writes again. */
   async committed(): Promise<void> {
-    while (this.stale || this.pendingCommit) {
-      if (this.stale) await this.fresh();
+    while (this.follower.isStale || this.pendingCommit) {
+      if (this.follower.isStale) await this.fresh();
       await this.pendingCommit;
     }
   }
 
   /** Resolves when the state includes everything acknowledged by any replica before this call. Throws `unavailable`. */
   async fresh(): Promise<void> {
-    if (!this.options.log.newer && !this.stale) return;
+    if (!this.options.log.newer && !this.follower.isStale) return;
     if (this.isClosed) throw unavailable();
     await new Promise<void>((resolve, reject) => {
       this.readers.push({ resolve, reject });
@@ -173,10 +133,10 @@ export class CoordinatorJournal {
    * visible in between is durable, and throws `unavailable` if any of it was rolled back.
    */
   reading(): () => Promise<void> {
-    const { generation } = this;
+    const { generation } = this.follower;
     return async () => {
       await this.pendingCommit;
-      if (this.stale || generation !== this.generation) throw unavailable();
+      if (this.follower.isStale || generation !== this.follower.generation) throw unavailable();
     };
   }
 
@@ -192,11 +152,7 @@ export class CoordinatorJournal {
   }
 
   private get version(): string {
-    return `${this.generation}/${this.position}`;
-  }
-
-  private get checkpoint(): Checkpoint {
-    return { ...this.latest, contributions: [...this.contributions] };
+    return `${this.follower.generation}/${this.position}`;
   }
 
   private enqueue(step: Omit<QueuedStep, 'resolve' | 'reject'>): Promise<unknown> {
@@ -223,17 +179,15 @@ export class CoordinatorJournal {
       this.readers = [];
       const steps = this.steps.splice(0, STEPS_PER_TRANSACTION);
       try {
-        if (this.stale) await this.rebuild();
+        if (this.follower.isStale) await this.follower.rebuild();
         if (steps.length > 0) await this.commitSteps(steps, readers);
         else {
-          const { log } = this.options;
-          const poll = log.newer?.bind(log);
-          if (poll) await this.follow(poll);
+          await this.follower.poll();
           for (const reader of readers) reader.resolve();
         }
       } catch (error) {
         if (error instanceof EntriesMissed || error instanceof RolledBack) {
-          this.invalidateState();
+          this.follower.invalidate();
           // No step has run yet, so rebuild the state and retry them all.
           this.steps.unshift(...steps);
           this.readers.unshift(...readers);
@@ -245,52 +199,9 @@ export class CoordinatorJournal {
     }
   }
 
-  /** Flags the state as stale and invalidates any reads in progress. */
-  private invalidateState(): void {
-    this.stale = true;
-    this.generation += 1;
-  }
-
-  /** Applies the entries that other replicas have appended. */
-  private async follow(poll: NonNullable<JournalLog['newer']>): Promise<void> {
-    let page: Newer;
-    do {
-      const { checkpoint } = this;
-      page = await poll(checkpoint.id, checkpoint);
-      this.forgetVerified(checkpoint);
-    } while (this.applyNewer(page));
-  }
-
-  /** Applies a page of other replicas' entries. Returns false if the page is empty. */
-  private applyNewer({ entries, nowMs }: Newer): boolean {
-    this.options.onClock?.(nowMs);
-    for (const entry of entries) {
-      // The missing entries belong to an expired round and were deleted before this process saw them. Their effects now
-      // exist only in the snapshot.
-      if (entry.id !== this.position + 1) throw new EntriesMissed();
-      const event = decodeEntry(entry);
-      if (event) this.applyOther(event);
-      this.latest = advancePosition(this.latest, entry);
-    }
-    if (entries.length === 0) this.followedAtMs = performance.now();
-    return entries.length > 0;
-  }
-
-  /**
-   * A rollback that loses a contribution also loses the later ones, so each round needs only its last. Once a round has
-   * closed, the entries that list its contributions take over.
-   */
-  private forgetVerified({ contributions: verified }: Checkpoint): void {
-    const lastByRound = new Map(verified.map((contribution) => [contribution.roundKey, contribution]));
-    const needed = [...lastByRound.values()].filter(
-      ({ roundKey }) => this.state.rounds.get(roundKey)?.phase === 'collecting',
-    );
-    this.contributions.splice(0, verified.length, ...needed);
-  }
-
   private async commitSteps(steps: QueuedStep[], readers: readonly WaitingReader[]): Promise<void> {
-    const { log, role } = this.options;
-    const { checkpoint } = this;
+    const { log } = this.options;
+    const { checkpoint } = this.follower;
     let endCommit = (): void => undefined;
     const settle: (() => void)[] = [];
     let written: JournalBatch;
@@ -298,28 +209,23 @@ export class CoordinatorJournal {
       written = await log.runTransaction(
         checkpoint.id,
         async (transaction, newer) => {
-          this.forgetVerified(checkpoint);
-          // The later pages come from the same session, so they need no verification.
-          let page = newer;
-          while (this.applyNewer(page)) page = await transaction.newer(this.position);
+          await this.follower.catchUp(transaction, newer, checkpoint);
           const nonces = steps.flatMap(({ nonce }) => nonce ?? []);
           const used = nonces.length > 0 ? await transaction.used(nonces) : [];
           this.pendingCommit = new Promise((resolve) => {
             endCommit = resolve;
           });
-          const batch = new JournalBatch(role, this.memory, transaction, this.position);
-          this.uncommitted = batch;
+          const batch = this.follower.beginBatch(transaction);
           await this.decideAll(batch, steps, used, settle);
           await batch.write(newer.nowMs);
           return batch;
         },
         checkpoint,
       );
-      this.latest = written.entries.reduce(advancePosition, this.latest);
-      this.uncommitted = undefined;
+      this.follower.confirmBatch(written);
     } catch (error) {
       // Memory may contain uncommitted events.
-      if (this.pendingCommit) this.invalidateState();
+      if (this.pendingCommit) this.follower.invalidate();
       throw error;
     } finally {
       this.pendingCommit = undefined;
@@ -364,46 +270,10 @@ export class CoordinatorJournal {
     }
   }
 
-  private applyOther(event: CoordinatorEvent): void {
-    try {
-      this.memory.append([event]);
-    } catch (error) {
-      this.invalidateState();
-      throw error;
-    }
-    this.emit(event, true);
-  }
-
   private emit(event: CoordinatorEvent, elsewhere: boolean): void {
     for (const listener of this.listeners) listener(event, elsewhere);
   }
-
-  private async rebuild(): Promise<void> {
-    const { log, role, onRestored } = this.options;
-    const { memory, position } = await log
-      .everything((entries, snapshot) => replayJournal(role, entries, snapshot), this.checkpoint)
-      .catch((error: unknown) => {
-        if (error instanceof RolledBack) return this.recover();
-        throw error;
-      });
-    this.memory = memory;
-    this.latest = position;
-    this.uncommitted = undefined;
-    this.stale = false;
-    onRestored?.();
-  }
-
-  /** If this fails, the checkpoint and the old state remain, so the next rebuild detects the rollback again. */
-  private async recover(): Promise<ReplayedJournal> {
-    const { log, role, onRolledBack } = this.options;
-    const recovery = await recoverFromRollback(log, role, this.state, performance.now() - this.followedAtMs);
-    this.contributions = [];
-    onRolledBack?.(recovery.events);
-    return recovery;
-  }
 }
-
-class EntriesMissed extends Error {}
 
 const unavailable = (cause?: unknown): SecaggError =>
   createUnavailableError('the database is unavailable or did not confirm the request; try again', cause);

@@ -56,8 +56,8 @@ export const mutations: readonly Mutation[] = [
     find: 'settle.push(() => pending.resolve(reply));',
     replace: 'pending.resolve(reply);',
     also: {
-      find: 'await this.pendingCommit;\n      if (this.stale || generation !== this.generation)',
-      replace: 'if (this.stale)',
+      find: 'await this.pendingCommit;\n      if (this.follower.isStale || generation !== this.follower.generation)',
+      replace: 'if (this.follower.isStale)',
     },
     scene: 'full-disk',
   },
