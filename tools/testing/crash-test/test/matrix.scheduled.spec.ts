@@ -18,8 +18,8 @@ it('detects a coordinator that issues receipts before contributions are durable'
     { file: 'libs/internal/http/src/serve.ts', find: 'await settled?.();', replace: '' },
     {
       file: 'apps/coordinator/src/journal/journal.ts',
-      find: 'settle.push(() => pending.resolve(step.reply));',
-      replace: 'pending.resolve(step.reply); await new Promise((sent) => setTimeout(sent, 100));',
+      find: 'settle.push(() => pending.resolve(reply));',
+      replace: 'pending.resolve(reply); await new Promise((sent) => setTimeout(sent, 100));',
     },
   ];
   const problems = await findProblems(
