@@ -1,7 +1,8 @@
 /**
  * Exports that are not part of the documented API. This is not dead code. The services and the CLI are built on them:
  * for example, a node calls `checkRound` before it joins a round. The published types declare these names deprecated,
- * but only to discourage their use outside Secagg.
+ * but only to discourage their use outside Secagg. The build exempts the types that this library's documented API
+ * refers to.
  *
  * Earlier releases exported every name here, so none can be removed. Do not add to the list: a new public name belongs
  * in `index.ts`, and a new name for Secagg's own projects in `internal.ts`.

@@ -1,6 +1,7 @@
 /**
  * Rewrites a package's type declarations so that the documented API comes first. The other exports are tagged as
- * deprecated, because that is the only tag that makes an editor list a name last.
+ * deprecated, because that is the only tag that makes an editor list a name last. A type that the documented API
+ * accepts or returns is not tagged, because an application needs it to annotate its own code.
  */
 const ts = require('typescript');
 
@@ -14,6 +15,35 @@ function addTag(statement) {
   return `\n\n${comment.replace(/\s*\*\/$/, `\n * ${TAG}\n */`)}\n${statement.getText()}`;
 }
 
+const hasModifier = (node, kind) => node.modifiers?.some((modifier) => modifier.kind === kind);
+
+const isHidden = (node) =>
+  hasModifier(node, ts.SyntaxKind.ProtectedKeyword) ||
+  ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal');
+
+const declaresType = (statement) => !ts.isVariableStatement(statement) && !ts.isFunctionDeclaration(statement);
+
+/** Returns the name that a type reference, an `extends` clause or a `typeof` query refers to. */
+function getReferencedName(node) {
+  if (ts.isTypeReferenceNode(node)) return node.typeName.getText();
+  if (ts.isExpressionWithTypeArguments(node)) return node.expression.getText();
+  return ts.isTypeQueryNode(node) ? node.exprName.getText() : undefined;
+}
+
+/** Returns the roots, and every statement that their public signatures refer to, directly or indirectly. */
+function findReachable(statements, roots) {
+  const reachable = new Set(roots);
+  const visit = (node) => {
+    if (isHidden(node)) return;
+    const name = getReferencedName(node);
+    if (name) for (const statement of statements) if (getName(statement) === name) reachable.add(statement);
+    ts.forEachChild(node, visit);
+  };
+  // Iterating over a set also visits the elements that are added in the meantime.
+  for (const statement of reachable) visit(statement);
+  return reachable;
+}
+
 /**
  * @param {string} declarations the output of API Extractor
  * @param {readonly string[]} documented the names of the documented exports
@@ -24,13 +54,16 @@ function deprecateInternal(declarations, documented) {
   // API Extractor renames a declaration if its name is taken, and exports it in a separate statement.
   const specifiers = statements.filter(ts.isExportDeclaration).flatMap(({ exportClause }) => exportClause.elements);
   const aliases = new Map(specifiers.map(({ name, propertyName = name }) => [propertyName.text, name.text]));
+  const getExportedName = (statement) =>
+    hasModifier(statement, ts.SyntaxKind.ExportKeyword) ? getName(statement) : aliases.get(getName(statement));
+  const roots = statements.filter((statement) => documented.includes(getExportedName(statement)));
+  const reachable = findReachable(statements, roots);
   const first = [];
   const last = [];
   for (const statement of statements) {
-    const isExported = statement.modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword);
-    const name = isExported ? getName(statement) : aliases.get(getName(statement));
-    if (ts.isImportDeclaration(statement) || documented.includes(name)) first.push(statement.getFullText());
-    else last.push(name ? addTag(statement) : statement.getFullText());
+    const isNeededType = reachable.has(statement) && declaresType(statement);
+    if (ts.isImportDeclaration(statement) || roots.includes(statement)) first.push(statement.getFullText());
+    else last.push(getExportedName(statement) && !isNeededType ? addTag(statement) : statement.getFullText());
   }
   return `${first.join('')}\n\n// The documented API ends here.\n${last.join('')}\n`;
 }
