@@ -5,7 +5,7 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { replaceFile } from '../files';
 import { NEW_NODE_SETTINGS, type NodeSettings } from '../node/node-directory';
 
-type GatewayLines = Record<string, string[]>;
+export type GatewayLines = Record<string, string[]>;
 
 const HEADINGS: Readonly<Record<string, string>> = {
   litellm_shell: 'To connect LiteLLM, install Secagg in the directory of its config.yaml, and run there:',
@@ -43,4 +43,15 @@ export function saveGatewayLines(directory: string, settings: NodeSettings): voi
     [HEADINGS[name], ...lines.map(formatLine)].join('\n'),
   );
   replaceFile(locateGatewayLines(directory), Buffer.from(`${blocks.join('\n\n')}\n`));
+}
+
+/** Saves and returns the lines, if they apply to the fleet. */
+export function recordGatewayLines(
+  directory: string,
+  layout: ClusterPolicy['layout'],
+  settings: NodeSettings,
+): GatewayLines | undefined {
+  const lines = listGatewayLines(layout, settings);
+  if (lines) saveGatewayLines(directory, settings);
+  return lines;
 }

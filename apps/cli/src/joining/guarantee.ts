@@ -3,7 +3,23 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ClusterPolicy } from '@secagg/schema';
 import { readStatedMinimum } from '@secagg/schema/internal';
+import { describePeriods } from '../authority/policy/signed-terms/describe';
+import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { replaceFile } from '../files';
+import { type NodeSettings } from '../node/node-directory';
+import { type JoinPlan } from './join-plan';
+import { describeGuarantee, summariseGuarantee } from './privacy-consent';
+import { describeSignalTerms } from './signal-declarations';
+
+/** The guarantee and its conditions, as fields of the command's output. */
+export interface Guarantee {
+  readonly privacy?: readonly string[];
+  /** Replaces `privacy` on a terminal. */
+  readonly privacySummary?: readonly string[];
+  readonly periods?: string;
+  readonly readers?: string;
+  readonly signals?: readonly string[];
+}
 
 export const locateGuarantee = (directory: string): string => join(directory, 'privacy.txt');
 
@@ -17,6 +33,19 @@ export function warnAboutLowerMinimum(directory: string, { layout }: ClusterPoli
     `the fleet's minimum of routers per pair is now ${routers}, but was ${stated} when you last ran secagg join; ` +
       'stop the node if you do not accept this',
   ];
+}
+
+/** Saves and returns the guarantee. A cluster that the policy does not list has only conditions, which are not saved. */
+export function recordGuarantee({ directory, view, policy }: JoinPlan, settings: NodeSettings): Guarantee {
+  const conditions = {
+    periods: policy && describePeriods(policy),
+    readers: describeReaders(view.policy),
+    signals: describeSignalTerms(settings),
+  };
+  if (!policy) return conditions;
+  const privacy = describeGuarantee(view, policy, settings);
+  saveGuarantee(directory, view.policy.version, privacy, conditions);
+  return { privacy, privacySummary: summariseGuarantee(view, policy, settings), ...conditions };
 }
 
 /** @param conditions clauses by subject, each of which becomes a paragraph */
