@@ -14,7 +14,7 @@ import { CoordinatorContact } from './connection/coordinator-contact';
 import { FleetTracker } from './connection/fleet-tracker';
 import { NetworkWarnings } from './connection/network-warnings';
 import { OwnIdentity, type StartFiles } from './secrets/key-files';
-import { logWeakerPolicy } from './conditions/weaker-policy';
+import { logUnreadableTerms, logWeakerPolicy } from './conditions/weaker-policy';
 import { checkSamplingConsent } from './conditions/sampling-consent';
 import { Warnings } from './conditions/warning-list';
 
@@ -67,6 +67,7 @@ export function createNode(
     environment: config.standalone ? {} : environment,
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
+  logUnreadableTerms(config, log);
   fleet.onAccepted = (view) => logWeakerPolicy(view, config, log);
   warnings.addDetector(() => checkSamplingConsent(config, fleet.view));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });

@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createTermsRecord, getTerms, locateTermsRecord } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
-import { createSignedLayout, type SignedPairs } from '@secagg/schema/internal';
-import { describePairs } from '../authority/policy/owners/describe';
-import { saveGuarantee, warnAboutLowerMinimum } from './guarantee';
+import { createSignedLayout } from '@secagg/schema/internal';
+import { compareWithAcceptedTerms } from './guarantee';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-guarantee-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -20,6 +20,7 @@ it.each([
   [3, 3, 0],
   [1, 3, 0],
 ])('compares a recorded minimum of %i with %i', (recorded, routers, warnings) => {
-  saveGuarantee(directory, 1, [describePairs(createPolicy(recorded).layout?.pairs as SignedPairs)], {});
-  expect(warnAboutLowerMinimum(directory, createPolicy(routers))).toHaveLength(warnings);
+  const record = createTermsRecord(getTerms(createPolicy(recorded).layout), 1, 0);
+  writeFileSync(locateTermsRecord(directory), JSON.stringify(record));
+  expect(compareWithAcceptedTerms(directory, createPolicy(routers))).toHaveLength(warnings);
 });

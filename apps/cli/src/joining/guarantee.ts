@@ -1,11 +1,9 @@
 /** Stores the privacy guarantee that a node's owner accepted, because a terminal shows only its summary. */
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { createTermsRecord, getTerms, locateGuarantee, locateTermsRecord, readAcceptedTerms } from '@secagg/host';
 import { type ClusterPolicy } from '@secagg/schema';
-import { readStatedMinimum } from '@secagg/schema/internal';
 import { describePeriods } from '../authority/policy/signed-terms/describe';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
-import { replaceFile } from '../files';
+import { jsonText, replaceFile } from '../files';
 import { type NodeSettings } from '../node/node-directory';
 import { type JoinPlan } from './join-plan';
 import { describeGuarantee, summariseGuarantee } from './privacy-consent';
@@ -21,18 +19,17 @@ export interface Guarantee {
   readonly signals?: readonly string[];
 }
 
-export const locateGuarantee = (directory: string): string => join(directory, 'privacy.txt');
-
-/** Call this before {@link saveGuarantee}, because the node compares its policy only with the latest record. */
-export function warnAboutLowerMinimum(directory: string, { layout }: ClusterPolicy): string[] {
-  const file = locateGuarantee(directory);
-  const stated = existsSync(file) ? readStatedMinimum(readFileSync(file, 'utf8')) : 1;
-  const routers = layout?.pairs?.minimum?.routers ?? 1;
-  if (routers >= stated) return [];
-  return [
-    `the fleet's minimum of routers per pair is now ${routers}, but was ${stated} when you last ran secagg join; ` +
-      'stop the node if you do not accept this',
-  ];
+/** Call this before {@link recordGuarantee}, because the node compares its policy only with the latest record. */
+export function compareWithAcceptedTerms(directory: string, { layout }: ClusterPolicy): string[] {
+  const { terms: accepted, problem } = readAcceptedTerms(directory);
+  const { routers } = getTerms(layout);
+  const warnings = problem ? [`${problem}; this command has replaced the file, so read the guarantee again`] : [];
+  if (accepted && routers < accepted.routers)
+    warnings.push(
+      `the fleet's minimum of routers per pair is now ${routers}, but was ${accepted.routers} when you last ran secagg join; ` +
+        'stop the node if you do not accept this',
+    );
+  return warnings;
 }
 
 /** Saves and returns the guarantee. A cluster that the policy does not list has only conditions, which are not saved. */
@@ -44,17 +41,22 @@ export function recordGuarantee({ directory, view, policy }: JoinPlan, settings:
   };
   if (!policy) return conditions;
   const privacy = describeGuarantee(view, policy, settings);
+  // Write the record first. The previous terms then apply until the text is replaced too, so an interrupted command
+  // repeats its warning.
+  const record = createTermsRecord(getTerms(policy.layout), view.policy.version, Date.now());
+  replaceFile(locateTermsRecord(directory), jsonText(record));
   saveGuarantee(directory, view.policy.version, privacy, conditions);
   return { privacy, privacySummary: summariseGuarantee(view, policy, settings), ...conditions };
 }
 
 /** @param conditions clauses by subject, each of which becomes a paragraph */
-export function saveGuarantee(
+function saveGuarantee(
   directory: string,
   policyVersion: number,
   paragraphs: readonly string[],
   conditions: Readonly<Record<string, string | readonly string[] | undefined>>,
 ): void {
+  // `readAcceptedTerms` matches the text to its record by the version in this title.
   const title = `The privacy guarantee under version ${policyVersion} of the fleet's policy, as secagg join recorded it.`;
   const notes = Object.entries(conditions).flatMap(([subject, clauses = []]) =>
     [clauses].flat().map((clause) => `About ${subject}: ${clause}.`),

@@ -3,7 +3,7 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { warnAboutRefill } from '../authority/policy/policy-warnings';
 import { isNodeRunning, type NodeSettings, readLocalSetUp } from '../node/node-directory';
 import { type EnrolledNode } from './enrol';
-import { warnAboutLowerMinimum } from './guarantee';
+import { compareWithAcceptedTerms } from './guarantee';
 import { type JoinPlan } from './join-plan';
 import { warnAboutSignals } from './signal-declarations';
 
@@ -19,7 +19,7 @@ export function listWarnings(
     ? [
         ...listRequiredConsent(policy, settings),
         ...warnAboutSignals(policy, settings),
-        ...warnAboutLowerMinimum(directory, policy),
+        ...compareWithAcceptedTerms(directory, policy),
       ]
     : [];
   return [

@@ -1,9 +1,10 @@
 import { utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createTermsRecord, locateTermsRecord } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
 import { describePairMinimum, SPEED_STATEMENT } from '@secagg/schema/internal';
 import { useTestFolder } from '../../test/support/test-directory';
-import { checkWeakerPolicy, logWeakerPolicy } from './weaker-policy';
+import { checkWeakerPolicy, logUnreadableTerms, logWeakerPolicy } from './weaker-policy';
 
 const DAY_MS = 86_400_000;
 const SETTINGS = { cluster: 'c' };
@@ -52,7 +53,7 @@ it.each<[number[], number, string[], number]>([
   );
 });
 
-describe("with a node's first policy", () => {
+describe("with a node's first policy and only privacy.txt", () => {
   const directory = useTestFolder();
   const MINIMUM_OF_3 = describePairMinimum({ routers: 3, requests: 400 });
 
@@ -76,11 +77,35 @@ describe("with a node's first policy", () => {
     ['the same minimum', acceptMinimums([3]), 1, []],
     ['added speed', acceptLayouts([{ measures: ['speed'], pairs: { minimum: { routers: 3 } } }]), 1, ['speed_added']],
     ['a removed minimum after a month', acceptMinimums([1]), 31, []],
-  ])('compares the record of join with %s', (_, view, day, reasons) => {
+  ])('compares the guarantee with %s', (_, view, day, reasons) => {
     const file = join(directory(), 'privacy.txt');
     writeFileSync(file, MINIMUM_OF_3);
     utimesSync(file, 1, 1);
     const settings = { cluster: 'c', authorityKeyFile: join(directory(), 'authority.pub') };
     expect(checkWeakerPolicy(view, settings, onDay(day)).map(({ reason }) => reason)).toEqual(reasons);
+  });
+});
+
+describe('with a record of the accepted terms', () => {
+  const directory = useTestFolder();
+  const RECORD = JSON.stringify(createTermsRecord({ hasSpeed: false, routers: 3 }, 1, 10 * DAY_MS));
+
+  function saveRecord(text: string): { cluster: string; authorityKeyFile: string } {
+    writeFileSync(locateTermsRecord(directory()), text);
+    return { cluster: 'c', authorityKeyFile: join(directory(), 'authority.pub') };
+  }
+
+  it.each([
+    [39, ['speed_added', 'minimum_lowered']],
+    [40, []],
+  ])('shows the notes for a month after the recorded time (day %i)', (day, reasons) => {
+    const notes = checkWeakerPolicy(accept(['speed']), saveRecord(RECORD), onDay(day));
+    expect(notes.map(({ reason }) => reason)).toEqual(reasons);
+  });
+
+  it('logs a warning only if the record is damaged', () => {
+    const warn = jest.fn();
+    for (const text of [RECORD, '{']) logUnreadableTerms(saveRecord(text), { warn });
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(/accepted-terms.json cannot be read.*cannot compare/)]]);
   });
 });

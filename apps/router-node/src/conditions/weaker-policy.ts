@@ -2,11 +2,11 @@
  * Notifies the owner if the policy reveals more than an earlier policy or `secagg join` stated, in a way that no setting
  * of the node limits.
  */
-import { readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { type Condition, renderCondition } from '@secagg/conditions';
+import { getTerms, readAcceptedTerms, type Terms } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
-import { DAY_MS, readStatedMinimum, SPEED_STATEMENT } from '@secagg/schema/internal';
+import { DAY_MS } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
 import { minimumLowered, speedAdded } from './policy-conditions';
 import { NODE_READER } from './reader';
@@ -18,31 +18,26 @@ interface Settings {
   readonly authorityKeyFile?: string | undefined;
 }
 
-interface Terms {
-  readonly hasSpeed: boolean;
-  /** The minimum of routers per pair, which is 1 if there is none. */
-  readonly routers: number;
-}
-
-const WITHOUT_LAYOUT: Terms = { hasSpeed: false, routers: 1 };
+const WITHOUT_LAYOUT = getTerms(undefined);
 
 /** Returns undefined if the policy signs no layout for the cluster. */
 function findTerms({ policy }: FleetView, cluster: string): Terms | undefined {
   const layout = policy.clusters.find((entry) => entry.cluster === cluster)?.layout;
-  return layout && { hasSpeed: layout.measures.includes('speed'), routers: layout.pairs?.minimum?.routers ?? 1 };
+  return layout && getTerms(layout);
 }
 
-/** Reads the guarantee that `secagg join` saved next to the authority's key. Returns undefined if that fails. */
-function readGuarantee({ authorityKeyFile }: Settings): (Terms & { readonly savedAtMs: number }) | undefined {
-  if (!authorityKeyFile) return undefined;
-  const file = join(dirname(authorityKeyFile), 'privacy.txt');
-  try {
-    const text = readFileSync(file, 'utf8');
-    const savedAtMs = statSync(file).mtimeMs;
-    return { hasSpeed: text.includes(SPEED_STATEMENT), routers: readStatedMinimum(text), savedAtMs };
-  } catch {
-    return undefined;
-  }
+/** Reads the terms that `secagg join` saved next to the authority's key. */
+const readAccepted = ({ authorityKeyFile }: Settings): ReturnType<typeof readAcceptedTerms> =>
+  authorityKeyFile ? readAcceptedTerms(dirname(authorityKeyFile)) : {};
+
+export function logUnreadableTerms(settings: Settings, log: Pick<Logger, 'warn'>): void {
+  const { terms, problem } = readAccepted(settings);
+  if (!problem) return;
+  const effect = terms
+    ? 'the node reads the terms that you accepted from privacy.txt instead'
+    : 'the node cannot compare the policy with the terms that you accepted';
+  // With --start, a node that has joined may skip the coordinator, and then records nothing.
+  log.warn(`${problem}; ${effect}; restore the file, or repeat secagg join with your invitation and without --start`);
 }
 
 function compareTerms(stated: readonly Terms[], active: Terms | undefined): Condition[] {
@@ -57,7 +52,7 @@ function compareTerms(stated: readonly Terms[], active: Terms | undefined): Cond
 /** Compares an accepted policy with its predecessor, or a node's first policy with what `secagg join` stated. */
 export function logWeakerPolicy(view: FleetView, settings: Settings, log: Pick<Logger, 'info' | 'warn'>): void {
   const { cluster } = settings;
-  const stated = view.previous ? (findTerms(view.previous, cluster) ?? WITHOUT_LAYOUT) : readGuarantee(settings);
+  const stated = view.previous ? (findTerms(view.previous, cluster) ?? WITHOUT_LAYOUT) : readAccepted(settings).terms;
   for (const condition of compareTerms([stated ?? WITHOUT_LAYOUT], findTerms(view, cluster))) {
     const { reason, detail, action } = renderCondition(condition, NODE_READER);
     // Without a record, the fleet may have had speed from the start.
@@ -79,7 +74,7 @@ export function checkWeakerPolicy(
   const stated: Terms[] = [];
   for (let view = latest; view.previous && nowMs - (view.takenAtMs ?? nowMs) < NOTICE_MS; view = view.previous)
     stated.push(findTerms(view.previous, settings.cluster) ?? WITHOUT_LAYOUT);
-  const guarantee = readGuarantee(settings);
-  if (guarantee && nowMs - Math.max(createdAtMs, guarantee.savedAtMs) < NOTICE_MS) stated.push(guarantee);
+  const accepted = readAccepted(settings).terms;
+  if (accepted && nowMs - Math.max(createdAtMs, accepted.acceptedAtMs) < NOTICE_MS) stated.push(accepted);
   return compareTerms(stated, findTerms(latest, settings.cluster));
 }

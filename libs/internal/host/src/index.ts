@@ -50,6 +50,14 @@ export {
 } from './identity-file';
 export { createDataDirectory, ensurePrivateDatabase, readKeyFile, readTokenFile } from './key-file';
 export { createDirectories, renameFile, syncPath } from './disk';
+export {
+  createTermsRecord,
+  getTerms,
+  locateGuarantee,
+  locateTermsRecord,
+  readAcceptedTerms,
+  type Terms,
+} from './accepted-terms';
 export { getLedgerMarkerPath, readLedgerMarker, writeLedgerMarker } from './ledger-marker';
 export { failureFields, FreshnessLog, JOINING_MS, logRejection, ReadinessLog } from './logs';
 export { escapeControls } from './terminal-log';

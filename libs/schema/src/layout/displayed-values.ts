@@ -114,13 +114,9 @@ const MAX_CLOSED_NAMES = 10;
 
 const getModel = (key: string): string => key.slice(0, key.lastIndexOf(':'));
 
-/** `secagg join` records this clause, and {@link readStatedMinimum} searches that record, so it must not change. */
+/** Releases before 0.12.0 search `privacy.txt` for this clause, so it must not change. */
 export const describePairMinimum = ({ routers, requests }: PairMinimum): string =>
   `a pair is decrypted only if about ${routers} routers have ${requests} requests each, or more routers have as many in total`;
-
-/** Returns the minimum of routers per pair that a text states, or 1 if it states none. */
-export const readStatedMinimum = (text: string): number =>
-  Number(/a pair is decrypted only if about (\d+) routers/.exec(text)?.[1] ?? 1);
 
 /** Returns the models whose pairs all remained encrypted. */
 export function listClosedModels({ signal, withheld }: Pick<DecodedSums, 'signal' | 'withheld'>): string[] {

@@ -101,7 +101,7 @@ export const SPEED = {
   minOutputTokens: 100,
 } as const;
 
-/** `secagg join` records this sentence, and a node searches that record for it, so the text must not change. */
+/** Releases before 0.12.0 search `privacy.txt` for this sentence, so it must not change. */
 export const SPEED_STATEMENT =
   'The fleet measures speed, so the output tokens per second of your requests enter its sums.';
 

@@ -1,9 +1,8 @@
 /** The terminal forms of the commands that a node's owner runs. */
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { formatPrintFile } from '@secagg/host';
+import { formatPrintFile, locateGuarantee } from '@secagg/host';
 import { locateGatewayLines } from '../../joining/gateway-lines';
-import { locateGuarantee } from '../../joining/guarantee';
 import { ROUTED_TERMS } from '../../joining/signal-declarations';
 import { hide, ownText, type TerminalForm, type TerminalForms, type Fields } from '../form';
 import { suggestForService, suggestService } from '../suggestions';
