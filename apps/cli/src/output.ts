@@ -9,20 +9,25 @@ export interface Output {
 }
 
 /**
- * An action returns a {@link CommandResult}, a value to print as JSON, or undefined to print nothing. `runCli` adds
- * `--json` to every command. On a terminal, the command's form in `terminal/forms` presents the result.
+ * An action returns a {@link CommandResult}, an {@link ErrorReport}, a value to print as JSON, or undefined to print
+ * nothing. `runCli` adds `--json` to every command. On a terminal, the command's form presents the result.
+ * @template Result the JSON value, as the command's form declares it
  */
-export type Command<Arguments extends unknown[] = [], Options = { readonly json?: true }> = TypedCommand<
+export type Command<Result, Arguments extends unknown[] = [], Options = { readonly json?: true }> = TypedCommand<
   Arguments,
   Options,
-  CommandOutput
+  CommandOutput<Result>,
+  Printable<Result> | void | Promise<Printable<Result> | void>
 >;
 
-export interface CommandOutput extends Output {
+/** A bare value has no `json`, so that a wrapper cannot pass for a result whose fields are all optional. */
+type Printable<Result> = (Result & { readonly json?: never }) | CommandResult<Result> | ErrorReport;
+
+export interface CommandOutput<Result = never> extends Output {
   /** True if standard output is a terminal and `--json` is absent. */
   readonly isReadable: boolean;
   /** Prints a result immediately, for a command that continues to run. */
-  print(result: unknown): void;
+  readonly print: (result: Result) => void;
 }
 
 /** Matches characters that could move the terminal's cursor or hide text. Some output comes from untrusted services. */
@@ -42,11 +47,21 @@ export const sanitiseOutput = ({ out, err, columns }: Output): Output => ({
  * A command's result. The text is printed if there is one, unless `--json` is given and there is a JSON value. Any
  * failure is thrown after printing.
  */
-export class CommandResult {
+export class CommandResult<Json = object> {
   constructor(
-    readonly json: unknown,
+    readonly json: Json | undefined,
     readonly text?: string,
     readonly failure?: Error,
+  ) {}
+}
+
+/** An error that a command prints as JSON in place of its result, and then throws. It never reaches the command's form. */
+export class ErrorReport {
+  /** @param text replaces the JSON unless `--json` is given */
+  constructor(
+    readonly json: object,
+    readonly failure: Error,
+    readonly text?: string,
   ) {}
 }
 

@@ -8,9 +8,14 @@ import { positiveCount } from '../parse';
 import { tokenFile } from '../services';
 import { runVerification } from '../verification/verdict';
 import { audit } from '../verification/audit';
+import { ROUND_FORMS } from '../terminal/forms/rounds';
 
 export const auditCommand = () =>
-  command('audit', 'verify a published round; exits with status 0 if all checks pass, and 1 otherwise')
+  command(
+    'audit',
+    'verify a published round; exits with status 0 if all checks pass, and 1 otherwise',
+    ROUND_FORMS.audit,
+  )
     .argument(
       '[url or directory]',
       "coordinator URL, transcript URL, or directory that contains a transcript (default: the fleet's coordinator)",

@@ -5,6 +5,7 @@ import { makeBackup, restoreBackup } from '../backup/data-directory';
 import { command } from '../command';
 import { UsageError } from '../output';
 import { count, nonNegative } from '../parse';
+import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 /** Loads the driver on demand, because it would slow down the start of every other command. */
 const loadPostgres = () => import('../backup/postgres');
@@ -14,6 +15,7 @@ export const backupCommand = () =>
     'backup',
     'write a consistent snapshot of a running or stopped coordinator or router-node to a file; excludes ' +
       'votes and epoch secrets',
+    OPERATION_FORMS.backup,
   )
     .usage('<dataDir> <file>  |  backup --postgres <file>')
     .argument('<paths...>', "the service's data directory, and the backup file to create (mode 0600)")
@@ -29,6 +31,7 @@ export const restoreCommand = () =>
     'restore',
     'restore a backup into an empty data directory or database; the service compensates for lost state ' +
       'when it starts',
+    OPERATION_FORMS.restore,
   )
     .usage('<file> <dataDir>  |  restore --postgres <file>')
     .argument('<paths...>', "a file written by secagg backup, and the service's data directory")

@@ -5,6 +5,7 @@ import { UsageError } from '../output';
 import { oneOf, parseOutputFile, parseText, positive, positiveCount, rejectValue } from '../parse';
 import { checkSource } from '../source-check/check-source';
 import { checkSignals } from '../source-check/signals/check-signals';
+import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
 
 const DEFAULT_TIMEOUT_S = 60;
 const MAX_TIMEOUT_S = 3600;
@@ -45,6 +46,7 @@ export function checkSourceCommand(): Commander {
   const check = command(
     'check-source',
     "check how a node counts the spans of your libraries, or your router's signals. Exits with status 1 unless they count as defined",
+    DIAGNOSIS_FORMS['check-source'],
   )
     .argument('[command...]', 'command that makes one instrumented model call, after --', appendVerbatim)
     .option('--record <file>', 'save the spans for a bug report; they can contain prompts', parseOutputFile)

@@ -17,16 +17,18 @@ import {
   stopSchedule,
   changeCluster,
 } from '../authority/clusters/changes';
+import { type TerminalForm } from '../terminal/form';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
-const createChangeCommand = (name: string, what: string) =>
-  addConfigOptions(command(name, what)).option(
+const createChangeCommand = <Result extends object>(name: string, what: string, form: TerminalForm<Result>) =>
+  addConfigOptions(command(name, what, form)).option(
     '--cluster <name>',
     "cluster to change (default: the fleet's only cluster)",
     cluster,
   );
 
 const createNameCommands = (kind: NameKind) => [
-  createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`)
+  createChangeCommand(`add-${kind}`, `add ${kind}s to future rounds`, FLEET_FORMS[`cluster add-${kind}`])
     .argument(`<${kind}s...>`)
     .option('--new', `add the ${kind} even if its name differs from an existing one only in case or spacing`)
     .action((args, options, output) => {
@@ -34,7 +36,7 @@ const createNameCommands = (kind: NameKind) => [
       for (const warning of warnAboutNames(kind, names)) output.err(`warning: ${warning}`);
       return changeNames(kind, options, output, (before) => addNames(kind, before, names, options.new));
     }),
-  createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`)
+  createChangeCommand(`remove-${kind}`, `remove ${kind}s from future rounds`, FLEET_FORMS[`cluster remove-${kind}`])
     .argument(`<${kind}s...>`)
     .action((names, options, output) =>
       changeNames(kind, options, output, (before) => {
@@ -52,7 +54,11 @@ export const clusterCommand = () =>
     'change the catalogue, schedule and plans of a running coordinator',
     ...createNameCommands('model'),
     ...createNameCommands('task'),
-    createChangeCommand('watch', 'set the models that members compare in daily rounds, to detect regressions')
+    createChangeCommand(
+      'watch',
+      'set the models that members compare in daily rounds, to detect regressions',
+      FLEET_FORMS['cluster watch'],
+    )
       .argument('<models...>')
       .option(...fleetJudgeOption)
       .action((args, options, output) => {
@@ -60,14 +66,20 @@ export const clusterCommand = () =>
         for (const warning of warnAboutNames('model', models)) output.err(`warning: ${warning}`);
         return watchModels(models, options, output);
       }),
-    createChangeCommand('unwatch', 'stop the shared comparisons; the schedule stays').action(
-      async (options, output) => {
-        const { cluster } = await changeCluster(options, output, ({ watch: _watch, ...entry }) => entry);
-        return { cluster: clusterName(cluster, options.dir), watch: 'off' };
-      },
-    ),
+    createChangeCommand(
+      'unwatch',
+      'stop the shared comparisons; the schedule stays',
+      FLEET_FORMS['cluster unwatch'],
+    ).action(async (options, output) => {
+      const { cluster } = await changeCluster(options, output, ({ watch: _watch, ...entry }) => entry);
+      return { cluster: clusterName(cluster, options.dir), watch: 'off' };
+    }),
     addVectorOptions(
-      createChangeCommand('set-vector', 'make a cluster sum arbitrary vectors, or change its vector or schedule'),
+      createChangeCommand(
+        'set-vector',
+        'make a cluster sum arbitrary vectors, or change its vector or schedule',
+        FLEET_FORMS['cluster set-vector'],
+      ),
     )
       .option(
         '--rounds <n>',
@@ -78,10 +90,12 @@ export const clusterCommand = () =>
     createChangeCommand(
       'stop-schedule',
       'stop starting the rounds of a vector cluster; a round in progress finishes',
+      FLEET_FORMS['cluster stop-schedule'],
     ).action(stopSchedule),
     createChangeCommand(
       'add-quality',
       'aggregate quality scores in future rounds, with most of the privacy budget',
+      FLEET_FORMS['cluster add-quality'],
     ).action(async (options, output) => {
       const { cluster, fields } = await changeCluster(options, output, addQuality);
       return { cluster: clusterName(cluster, options.dir), fields };
@@ -91,6 +105,7 @@ export const clusterCommand = () =>
         'apply',
         "replace all clusters with those in a file, in the configuration's format; accepts names instead of " +
           'hashes',
+        FLEET_FORMS['cluster apply'],
       ).argument('<file>', '{ "clusters": [ .. ] }'),
     ).action(async (file, options, output) => {
       const named = readClusters(file).clusters.map((entry) => ({ ...entry, cluster: cluster(entry.cluster) }));

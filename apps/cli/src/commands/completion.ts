@@ -3,9 +3,14 @@ import { type Command } from 'commander';
 import { command } from '../command';
 import { CommandResult } from '../output';
 import { oneOf } from '../parse';
+import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 export const completionCommand = (program: Command) =>
-  command('completion', 'print a shell completion script; load it with source <(secagg completion bash)')
+  command(
+    'completion',
+    'print a shell completion script; load it with source <(secagg completion bash)',
+    OPERATION_FORMS.completion,
+  )
     .argument('<shell>', 'bash or zsh', oneOf('bash', 'zsh'))
     .action((shell) => {
       const text = script(listCompletions(program, '').join('\n'));

@@ -8,12 +8,14 @@ import { positiveCount, serviceUrl, parseOutputFile } from '../parse';
 import { tokenFile } from '../services';
 import { runVerification } from '../verification/verdict';
 import { verifyDecision } from '../verification/decision';
+import { ROUND_FORMS } from '../terminal/forms/rounds';
 
 export const decisionCommand = () =>
   command(
     'decision',
     "verify a quorum's decision on a round using only the authority's key; exits with status 0 if the " +
       'proof is valid, and 1 otherwise',
+    ROUND_FORMS.decision,
   )
     .argument('[file or url]', 'proof file, or URL of a coordinator or router-node (default: standard input)')
     .option(...authorityOption)

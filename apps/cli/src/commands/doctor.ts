@@ -7,6 +7,7 @@ import { UsageError } from '../output';
 import { positiveCount, serviceUrl } from '../parse';
 import { tokenFile } from '../services';
 import { DEFAULT_NODE_URL, examine, findNode } from '../doctor/service';
+import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
 
 /** The hook waits up to 10 seconds between attempts to deliver a report. */
 const REPORT_WAIT_S = 15;
@@ -16,6 +17,7 @@ export const doctorCommand = () =>
     'doctor',
     "diagnose a service's setup and suggest fixes; run it on the same machine with the same environment. " +
       'Exits with status 1 if the setup has a fault',
+    DIAGNOSIS_FORMS.doctor,
   )
     .argument('[command...]', 'command that starts the service, after --; it is run with --check-config')
     .option('--coordinator <url>', 'coordinator URL to use instead of the configured one', serviceUrl)

@@ -3,19 +3,20 @@ import { operatorOption, urlArgument } from '../authority/directory/fleet-lookup
 import { positiveCount } from '../parse';
 import { tokenFile, withCoordinator } from '../services';
 import { fetchCurrentEpoch, startEpoch } from '../rounds/epochs';
+import { ROUND_FORMS } from '../terminal/forms/rounds';
 
 export const epochCommand = () =>
   group(
     'epoch',
     'manage committee epochs',
-    command('start', 'start a new committee epoch and wait until all members have signed')
+    command('start', 'start a new committee epoch and wait until all members have signed', ROUND_FORMS['epoch start'])
       .argument(...urlArgument)
       .option(...operatorOption)
       .option('--wait-s <n>', 'seconds to wait', positiveCount, 60)
       .action((url, { operator, waitS }) =>
         withCoordinator(url, { operator }, (client) => startEpoch(client, operator, waitS)),
       ),
-    command('show', 'show the active epoch, as reported by the coordinator')
+    command('show', 'show the active epoch, as reported by the coordinator', ROUND_FORMS['epoch show'])
       .argument(...urlArgument)
       .addOption(tokenFile())
       .action((url, credentials) =>

@@ -6,11 +6,13 @@ import { command } from '../command';
 import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
 import { handOver } from '../authority/signing/hand-over';
 import { parseOutputFile } from '../parse';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetHandOverCommand = () =>
   command(
     'hand-over',
     "rotate the authority's key to a new key endorsed by the current one, and publish the re-signed documents",
+    FLEET_FORMS['fleet hand-over'],
   )
     .option(...coordinatorOption)
     .option(

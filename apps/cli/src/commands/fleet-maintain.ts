@@ -7,9 +7,14 @@ import { runPass } from '../authority/maintainer/pass';
 import { CommandResult, ExitWithStatus, type CommandOutput } from '../output';
 import { withCoordinator } from '../services';
 import { EXPIRY_WARNING, checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetMaintainCommand = () =>
-  command('maintain', 'keep admitting preapproved nodes, and renewing certificates, policy, roster and freshness')
+  command(
+    'maintain',
+    'keep admitting preapproved nodes, and renewing certificates, policy, roster and freshness',
+    FLEET_FORMS['fleet maintain'],
+  )
     .option('--once', 'make one pass and exit, with status 1 if the coordinator is unreachable')
     .option(...coordinatorOption)
     .addOption(fleetDir())

@@ -5,11 +5,16 @@ import { collect, nameList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy/change-policy';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetPolicyCommand = () =>
   addPolicyOptions(
     addSignedTermOptions(
-      command('policy', 'sign the next version of the policy; settings that you omit stay unchanged'),
+      command(
+        'policy',
+        'sign the next version of the policy; settings that you omit stay unchanged',
+        FLEET_FORMS['fleet policy'],
+      ),
     )
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
       .option(

@@ -7,6 +7,7 @@ import { oneOf } from '../parse';
 import { signAndPublish } from '../authority/publishing/publish';
 import { warnAboutConflicts } from '../authority/policy/signed-terms/conflicts';
 import { chooseVersions, describeSampledRounds, findDrawnLimit } from '../authority/policy/sampling';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 function warnAboutConsent(terms: PolicyTerms): string {
   const limit = Math.max(...terms.clusters.flatMap((cluster) => findDrawnLimit(terms, cluster) ?? []));
@@ -17,7 +18,11 @@ function warnAboutConsent(terms: PolicyTerms): string {
 }
 
 export const fleetSamplingCommand = () =>
-  command('sampling', 'switch the fleet to sampled rounds or back, by signing and publishing the next policy')
+  command(
+    'sampling',
+    'switch the fleet to sampled rounds or back, by signing and publishing the next policy',
+    FLEET_FORMS['fleet sampling'],
+  )
     .argument('<state>', 'on or off; upgrade the coordinator and the nodes before you switch it on', oneOf('on', 'off'))
     .option(...coordinatorOption)
     .option('--no-publish', 'sign without publishing')

@@ -4,9 +4,14 @@ import { fleetDir, WITH_OR_WITHOUT_KEY } from '../authority/directory/fleet-look
 import { CommandResult } from '../output';
 import { describePairs } from '../authority/policy/owners/describe';
 import { fleetOverview, type Overview, line, formatCertificate } from '../authority/membership/overview';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetShowCommand = () =>
-  command('show', 'list the policy, roster, certificates and freshness statement with their validity periods')
+  command(
+    'show',
+    'list the policy, roster, certificates and freshness statement with their validity periods',
+    FLEET_FORMS['fleet show'],
+  )
     .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
     .action(({ dir: directory }) => {
       const shown = fleetOverview(directory, Date.now());

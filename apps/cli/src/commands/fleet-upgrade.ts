@@ -6,12 +6,14 @@ import { oneOf } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { readersOption } from '../authority/policy/signed-terms/readers';
 import { upgradeFleet } from '../authority/policy/fleet-upgrade';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetUpgradeCommand = () =>
   addSignedTermOptions(
     command(
       'upgrade',
       'check that every node is recent enough, and then sign and publish a policy with these terms',
+      FLEET_FORMS['fleet upgrade'],
     ).option('--cluster <id>', "cluster to upgrade (default: the fleet's only cluster)"),
   )
     .option(...ownersOption)

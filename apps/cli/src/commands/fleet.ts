@@ -24,6 +24,7 @@ import { fleetUpgradeCommand } from './fleet-upgrade';
 import { freshnessCommand } from './freshness';
 import { signRenewals, certifyParty } from '../authority/membership/certificates';
 import { checkAndPublish } from '../authority/publishing/checked-publication';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetCommand = () =>
   group(
@@ -33,7 +34,7 @@ export const fleetCommand = () =>
     fleetInitCommand(),
     fleetMaintainCommand(),
     fleetPolicyCommand(),
-    command('issue', 'issue a certificate to a party')
+    command('issue', 'issue a certificate to a party', FLEET_FORMS['fleet issue'])
       .argument('<id>', 'a-z 0-9 . _ -')
       .requiredOption(
         '--roles <roles>',
@@ -49,7 +50,11 @@ export const fleetCommand = () =>
       .option('--days <n>', 'days until the certificate expires', positiveCount, 365)
       .addOption(fleetDir())
       .action(certifyParty),
-    command('roster', 'sign the next version of the roster, with all certificates issued so far')
+    command(
+      'roster',
+      'sign the next version of the roster, with all certificates issued so far',
+      FLEET_FORMS['fleet roster'],
+    )
       .option('--revoke <ids>', 'parties whose certificates to revoke', collect(wordList))
       .option('--days <n>', 'days until the roster expires', positiveCount, 365)
       .addOption(fleetDir())
@@ -58,7 +63,11 @@ export const fleetCommand = () =>
           addWarnings(signNextRoster(directory, revoke, days), revoke ? warnAboutMembership(directory) : []),
         ),
       ),
-    command('publish', 'send the policy, roster and freshness statement to coordinators and router-nodes')
+    command(
+      'publish',
+      'send the policy, roster and freshness statement to coordinators and router-nodes',
+      FLEET_FORMS['fleet publish'],
+    )
       .argument('[urls...]', "URLs of coordinators and router-nodes (default: the fleet's coordinator)")
       .option('--signed <file>', 'first import the documents in this file, written by `secagg fleet sign`')
       .addOption(fleetDir())
@@ -70,6 +79,7 @@ export const fleetCommand = () =>
     command(
       'sign',
       "issue certificates from a file of requests and sign the roster; run this on the authority's machine",
+      FLEET_FORMS['fleet sign'],
     )
       .argument('<file>', 'requests file, written by `secagg routers approve` on a machine without authority.key')
       .argument('[names...]', 'parties to approve; use name=key to require a specific public key')
@@ -78,14 +88,22 @@ export const fleetCommand = () =>
       .option('--out <file>', 'file to write the signed documents to', parseOutputFile, 'signed.json')
       .addOption(fleetDir())
       .action((file, names, options) => signRequests(file, { ...options, names })),
-    command('coordinator', 'set the coordinator URL that invitations and other commands use by default')
+    command(
+      'coordinator',
+      'set the coordinator URL that invitations and other commands use by default',
+      FLEET_FORMS['fleet coordinator'],
+    )
       .argument('<url>', 'URL of the coordinator', serviceUrl)
       .addOption(fleetDir())
       .action(async (url, { dir: directory }) => {
         await directory.withLock(() => directory.writeRecord({ ...directory.record(), coordinator: url }));
         return { coordinator: parseServiceUrl(url).shown };
       }),
-    command('renew', 'renew and publish certificates, policy and roster, valid from today; revokes nothing')
+    command(
+      'renew',
+      'renew and publish certificates, policy and roster, valid from today; revokes nothing',
+      FLEET_FORMS['fleet renew'],
+    )
       .argument('[names...]', 'parties to renew (default: all unrevoked certificates, and the policy)')
       .option('--public-key <hex>', 'new public key for a single party, from secagg identity next', publicKey)
       .option('--days <n>', 'days until the renewed documents expire', positiveCount, 365)

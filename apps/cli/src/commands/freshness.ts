@@ -9,18 +9,27 @@ import { positive, positiveCount, publicKey, serviceUrl } from '../parse';
 import { tokenFile } from '../services';
 import { describeKey, lend } from '../authority/signing/online-key';
 import { renewAndPublish, revokeOnlineKey } from '../authority/publishing/freshness';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const freshnessCommand = () =>
   group(
     'freshness',
     'manage freshness statements, which confirm that the policy and roster are current',
-    command('sign', "sign a statement with the authority's key; fleet init, policy and roster also do this")
+    command(
+      'sign',
+      "sign a statement with the authority's key; fleet init, policy and roster also do this",
+      FLEET_FORMS['fleet freshness sign'],
+    )
       .option('--hours <n>', "hours until the statement expires (default: the policy's maximum age)", positive)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory, hours }) =>
         directory.withLock(() => signStatement(directory, getStatementLifetime(directory, hours))),
       ),
-    command('lend', 'authorise an online key to sign statements while the authority stays offline')
+    command(
+      'lend',
+      'authorise an online key to sign statements while the authority stays offline',
+      FLEET_FORMS['fleet freshness lend'],
+    )
       .option('--public-key <hex>', 'public key generated elsewhere (default: generate freshness.key here)', publicKey)
       .option('--days <n>', 'days until the key expires', positiveCount, 90)
       .option(
@@ -33,6 +42,7 @@ export const freshnessCommand = () =>
     command(
       'renew',
       'sign a statement with the online key and send it to coordinators and router-nodes; repeats with --every',
+      FLEET_FORMS['fleet freshness renew'],
     )
       .argument('[urls...]', 'URLs of coordinators and router-nodes')
       .option('--key <file>', 'online key file (default: freshness.key in the fleet directory)')
@@ -49,11 +59,15 @@ export const freshnessCommand = () =>
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .addOption(tokenFile())
       .action((urls, options, output) => renewAndPublish(urls.map(serviceUrl), options, output)),
-    command('revoke', 'revoke the online key and publish a roster that invalidates its statements')
+    command(
+      'revoke',
+      'revoke the online key and publish a roster that invalidates its statements',
+      FLEET_FORMS['fleet freshness revoke'],
+    )
       .option(...coordinatorOption)
       .addOption(fleetDir())
       .action(({ dir: directory, coordinator }) => revokeOnlineKey(directory, coordinator)),
-    command('show', 'show the latest statement and the online key')
+    command('show', 'show the latest statement and the online key', FLEET_FORMS['fleet freshness show'])
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory }) => {
         const proof = directory.freshness();

@@ -8,6 +8,7 @@ import {
   rotateStoreKey,
   showIdentity,
 } from '../credentials/identity-keys';
+import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 const STORE_KEY_OPTION = '--store-key <file>';
 const idOption = ['--id <id>', 'id of the party that owns the key; requires --store-key'] as const;
@@ -16,12 +17,20 @@ export const identityCommand = () =>
   group(
     'identity',
     "manage a party's signing key",
-    command('create', 'generate a private key and print the public key to give to the fleet authority')
+    command(
+      'create',
+      'generate a private key and print the public key to give to the fleet authority',
+      OPERATION_FORMS['identity create'],
+    )
       .argument('<file>', 'key file to create (mode 0600)')
       .option(STORE_KEY_OPTION, "encrypt the key with the service's store key in this file")
       .option(...idOption)
       .action(createIdentity),
-    command('next', 'generate the next key; the party switches to it once the roster lists it')
+    command(
+      'next',
+      'generate the next key; the party switches to it once the roster lists it',
+      OPERATION_FORMS['identity next'],
+    )
       .argument(
         '<file>',
         'private key file; the next key is written to FILE.next, and a certified key there first replaces FILE',
@@ -34,15 +43,23 @@ export const identityCommand = () =>
         serviceUrl,
       )
       .action(createNextIdentity),
-    command('seal', 'encrypt a private key that is unencrypted, or sealed under the previous store key')
+    command(
+      'seal',
+      'encrypt a private key that is unencrypted, or sealed under the previous store key',
+      OPERATION_FORMS['identity seal'],
+    )
       .argument('<file>')
       .requiredOption('--id <id>', 'id of the party that owns the key')
       .requiredOption(STORE_KEY_OPTION, "the service's store key (32 bytes, mode 0600)")
       .action(sealIdentity),
-    command('change-store-key', 'rotate a store key; the service re-encrypts its secrets at its next start')
+    command(
+      'change-store-key',
+      'rotate a store key; the service re-encrypts its secrets at its next start',
+      OPERATION_FORMS['identity change-store-key'],
+    )
       .argument('<file>', 'store key file; the old key is kept as FILE.previous until you delete it')
       .action(rotateStoreKey),
-    command('show', 'print the public key of a private key')
+    command('show', 'print the public key of a private key', OPERATION_FORMS['identity show'])
       .argument('<file>')
       .option(STORE_KEY_OPTION, 'store key, if the private key is sealed')
       .option('--id <id>', 'id of the owner, if the private key is sealed')

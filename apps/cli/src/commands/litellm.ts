@@ -9,6 +9,7 @@ import { findLocalNode } from '../node/local-node';
 import { CommandResult, CommandError } from '../output';
 import { getServiceUrl, type SetUp } from '../service-set-up';
 import { getExecutable } from '../terminal/suggestions';
+import { NODE_FORMS } from '../terminal/forms/node';
 
 const REPORTING_CONFIG = `litellm_settings:
   callbacks: ["secagg_router.secagg_router"]`;
@@ -51,7 +52,7 @@ function findJoinedNode(): SetUp | undefined {
 }
 
 const initCommand = () =>
-  command('init', 'write the hook secagg_router.py and print the settings that enable it')
+  command('init', 'write the hook secagg_router.py and print the settings that enable it', NODE_FORMS['litellm init'])
     .argument('[directory]', "the directory that contains the proxy's config.yaml (default: the current directory)")
     .option('--force', 'replace an existing secagg_router.py that has different contents')
     .action((directory, { force }) => {

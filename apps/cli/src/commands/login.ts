@@ -12,6 +12,7 @@ import { CommandError } from '../output';
 import { oneOf } from '../parse';
 import { createLoginLink } from '../authority/signing/login-link';
 import { addLogin, removeLogin } from '../credentials/logins';
+import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 const fileOption = ['--file <file>', "the coordinator's loginsFile (SECAGG_LOGINS_FILE)"] as const;
 
@@ -19,7 +20,11 @@ export const loginCommand = () =>
   group(
     'login',
     "manage logins to a coordinator's dashboard",
-    command('add', 'create a token and print it once; replaces any existing token with this name')
+    command(
+      'add',
+      'create a token and print it once; replaces any existing token with this name',
+      OPERATION_FORMS['login add'],
+    )
       .argument('<name>', 'name of the user or client')
       .requiredOption(...fileOption)
       .option(
@@ -29,11 +34,15 @@ export const loginCommand = () =>
         'viewer',
       )
       .action((name, { file, role }) => addLogin(file, name, role)),
-    command('remove', 'revoke a token and end its sessions immediately')
+    command('remove', 'revoke a token and end its sessions immediately', OPERATION_FORMS['login remove'])
       .argument('<name>', 'name of the login')
       .requiredOption(...fileOption)
       .action((name, { file }) => removeLogin(file, name)),
-    command('link', 'print a secret, single-use login link for a fleet operator, valid for about a minute')
+    command(
+      'link',
+      'print a secret, single-use login link for a fleet operator, valid for about a minute',
+      OPERATION_FORMS['login link'],
+    )
       .argument(...urlArgument)
       .option(...operatorOption)
       .action(async (url, { operator }) => {

@@ -8,9 +8,14 @@ import { readJson } from '../files';
 import { CommandResult } from '../output';
 import { nodeArgument, withRouterNode, tokenFile } from '../services';
 import { formatReport } from '../status/name-report';
+import { NODE_FORMS } from '../terminal/forms/node';
 
 export const namesCommand = () =>
-  command('names', "show which of a router-node's waiting requests match the catalogue, and why the others do not")
+  command(
+    'names',
+    "show which of a router-node's waiting requests match the catalogue, and why the others do not",
+    NODE_FORMS.names,
+  )
     .argument(...nodeArgument)
     .option(
       '--aliases <file>',

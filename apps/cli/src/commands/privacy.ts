@@ -5,9 +5,10 @@
 import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/dp-noise';
 import { parseRoutersPerPair } from '../authority/policy/owners/options';
 import { command, group } from '../command';
-import { CommandResult, type CommandOutput } from '../output';
+import { type CommandOutput, ErrorReport } from '../output';
 import { wordList, count, delta, number, oneOf, positive, positiveCount } from '../parse';
 import { planPrivacy } from '../privacy/plan';
+import { PRIVACY_FORMS } from '../terminal/forms/privacy';
 
 const deltaOption = ['--delta <d>', 'delta, the probability that the epsilon bound fails', number] as const;
 
@@ -15,7 +16,11 @@ export const privacyCommand = () =>
   group(
     'privacy',
     'calculate privacy costs and plan budgets',
-    command('rho-to-epsilon', 'convert a zCDP cost (rho) to epsilon at a given delta')
+    command(
+      'rho-to-epsilon',
+      'convert a zCDP cost (rho) to epsilon at a given delta',
+      PRIVACY_FORMS['privacy rho-to-epsilon'],
+    )
       .requiredOption('--rho <r>', 'zCDP cost', number)
       .requiredOption(...deltaOption)
       .action(({ rho, delta }, output) =>
@@ -24,13 +29,18 @@ export const privacyCommand = () =>
     command(
       'epsilon-to-rho',
       'convert epsilon at a given delta to the largest zCDP cost (rho) it allows, for use in settings',
+      PRIVACY_FORMS['privacy epsilon-to-rho'],
     )
       .requiredOption('--epsilon <e>', 'privacy cost', number)
       .requiredOption(...deltaOption)
       .action(({ epsilon, delta }, output) =>
         runCalculation(output, () => ({ epsilon, rho: epsilonToRho(epsilon, delta), tau: 0, delta })),
       ),
-    command('sum', 'calculate the privacy cost of a sum in which every contribution has discrete Gaussian noise')
+    command(
+      'sum',
+      'calculate the privacy cost of a sum in which every contribution has discrete Gaussian noise',
+      PRIVACY_FORMS['privacy sum'],
+    )
       .requiredOption('--contributors <n>', 'honest contributions in the sum', positiveCount)
       .requiredOption('--scale <s>', "standard deviation of each contribution's noise, in integer units", positive)
       .requiredOption('--sensitivity <d2>', 'largest L2 norm of one privacy unit, in integer units', positive)
@@ -46,13 +56,13 @@ export const privacyCommand = () =>
   );
 
 /** In a pipe, prints the result or the error as one JSON object. The exit status distinguishes the two. */
-function runCalculation<Result>({ isReadable }: CommandOutput, calculate: () => Result): CommandResult {
+function runCalculation<Result>({ isReadable }: CommandOutput, calculate: () => Result): Result | ErrorReport {
   try {
-    return new CommandResult(calculate());
+    return calculate();
   } catch (error) {
     if (isReadable || !(error instanceof DpNoiseError)) throw error;
     const { code, message, details } = error;
-    return new CommandResult({ code, message, details }, undefined, error);
+    return new ErrorReport({ code, message, details }, error);
   }
 }
 
@@ -61,6 +71,7 @@ const planOptions = () =>
     'plan',
     "estimate a round's noise and standard errors from its epsilon or from a budget, and check that a " +
       'schedule fits the budget; assumes the privacy unit `request`',
+    PRIVACY_FORMS['privacy plan'],
   )
     .option('--epsilon <e>', 'maximum privacy cost of one round', positive)
     .option(

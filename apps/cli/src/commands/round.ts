@@ -17,6 +17,7 @@ import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
 import { fetchLatestRound, FINAL_PHASES, resolveRound, waitForRound } from '../rounds/waiting';
 import { checkResultFormat, showEarlierResult, showResult } from '../rounds/show-result';
+import { ROUND_FORMS } from '../terminal/forms/rounds';
 
 const numberOption = ['--round <n>', 'round number (default: the latest)', positiveCount] as const;
 
@@ -24,7 +25,11 @@ export const roundCommand = () =>
   group(
     'round',
     "start and inspect a cluster's rounds",
-    command('start', "announce a round now; omitted options come from the coordinator's configuration")
+    command(
+      'start',
+      "announce a round now; omitted options come from the coordinator's configuration",
+      ROUND_FORMS['round start'],
+    )
       .argument(...urlArgument)
       .option(...clusterOption)
       .option(...operatorOption)
@@ -72,7 +77,7 @@ export const roundCommand = () =>
           vector: layout.vector && getVectorShape(layout.vector),
         };
       }),
-    command('status', 'show the status of a round')
+    command('status', 'show the status of a round', ROUND_FORMS['round status'])
       .argument(...urlArgument)
       .option(...clusterOption)
       .option(...numberOption)
@@ -93,7 +98,11 @@ export const roundCommand = () =>
           return { cluster, round: found.round, phase, contributions, reason, next: planned };
         }),
       ),
-    command('result', 'print the aggregated signal, recomputed from the published transcript')
+    command(
+      'result',
+      'print the aggregated signal, recomputed from the published transcript',
+      ROUND_FORMS['round result'],
+    )
       .argument(...urlArgument)
       .option(...clusterOption)
       .option('--authority <file>', "trusted authority key (default: the fleet's authority.pub)")

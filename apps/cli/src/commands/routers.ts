@@ -17,13 +17,18 @@ import { signAndPublish } from '../authority/publishing/publish';
 import { repeatLocation, suggest } from '../terminal/suggestions';
 import { listRouters } from '../authority/membership/router-list';
 import { inviteRouters } from '../authority/membership/invitation-steps';
+import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const routersCommand = () =>
   group(
     'routers',
     'invite, approve, list and revoke routers',
     inviteCommand(),
-    command('list', "list pending requests and invitations, and each node's certificate and last contact")
+    command(
+      'list',
+      "list pending requests and invitations, and each node's certificate and last contact",
+      FLEET_FORMS['routers list'],
+    )
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action(({ dir: directory, coordinator }) => listRouters(directory, coordinator)),
@@ -31,6 +36,7 @@ export const routersCommand = () =>
       'approve',
       'issue the requested certificates, then sign and publish the roster; without authority.key, write ' +
         "the requests to a file for the authority's machine",
+      FLEET_FORMS['routers approve'],
     )
       .argument('[names...]', 'names from `secagg routers list`; use name=key to require a specific public key')
       .option('--all', 'approve every valid pending request')
@@ -44,7 +50,11 @@ export const routersCommand = () =>
       .option(...coordinatorOption)
       .addOption(fleetDir(WITH_OR_WITHOUT_KEY))
       .action((names, { coordinator, ...options }) => approve({ ...options, names }, coordinator)),
-    command('revoke', 'revoke certificates and unused invitations, then sign and publish the roster')
+    command(
+      'revoke',
+      'revoke certificates and unused invitations, then sign and publish the roster',
+      FLEET_FORMS['routers revoke'],
+    )
       .argument('<names...>')
       .option(...coordinatorOption)
       .addOption(fleetDir())
@@ -58,7 +68,11 @@ export const routersCommand = () =>
 
 /** Creates invitations. Each is a secret that entitles one party to one certificate. */
 const inviteCommand = () =>
-  command('invite', 'invite routers and print the join command for each; keep the invitations secret')
+  command(
+    'invite',
+    'invite routers and print the join command for each; keep the invitations secret',
+    FLEET_FORMS['routers invite'],
+  )
     .argument('<names...>', 'a-z 0-9 . _ -')
     .option('--cluster <name>', "cluster that the routers will join (default: the fleet's only cluster)", cluster)
     .option(

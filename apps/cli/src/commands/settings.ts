@@ -2,8 +2,9 @@
 import { settingRows } from '@secagg/host';
 import { command } from '../command';
 import { cliSchema, cliVariables } from '../settings';
+import { OPERATION_FORMS } from '../terminal/forms/operations';
 
 export const settingsCommand = () =>
-  command('settings', 'list the environment variables that secagg itself reads').action(() =>
+  command('settings', 'list the environment variables that secagg itself reads', OPERATION_FORMS.settings).action(() =>
     settingRows(cliSchema, cliVariables),
   );

@@ -7,9 +7,14 @@ import { command } from '../command';
 import { clusterName, clusterOption, onlyCluster, urlArgument } from '../authority/directory/fleet-lookup';
 import { alignColumns, CommandResult, pluralise } from '../output';
 import { tokenFile, withCoordinator } from '../services';
+import { ROUND_FORMS } from '../terminal/forms/rounds';
 
 export const suspicionCommand = () =>
-  command('suspicion', "list routers that the coordinator suspects of repeatedly corrupting their groups' sums")
+  command(
+    'suspicion',
+    "list routers that the coordinator suspects of repeatedly corrupting their groups' sums",
+    ROUND_FORMS.suspicion,
+  )
     .argument(...urlArgument)
     .option(...clusterOption)
     .addOption(tokenFile())

@@ -7,12 +7,14 @@ import { publicKey, serviceUrl, time, parseText } from '../parse';
 import { readToken, tokenFile, withClient } from '../services';
 import { runVerification } from '../verification/verdict';
 import { verifyTotals } from '../verification/totals';
+import { ROUND_FORMS } from '../terminal/forms/rounds';
 
 export const totalCommand = () =>
   command(
     'total',
     "verify a parent's totals against its cohorts' authority keys; exits with status 0 if they are " +
       'correct, and 1 otherwise',
+    ROUND_FORMS.total,
   )
     .argument('<url>', 'URL of the parent', serviceUrl)
     .requiredOption('--parent-key <hex>', 'public key of the parent', publicKey)

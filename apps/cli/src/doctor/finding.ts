@@ -62,8 +62,13 @@ function getLabel(finding: Finding): string {
   return finding.action ? LABELS[getVerdict([finding])] : 'ok';
 }
 
+export interface Diagnosis {
+  readonly well: boolean;
+  readonly findings: readonly Finding[];
+}
+
 /** Builds the doctor's output. Only a fault changes the exit status. */
-export function buildReport(all: readonly Finding[]): CommandResult {
+export function buildReport(all: readonly Finding[]): CommandResult<Diagnosis> {
   const faults = new Set(all.filter(isFault).map(({ check }) => check));
   // The service's report would repeat a fault that the doctor has found itself.
   const findings = all.filter(

@@ -24,12 +24,15 @@ interface BudgetOptions {
   readonly delta: number;
 }
 
+export type BudgetReport = ReturnType<typeof describeLedger>;
+export type BudgetHistory = Awaited<ReturnType<RouterNodeClient['budgetHistory']>>;
+
 const isNotFound = (error: unknown): boolean => error instanceof SecaggError && error.code === 'not_found';
 
 export async function fetchBudget(
   url: string | undefined,
   { tokenFile, cluster, delta }: BudgetOptions,
-): Promise<object> {
+): Promise<BudgetReport> {
   const ledger = await withRouterNode(url, tokenFile, fetchNodeLedger).catch((error: unknown) => {
     if (url === undefined || !isNotFound(error)) throw error;
     return withCoordinator(url, { tokenFile }, (client) => fetchCoordinatorLedger(client, cluster));
@@ -42,7 +45,7 @@ export async function fetchBudget(
 export function fetchBudgetHistory(
   url: string | undefined,
   { tokenFile, limit, before }: { readonly tokenFile?: string; readonly limit: number; readonly before?: number },
-): Promise<object> {
+): Promise<BudgetHistory> {
   return withRouterNode(url, tokenFile, (node) => node.budgetHistory({ limit, before })).catch((error: unknown) => {
     if (!isNotFound(error)) throw error;
     throw new SecaggError(
@@ -79,7 +82,7 @@ async function fetchCoordinatorLedger(client: CoordinatorClient, selected: strin
   return { id, cluster: clusterName(hash), privacy, isCoordinator: true };
 }
 
-function describeLedger({ id, cluster, privacy, isCoordinator }: Ledger, atDelta: number): object {
+function describeLedger({ id, cluster, privacy, isCoordinator }: Ledger, atDelta: number) {
   const rho = {
     budget: privacy.budget_rho,
     spent: privacy.spent_rho,

@@ -27,7 +27,9 @@ const MAX_DECIMALS = 4;
 const SUGGESTED_ROUNDS = 28;
 
 /** Lists the values that the services withhold as noise. The released fields stay equal to those of `signal.json`. */
-export function annotateNoisyValues(result: Result): Result & { readonly withheld_by_services?: readonly Withheld[] } {
+export function annotateNoisyValues<Shown extends Result>(
+  result: Shown,
+): Shown & { readonly withheld_by_services?: readonly Withheld[] } {
   const known = new Set(result.withheld);
   const added = withholdNoisyValues(result).withheld.filter((entry) => !known.has(entry));
   return added.length === 0 ? result : { ...result, withheld_by_services: added };

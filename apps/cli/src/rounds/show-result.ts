@@ -14,6 +14,9 @@ import {
   type VerifiedResult,
 } from './verified-results';
 
+/** The result of one round, or of several pooled rounds. */
+export type ShownResult = VerifiedResult['result'] | ReturnType<typeof serveResult>;
+
 interface ResultFormat {
   readonly table?: true;
   readonly csv?: true;
@@ -29,7 +32,11 @@ export function checkResultFormat({ table, csv, json, rounds = 1 }: ResultFormat
     throw new UsageError(`--rounds pools at most ${MAX_POOLED_ROUNDS} rounds, got ${rounds}; use --csv to list more`);
 }
 
-export async function showResult(source: ResultSource, round: number, format: ResultFormat): Promise<CommandResult> {
+export async function showResult(
+  source: ResultSource,
+  round: number,
+  format: ResultFormat,
+): Promise<CommandResult<ShownResult>> {
   const { rounds } = format;
   const results = rounds === undefined ? [await fetchResult(source, round)] : await fetchResults(source, round, rounds);
   return formatResults(source, results, format);
@@ -40,7 +47,7 @@ export async function showEarlierResult(
   source: ResultSource,
   running: number,
   format: ResultFormat,
-): Promise<CommandResult> {
+): Promise<CommandResult<ShownResult>> {
   const result = await fetchEarlierResult(source, running);
   source.warn(
     `round ${running} is in progress, so this is the result of round ${result.evidence.round}; pass --wait-s <n> to wait for it`,
@@ -52,7 +59,7 @@ function formatResults(
   source: ResultSource,
   results: readonly VerifiedResult[],
   { table, csv, rounds, isReadable }: ResultFormat,
-): CommandResult {
+): CommandResult<ShownResult> {
   const [latest] = results;
   if ((table || csv) && latest.result.vector)
     throw new UsageError(`round ${latest.evidence.round} is a vector round; omit ${table ? '--table' : '--csv'}`);
@@ -63,7 +70,11 @@ function formatResults(
   const latencyNotes = describeMissingLatency(results);
   if (csv) for (const note of notes) source.warn(note);
   if (!hasTable) for (const note of latencyNotes) source.warn(note);
-  if (csv) return new CommandResult(undefined, formatResultCsv(results.map((entry) => serveResult(entry)).reverse()));
+  if (csv)
+    return new CommandResult<ShownResult>(
+      undefined,
+      formatResultCsv(results.map((entry) => serveResult(entry)).reverse()),
+    );
   const served = serveResult(latest, rounds === undefined ? undefined : results);
   const json = served.pooled ? served : annotateNoisyValues(latest.result);
   const invalid = results.flatMap(({ evidence: { round }, invalidInputs }) =>

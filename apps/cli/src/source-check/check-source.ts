@@ -4,7 +4,7 @@ import { version } from '../../package.json';
 import { CommandError, type CommandOutput, type CommandResult } from '../output';
 import { ANSWER, CASES } from './cases';
 import { judgeCase, RAISE_TIME_LIMIT } from './judge-case';
-import { buildReport, type CaseResult } from './report';
+import { buildReport, type CaseResult, type SpanCheck } from './report';
 import { type CaseRun, runCase } from './run-case';
 
 interface CheckOptions {
@@ -17,7 +17,7 @@ export async function checkSource(
   command: readonly string[],
   { record, timeoutS }: CheckOptions,
   output: CommandOutput,
-): Promise<CommandResult> {
+): Promise<CommandResult<SpanCheck>> {
   const warnings = record ? [`The spans in ${record} can contain prompts. Read the file before you share it.`] : [];
   const saveLine = (line: object, flag: 'w' | 'a'): void => {
     if (record) writeFileSync(record, `${JSON.stringify(line)}\n`, { flag, mode: 0o600 });

@@ -1,5 +1,5 @@
 /** Formats the result of `check-source` as a table and as JSON. */
-import { addWarnings, alignColumns, CommandResult, ExitWithStatus } from '../output';
+import { addWarnings, alignColumns, CommandResult, ExitWithStatus, type WithWarnings } from '../output';
 import { wrap } from '../terminal/layout';
 import { type Case } from './cases';
 import { type Check } from './judge-case';
@@ -25,7 +25,15 @@ const GENERAL_REMEDY =
   'send plain observations to POST /v1/observations. If the spans are correct, save them with --record FILE, and ' +
   'report a bug in Secagg.';
 
-export function buildReport(results: readonly CaseResult[], warnings: readonly string[]): CommandResult {
+/** The JSON output. */
+export interface SpanCheck extends WithWarnings {
+  readonly agrees: boolean;
+  readonly cases: readonly ReturnType<typeof toJson>[];
+  readonly not_tested: readonly string[];
+  readonly remedy: string | undefined;
+}
+
+export function buildReport(results: readonly CaseResult[], warnings: readonly string[]): CommandResult<SpanCheck> {
   const checks = results.flatMap((result) => result.checks);
   const agrees = checks.every(({ result }) => result === 'agrees' || result === 'not_tested');
   const omitsTimeouts = checks.some(({ result }) => result === 'not_tested');

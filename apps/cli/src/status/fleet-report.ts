@@ -14,7 +14,7 @@ import { formatCluster, listFleetProblems, listFleetRoles } from '../problems';
 import { describeReaders } from '../authority/policy/signed-terms/readers';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
-export function reportFleet(overview: Overview): CommandResult {
+export function reportFleet(overview: Overview): CommandResult<Overview> {
   const record = overview.contacts && getDefaultFleet().findRecord();
   const invited = listInvited(record, overview);
   const expired = listExpiredInvitees(record, overview);
@@ -22,7 +22,7 @@ export function reportFleet(overview: Overview): CommandResult {
   return buildReport(overview.due, json, (state) => formatFleet(json, state));
 }
 
-export function reportParent({ cohorts, failing_tasks: tasks = [] }: ParentCohorts): CommandResult {
+export function reportParent({ cohorts, failing_tasks: tasks = [] }: ParentCohorts): CommandResult<ParentCohorts> {
   const isDegraded = tasks.length > 0 || cohorts.some(({ problem }) => problem !== null);
   const json = { cohorts, ...(tasks.length > 0 && { failing_tasks: tasks }) };
   return buildReport(isDegraded ? [{ severity: 'due' }] : [], json, (state) => [

@@ -1,5 +1,5 @@
 /** Reports the status of a node. */
-import { parseServiceUrl, RouterNodeClient } from '@secagg/client';
+import { parseServiceUrl, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import {
   describeEligibility,
   describeSpending,
@@ -17,13 +17,17 @@ import { getServiceUrl, readOwnToken, type SetUp } from '../service-set-up';
 import { listSelection, type NodeAddress, readToken, withClient } from '../services';
 import { buildReport, formatProblems, formatRegressions } from './report';
 
-export async function fetchLocalNodeReport(setUp: SetUp, file?: string): Promise<CommandResult> {
+export async function fetchLocalNodeReport(setUp: SetUp, file?: string): Promise<CommandResult<RouterNodeStatus>> {
   if (isStandaloneStopped(setUp)) throw new SecaggError('unavailable', 'the node is not running; run secagg start');
   const token = file === undefined ? readOwnToken(setUp) : readToken(file);
   return fetchNodeReport({ url: getServiceUrl(setUp), token, selection: listSelection(undefined, file) });
 }
 
-export async function fetchNodeReport({ url, token, selection }: NodeAddress): Promise<CommandResult> {
+export async function fetchNodeReport({
+  url,
+  token,
+  selection,
+}: NodeAddress): Promise<CommandResult<RouterNodeStatus>> {
   const status = await withClient(new RouterNodeClient({ url, token }), (node) => node.status());
   const { id, standalone, scores, results } = status;
   const problems = listNodeProblems(status, selection);

@@ -7,11 +7,11 @@ import { withExecutable } from '../problems';
 const DEGRADED = 2;
 
 /** The output has two states, so a broken service is also `degraded`. */
-export function buildReport(
+export function buildReport<Status extends object>(
   problems: readonly Pick<Due, 'severity'>[],
-  json: object,
+  json: Status,
   formatLines: (state: string) => string[],
-): CommandResult {
+): CommandResult<Status> {
   const isWell = getVerdict(problems) === 'well';
   const state = isWell ? 'well' : 'degraded';
   const failure = isWell ? undefined : new ExitWithStatus(DEGRADED);

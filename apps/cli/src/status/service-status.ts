@@ -1,5 +1,5 @@
 /** Finds the service to check, and fetches the report for its kind. */
-import { ParentClient } from '@secagg/client';
+import { type Overview, ParentClient, type ParentCohorts, type RouterNodeStatus } from '@secagg/client';
 import { SecaggError } from '@secagg/schema';
 import { findLocalNode } from '../node/local-node';
 import { coordinatorUrl, getDefaultFleet } from '../authority/directory/fleet-lookup';
@@ -8,12 +8,14 @@ import { listSelection, readToken, withClient, withCoordinator } from '../servic
 import { fetchLocalNodeReport, fetchNodeReport } from './node-report';
 import { reportFleet, reportParent } from './fleet-report';
 
+export type ServiceStatus = Overview | ParentCohorts | RouterNodeStatus;
+
 const CONFIG_IGNORED =
   'SECAGG_CONFIG is ignored because the fleet directory has precedence; ' +
   'to check the configured service, pass its URL or run secagg doctor';
 
 /** Tries one kind of service at a time. */
-const fetchReport = (url: string, file?: string, token?: string): Promise<CommandResult> =>
+const fetchReport = (url: string, file?: string, token?: string): Promise<CommandResult<ServiceStatus>> =>
   withCoordinator(url, { tokenFile: file }, (client) => client.overview())
     .then(reportFleet)
     .catch(
@@ -21,7 +23,7 @@ const fetchReport = (url: string, file?: string, token?: string): Promise<Comman
     )
     .catch(ifNotFound(() => fetchNodeReport({ url, token, selection: listSelection(url, file) })));
 
-const ifNotFound = (next: () => Promise<CommandResult>) => (error: unknown) => {
+const ifNotFound = (next: () => Promise<CommandResult<ServiceStatus>>) => (error: unknown) => {
   if (!(error instanceof SecaggError) || error.code !== 'not_found') throw error;
   return next();
 };
@@ -30,7 +32,7 @@ export async function fetchStatus(
   url: string | undefined,
   file: string | undefined,
   output: Output,
-): Promise<CommandResult> {
+): Promise<CommandResult<ServiceStatus>> {
   const token = file === undefined ? undefined : readToken(file);
   const hasFleet = url !== undefined || getDefaultFleet().findRecord() !== undefined;
   const local = hasFleet ? undefined : findLocalNode();

@@ -25,11 +25,17 @@ export interface Summary {
   readonly next?: Step;
 }
 
-/** Maps a command's name, such as `fleet init`, to a function that summarises its JSON result. */
-export type TerminalForms = Readonly<Record<string, TerminalForm>>;
-export type TerminalForm = (result: Fields, invocation: Invocation) => Summary;
+/** Summarises a command's JSON result. A form that reads no field of the result accepts any `object`. */
+export type TerminalForm<Result> = (result: Result, invocation: Invocation) => Summary;
+
+/** Maps a command's name, such as `fleet init`, to its form. Use it with `satisfies`, which retains each result type. */
+export type TerminalForms = Readonly<Record<string, TerminalForm<never>>>;
 
 /** The form of a command whose own text is complete, including any next step. */
-export const ownText: TerminalForm = () => ({});
+export const ownText: TerminalForm<object> = () => ({});
 
-export const hide = (...names: readonly string[]): Fields => Object.fromEntries(names.map((name) => [name, undefined]));
+/** Unlike `keyof`, includes the fields that only some members of a union have. */
+type FieldName<Result> = Result extends unknown ? keyof Result & string : never;
+
+export const hide = <Result = never>(...names: readonly NoInfer<FieldName<Result>>[]): Fields =>
+  Object.fromEntries(names.map((name) => [name, undefined]));

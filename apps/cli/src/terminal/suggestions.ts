@@ -39,8 +39,8 @@ export const suggestForService = (invocation: Invocation, command: string, ...ar
     ...repeatOptions(invocation, 'tokenFile'),
   );
 
-export const suggestService = (service: 'coordinator' | 'router-node', config: unknown): string =>
-  formatWithVariable('SECAGG_CONFIG', String(config), `${getExecutable()} ${service}`);
+export const suggestService = (service: 'coordinator' | 'router-node', config: string): string =>
+  formatWithVariable('SECAGG_CONFIG', config, `${getExecutable()} ${service}`);
 
 /** Shortens the commands that a service suggests, because a service knows only the hash of a cluster. */
 export const nameClusterOptions = (text: string): string =>

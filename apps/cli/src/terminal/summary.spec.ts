@@ -4,22 +4,56 @@ import { join } from 'node:path';
 import { formatWithVariable } from '@secagg/host';
 import { type Command } from 'commander';
 import { json, onTerminal, secagg } from '../../test/support/secagg';
-import { getFullName } from '../command';
+import { command, getFullName, PrintingCommand } from '../command';
 import { createProgram } from '../program';
 import { programs } from '../programs';
 import { formatFields } from './layout';
-import { TERMINAL_FORMS, formatSummary } from './summary';
+import { formatSummary } from './summary';
+import { type TerminalForms } from './form';
+import { DIAGNOSIS_FORMS } from './forms/diagnosis';
+import { FEATURE_FORMS } from '../features/forms';
+import { FLEET_FORMS } from './forms/fleet';
+import { NODE_FORMS } from './forms/node';
+import { OPERATION_FORMS } from './forms/operations';
+import { PRIVACY_FORMS } from './forms/privacy';
+import { ROUND_FORMS } from './forms/rounds';
 import { CommandResult } from '../output';
+import { type ProvedEvidence } from '../verification/evidence';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-summary-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const listCommands = (parent: Command): string[] =>
-  parent.commands.length === 0 ? [getFullName(parent)] : parent.commands.flatMap(listCommands);
+const FORMS: TerminalForms = {
+  ...DIAGNOSIS_FORMS,
+  ...FEATURE_FORMS,
+  ...FLEET_FORMS,
+  ...NODE_FORMS,
+  ...OPERATION_FORMS,
+  ...PRIVACY_FORMS,
+  ...ROUND_FORMS,
+};
 
-it('has a terminal form for every command', () => {
-  const commands = listCommands(createProgram({ out: jest.fn(), err: jest.fn() }));
-  expect(Object.keys(TERMINAL_FORMS).sort()).toEqual(commands.filter((name) => !(name in programs)).sort());
+const listCommands = (parent: Command): Command[] =>
+  parent.commands.length === 0 ? [parent] : parent.commands.flatMap(listCommands);
+
+it('gives every command the terminal form of its name', () => {
+  const forms = listCommands(createProgram({ out: jest.fn(), err: jest.fn() }))
+    .filter((child) => !(getFullName(child) in programs))
+    .map((child) => [getFullName(child), child instanceof PrintingCommand && child.form]);
+  expect(Object.fromEntries(forms)).toEqual(FORMS);
+});
+
+// The type check makes these assertions, because it fails if an expected error is missing.
+it('does not compile an action whose result differs from its form', () => {
+  const link = command('link', '', OPERATION_FORMS['login link']).option('--flag');
+  // @ts-expect-error: the field has another name
+  link.action(() => ({ url: '' }));
+  // @ts-expect-error: a wrapped result is checked too
+  link.action(() => Promise.resolve(new CommandResult({ link: 1 })));
+  // @ts-expect-error: a result that is printed early is checked too
+  link.action((_, output) => output.print({}));
+  // @ts-expect-error: an optional field has another type
+  command('renew', '', FLEET_FORMS['fleet renew']).action(() => new CommandResult({ published: true }));
 });
 
 it.each([
@@ -99,14 +133,16 @@ it('does not wrap a command that the user must copy', () => {
 it.each(['status', 'doctor', 'audit', 'decision', 'total', 'evidence check', 'priors verify'])(
   'ends %s with a next step',
   (name) =>
-    expect(formatSummary(name, new CommandResult({}, 'report'), { args: [], options: {} }, 80)).toMatch(
+    expect(formatSummary(FORMS[name], new CommandResult({} as never, 'report'), { args: [], options: {} }, 80)).toMatch(
       /^report\n\nNext, /,
     ),
 );
 
 it('suggests no revocation for a compromised authority key', () => {
-  const result = new CommandResult({ kind: 'two-hand-overs' }, 'report');
-  expect(formatSummary('evidence check', result, { args: [], options: {} }, 120)).toContain('stop trusting');
+  const result = new CommandResult({ kind: 'two-hand-overs' } as ProvedEvidence, 'report');
+  expect(formatSummary(ROUND_FORMS['evidence check'], result, { args: [], options: {} }, 120)).toContain(
+    'stop trusting',
+  );
 });
 
 describe('privacy plan', () => {

@@ -19,6 +19,17 @@ interface DecisionOptions {
   readonly tokenFile?: string;
 }
 
+export interface VerifiedDecision extends Pick<DecidedRound, 'fleet' | 'cluster' | 'round'> {
+  readonly decision: DecidedRound['decision']['body']['kind'];
+  /** An aborted round has a reason instead of contributions and groups. */
+  readonly reason?: string;
+  readonly contributions?: number;
+  readonly groups?: number;
+  readonly committee: readonly string[];
+  readonly decided_by: readonly string[];
+  readonly outcome: string | null | undefined;
+}
+
 function locateProof(url: string, options: Parameters<typeof parseRoundUrl>[1]) {
   const location = parseRoundUrl(serviceUrl(url), options);
   return { ...location, cluster: location.cluster ?? onlyCluster() };
@@ -39,7 +50,7 @@ async function fetchProof(
 function buildVerdict(
   { fleet, cluster, round, decision: { body }, decidedBy, verified }: DecidedRound,
   outcome?: string | null,
-): Verdict {
+): Verdict<VerifiedDecision> {
   const groups = body.kind === 'ready' ? body.groups : [];
   const contributions = groups.reduce((sum, { size }) => sum + size, 0);
   const what =
@@ -75,7 +86,7 @@ export async function verifyDecision(
   where: string | undefined,
   { authority, out, send, tokenFile: token, ...options }: DecisionOptions,
   warn: (text: string) => void,
-): Promise<Verdict> {
+): Promise<Verdict<VerifiedDecision>> {
   const findKey = createKeyFinder(authority, warn);
   const served = where !== undefined && isUrl(where) ? locateProof(where, options) : undefined;
   const wanted = served ?? options;

@@ -15,6 +15,22 @@ import { isUrl, readProof, splitUrl } from './proof-source';
 import { withCoordinator, withProofServer, type Credentials } from '../services';
 import { type Verdict } from './verdict';
 
+interface ProvedMisbehaviour extends Omit<Misbehaviour, 'publicKey'> {
+  readonly against: string;
+  readonly public_key: string;
+}
+
+interface ProvedReceipt extends Pick<
+  ReturnType<typeof verifyReceiptEvidence>,
+  'fleet' | 'cluster' | 'round' | 'router' | 'how'
+> {
+  readonly kind: 'receipt-not-honoured';
+  readonly against: string;
+  readonly decided_by: readonly string[];
+}
+
+export type ProvedEvidence = ProvedMisbehaviour | ProvedReceipt;
+
 /** Describes each kind of misbehaviour that a party's own signatures can prove. */
 const descriptions: Record<Misbehaviour['kind'], string> = {
   'two-seats': 'took two seats in one epoch',
@@ -39,7 +55,7 @@ function describeMisbehaviour({ kind, party, serial, cluster, round, epoch }: Om
 }
 
 /** Verifies evidence of misbehaviour, and throws if it is invalid. */
-function misbehaviourVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict {
+function misbehaviourVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict<ProvedEvidence> {
   const { publicKey, ...proven } = verifyEvidence(authorityKey, bytes);
   return {
     text: `PROVED against ${describeMisbehaviour(proven)}`,
@@ -48,7 +64,7 @@ function misbehaviourVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdi
 }
 
 /** Verifies evidence that a coordinator did not honour a receipt, and throws if it is invalid. */
-function receiptVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict {
+function receiptVerdict(authorityKey: Uint8Array, bytes: Uint8Array): Verdict<ProvedEvidence> {
   const { fleet, cluster, round, router, coordinator, how, decidedBy } = verifyReceiptEvidence(authorityKey, bytes);
   const what =
     how === 'absent' ? 'the contribution is missing from the list' : 'a different contribution replaces it in the list';
@@ -123,7 +139,11 @@ async function fetchEvidence(where: string, token: string | undefined): Promise<
 }
 
 /** @param where a file or a URL; defaults to standard input */
-export async function checkEvidence(where?: string, authority?: string, token?: string): Promise<Verdict> {
+export async function checkEvidence(
+  where?: string,
+  authority?: string,
+  token?: string,
+): Promise<Verdict<ProvedEvidence>> {
   const key = readTrustedKey(authority);
   const isServed = where !== undefined && isUrl(where);
   const bytes = isServed ? await fetchEvidence(serviceUrl(where), token) : readProof(where);

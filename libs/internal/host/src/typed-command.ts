@@ -28,8 +28,11 @@ type Parse<Value> = (text: string, before: Value) => Value;
 /** An option shared by several commands. `Added` is the type that it adds to their options. */
 export type TypedOption<Added> = Option & { readonly adds?: Added };
 
-/** @template Last the type of the parameter that an action receives after its arguments and options */
-export interface TypedCommand<Arguments extends unknown[] = [], Options = unknown, Last = Command> {
+/**
+ * @template Last the type of the parameter that an action receives after its arguments and options
+ * @template Returned the type that an action must return
+ */
+export interface TypedCommand<Arguments extends unknown[] = [], Options = unknown, Last = Command, Returned = unknown> {
   usage(text: string): this;
   addHelpText(position: 'after', text: string): this;
   configureOutput(to: OutputConfiguration): this;
@@ -37,36 +40,38 @@ export interface TypedCommand<Arguments extends unknown[] = [], Options = unknow
     flags: Flags,
     about?: string,
     parse?: Parse<Value>,
-  ): TypedCommand<[...Arguments, ArgumentOf<Flags, Value>], Options, Last>;
+  ): TypedCommand<[...Arguments, ArgumentOf<Flags, Value>], Options, Last, Returned>;
   /** Adds a boolean flag that defaults to false. */
   option<const Flags extends string>(
     flags: Flags,
     about: string,
     byDefault: false,
-  ): TypedCommand<Arguments, Options & { readonly [Name in NameOf<Flags>]: boolean }, Last>;
+  ): TypedCommand<Arguments, Options & { readonly [Name in NameOf<Flags>]: boolean }, Last, Returned>;
   option<const Flags extends string, Value = string>(
     flags: Flags,
     about?: string,
     parse?: Parse<Value>,
-  ): TypedCommand<Arguments, Options & Partial<Given<Flags, Value>>, Last>;
+  ): TypedCommand<Arguments, Options & Partial<Given<Flags, Value>>, Last, Returned>;
   option<const Flags extends string, Value>(
     flags: Flags,
     about: string,
     parse: Parse<Value>,
     byDefault: Value,
-  ): TypedCommand<Arguments, Options & Given<Flags, Value>, Last>;
+  ): TypedCommand<Arguments, Options & Given<Flags, Value>, Last, Returned>;
   requiredOption<const Flags extends string, Value = string>(
     flags: Flags,
     about: string,
     parse?: Parse<Value>,
-  ): TypedCommand<Arguments, Options & Given<Flags, Value>, Last>;
-  addOption<Added>(option: TypedOption<Added>): TypedCommand<Arguments, Options & Added, Last>;
+  ): TypedCommand<Arguments, Options & Given<Flags, Value>, Last, Returned>;
+  addOption<Added>(option: TypedOption<Added>): TypedCommand<Arguments, Options & Added, Last, Returned>;
   parse(args: readonly string[], from: { readonly from: 'user' }): this;
   opts<Read = Options>(): Read;
   getOptionValueSource(name: string): string | undefined;
   /** Prints the message and throws a CommanderError. */
   error(message: string): never;
-  action(run: (...given: [...Arguments, Options, Last]) => unknown): Command;
+  action(run: (...given: [...Arguments, Options, Last]) => Returned): Command;
 }
 export type OptionsOf<Make extends (...given: never[]) => unknown> =
-  ReturnType<Make> extends TypedCommand<infer _Arguments, infer Options, infer _Last> ? Options : never;
+  ReturnType<Make> extends TypedCommand<infer _Arguments, infer Options, infer _Last, infer _Returned>
+    ? Options
+    : never;

@@ -4,7 +4,7 @@ import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName, onlyCluster } from '../directory/fleet-lookup';
 import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../output';
-import { type CatalogueNames, publishNames } from '../policy/owners/signed-names';
+import { type CatalogueNames, type ChangedNames, publishNames } from '../policy/owners/signed-names';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
 import { checkCatalogue, type NameKind } from '../policy/catalogue-names';
@@ -16,14 +16,9 @@ import { type ConfiguredCluster, apply, type ClusterOptions } from './configurat
 
 type ChangeOptions = ClusterOptions & { readonly cluster?: ClusterHash };
 
-interface ChangedWatch extends Pick<ConfiguredCluster, 'trigger' | 'privacy'>, WithWarnings {
+export interface ChangedWatch extends Pick<ConfiguredCluster, 'trigger' | 'privacy'>, WithWarnings {
   readonly cluster: string;
   readonly watch: readonly string[] | undefined;
-}
-
-/** Contains only the list that has changed. */
-interface ChangedNames extends Partial<CatalogueNames> {
-  readonly cluster: string;
 }
 
 interface ChangedSchedule {
@@ -76,7 +71,7 @@ export async function changeNames(
   options: ChangeOptions,
   output: Output,
   change: (before: readonly string[]) => string[],
-): Promise<ChangedNames | CommandResult> {
+): Promise<ChangedNames | CommandResult<ChangedNames>> {
   const field = `${kind}s` as const;
   const edit = (before: CatalogueNames): string[] => {
     const names = change(before[field]);

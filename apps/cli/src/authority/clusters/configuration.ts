@@ -33,7 +33,9 @@ export interface ConfiguredCluster extends ConfiguredCatalogue, Partial<VectorSe
 
 type Change = (before: readonly ConfiguredCluster[]) => readonly ConfiguredCluster[];
 
-export const addConfigOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+export const addConfigOptions = <Result, Arguments extends unknown[], Options>(
+  command: Command<Result, Arguments, Options>,
+) =>
   command
     .option('--config <file>', "the coordinator's configuration file (default: the one in the fleet directory)")
     .option(...coordinatorOption)

@@ -16,7 +16,7 @@ import { readersOption } from '../policy/signed-terms/readers';
 /** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
 export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };
 
-export const addInitOptions = (base: Command) =>
+export const addInitOptions = <Result>(base: Command<Result>) =>
   addPolicyOptions(
     addVectorOptions(
       addSignedTermOptions(base)

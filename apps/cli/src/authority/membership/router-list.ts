@@ -1,14 +1,24 @@
 /** Lists the routers that are invited, waiting for approval or certified. */
+import { type Overview as CoordinatorOverview } from '@secagg/client';
 import { describeContact, describeExpiredInvitee, listExpiredInvitees, listInvited } from './contacts';
-import { classifyRequests } from './approve';
+import { type ClassifiedRequests, classifyRequests } from './approve';
 import { describeRequest, fetchRequests, formatProblem, warnAboutForeign } from './approval-steps';
 import { coordinatorUrl } from '../directory/fleet-lookup';
-import { addWarnings, CommandResult } from '../../output';
+import { addWarnings, CommandResult, type WithWarnings } from '../../output';
 import { withCoordinator } from '../../services';
-import { fleetOverview, formatCertificate } from './overview';
+import { fleetOverview, formatCertificate, type Overview } from './overview';
 import { type FleetDirectory } from '../directory/fleet-directory';
 
-export async function listRouters(directory: FleetDirectory, coordinator?: string): Promise<CommandResult> {
+export interface RouterList extends WithWarnings {
+  readonly waiting: readonly (ReturnType<typeof describeRequest> & { readonly kind: string })[];
+  readonly refused: ClassifiedRequests['refused'];
+  readonly routers: Overview['certificates'];
+  readonly invited: readonly string[];
+  readonly expired?: readonly string[];
+  readonly contacts: CoordinatorOverview['contacts'];
+}
+
+export async function listRouters(directory: FleetDirectory, coordinator?: string): Promise<CommandResult<RouterList>> {
   const url = coordinatorUrl(coordinator, directory);
   const requests = classifyRequests(directory, await fetchRequests(directory, url));
   const overview = await withCoordinator(url, { directory }, (client) => client.overview());

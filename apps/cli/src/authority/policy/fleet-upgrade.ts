@@ -39,7 +39,7 @@ interface UpgradedPolicy extends PolicyChange {
 export async function upgradeFleet(
   { coordinator, force, ...options }: UpgradeOptions,
   output: CommandOutput,
-): Promise<UpgradedPolicy | CommandResult> {
+): Promise<UpgradedPolicy | CommandResult<UpgradedPolicy>> {
   const { dir: directory, owners } = options;
   // A coordinator's advice names the cluster by its hash.
   const clusterId = clusterName(options.cluster ?? onlyCluster(directory), directory);

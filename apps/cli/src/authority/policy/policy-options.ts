@@ -21,8 +21,8 @@ const parseMinParticipants = (text: string): number | 'all' =>
  * @param signs whether the command signs the first policy or the next version, in which omitted options keep their
  * values
  */
-export function addPolicyOptions<Arguments extends unknown[], Options>(
-  command: Command<Arguments, Options>,
+export function addPolicyOptions<Result, Arguments extends unknown[], Options>(
+  command: Command<Result, Arguments, Options>,
   signs: 'first' | 'next',
 ) {
   /** Formats the default of a fleet-wide option, which applies only to the first policy. */

@@ -17,7 +17,9 @@ const MAX_PARTICIPANTS = 1_000_000;
 const MAX_ROUND_SECONDS = 7 * 86_400;
 const MAX_INTERVAL_SECONDS = 30 * 86_400;
 
-export const addVectorOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+export const addVectorOptions = <Result, Arguments extends unknown[], Options>(
+  command: Command<Result, Arguments, Options>,
+) =>
   command
     .option(
       '--vector-length <n>',

@@ -11,6 +11,10 @@ import { withClient, readToken } from '../../services';
 /** Maps each URL to `taken` or an error message. */
 type Outcomes = Readonly<Record<string, string>>;
 
+export interface Publication {
+  readonly published: Outcomes;
+}
+
 /**
  * Sends the documents to every URL. An unreachable service does not affect the others.
  * @param tokenFile the file with a node's bearer token
@@ -47,7 +51,7 @@ const listFailures = (published: Outcomes): string[] =>
   Object.entries(published).flatMap(([url, outcome]) => (outcome === 'taken' ? [] : [`${url}: ${outcome}`]));
 
 /** Returns the result, with a failure that lists any services that did not accept the documents. */
-export function published<Done extends { readonly published?: Outcomes }>(done: Done): CommandResult {
+export function published<Done extends Partial<Publication>>(done: Done): CommandResult<Done> {
   const failed = listFailures(done.published ?? {});
   return new CommandResult(done, undefined, failed.length > 0 ? new CommandError(failed.join('\n')) : undefined);
 }
@@ -81,7 +85,7 @@ export function signAndPublish<Summary extends object>(
   directory: FleetDirectory,
   coordinator: string | undefined,
   sign: (published: FleetView | undefined) => Summary,
-): Promise<CommandResult> {
+): Promise<CommandResult<Summary & Publication>> {
   const url = coordinatorUrl(coordinator, directory);
   return directory.withLock(async () => {
     for (let tries = 1; ; tries++) {

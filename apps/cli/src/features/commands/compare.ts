@@ -5,9 +5,14 @@ import { command } from '../../command';
 import { parseColumns, dollars, parseGatewayUrl, shareUpTo } from '../compare/options';
 import { nameList, oneOf } from '../../parse';
 import { compareModels } from '../compare/job';
+import { FEATURE_FORMS } from '../forms';
 
 export const compareCommand = () =>
-  command('compare', `find a cheaper model on a file of prompts; reads the gateway's key from ${KEY_VARIABLE}`)
+  command(
+    'compare',
+    `find a cheaper model on a file of prompts; reads the gateway's key from ${KEY_VARIABLE}`,
+    FEATURE_FORMS.compare,
+  )
     .argument('<file>', "LiteLLM's payloads, OpenAI's batch or fine-tuning JSON lines, or CSV with a prompt column")
     .requiredOption('--gateway <url>', 'URL of an OpenAI-compatible gateway', parseGatewayUrl)
     .requiredOption('--default <model>', 'the model that you use today')

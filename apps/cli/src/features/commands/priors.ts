@@ -9,6 +9,7 @@ import { tokenFile } from '../../services';
 import { runVerification } from '../../verification/verdict';
 import { FORMATS, exportPriors } from '../priors/pack-export';
 import { verifyPack } from '../priors/pack-verification';
+import { FEATURE_FORMS } from '../forms';
 
 export const priorsCommand = () =>
   group(
@@ -23,7 +24,11 @@ export const priorsCommand = () =>
   );
 
 const exportCommand = () =>
-  command('export', "export priors as a pack or in another gateway's format; uses only published rounds by default")
+  command(
+    'export',
+    "export priors as a pack or in another gateway's format; uses only published rounds by default",
+    FEATURE_FORMS['priors export'],
+  )
     .argument('<url or file>', 'URL of a router-node, or a previously exported pack')
     .option('--format <format>', `output format: ${FORMATS.join(', ')}`, oneOf(...FORMATS), 'json')
     .option(
@@ -48,6 +53,7 @@ const verifyOptions = () =>
     'verify',
     "verify a pack's round decisions and recompute its priors from the transcripts; exits with status 0 " +
       'if it is valid, and 1 otherwise',
+    FEATURE_FORMS['priors verify'],
   )
     .argument('<file>', 'a pack, as written by `priors export --format json`')
     .option(...authorityOption)

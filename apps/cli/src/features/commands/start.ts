@@ -10,9 +10,14 @@ import { nameList, listenPort, oneOf, parseText } from '../../parse';
 import { runNode } from '../../programs';
 import { getServiceUrl } from '../../service-set-up';
 import { setUpStandalone } from '../standalone';
+import { FEATURE_FORMS } from '../forms';
 
 export const startCommand = () =>
-  command('start', 'set up a node that needs no fleet, unless the directory already has one, and run it')
+  command(
+    'start',
+    'set up a node that needs no fleet, unless the directory already has one, and run it',
+    FEATURE_FORMS.start,
+  )
     .option('--dir <directory>', 'directory for keys, configuration and data', parseText, STANDALONE_DIRECTORY)
     .option('--port <n>', 'loopback port to listen on (default: the configured port, or 8500)', listenPort)
     .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)

@@ -4,17 +4,18 @@ import { STANDALONE_DIRECTORY } from '../../node/node-directory';
 import { parseText } from '../../parse';
 import { addSharingOptions } from '../sharing/opt-in';
 import { startWatching, stopWatching } from '../sharing/watch-settings';
+import { FEATURE_FORMS } from '../forms';
 
 const directoryOption = ['--dir <directory>', "the node's directory", parseText, STANDALONE_DIRECTORY] as const;
 
 export const watchCommand = () =>
   addSharingOptions(
-    command('watch', 'let your node compare models for its fleet, at your cost')
+    command('watch', 'let your node compare models for its fleet, at your cost', FEATURE_FORMS.watch)
       .argument('<models...>', 'the watched models that may receive your prompts')
       .option(...directoryOption),
   ).action((models, { dir: directory, ...options }) => startWatching(directory, models, options));
 
 export const unwatchCommand = () =>
-  command('unwatch', "stop your node's comparisons for its fleet")
+  command('unwatch', "stop your node's comparisons for its fleet", FEATURE_FORMS.unwatch)
     .option(...directoryOption)
     .action(({ dir: directory }) => stopWatching(directory));

@@ -21,7 +21,9 @@ import { CommandError, UsageError, type Command } from '../../output';
 
 const KEY_FILE = 'shared-gateway.key';
 
-export const addSharingOptions = <Arguments extends unknown[], Options>(command: Command<Arguments, Options>) =>
+export const addSharingOptions = <Result, Arguments extends unknown[], Options>(
+  command: Command<Result, Arguments, Options>,
+) =>
   command
     .option('--gateway <url>', `compare models through this gateway, with the key in ${KEY_VARIABLE}`, parseGatewayUrl)
     .option('--judge <model>', "the model that compares two answers; use the fleet's judge", oneModel)

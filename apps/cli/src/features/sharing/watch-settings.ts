@@ -14,6 +14,15 @@ import { withCoordinator } from '../../services';
 import { describeSharing } from './describe-sharing';
 import { planOptIn } from './opt-in';
 
+export interface WatchChange {
+  readonly config: string;
+  readonly comparisons?: string | readonly string[];
+  readonly litellm?: readonly string[];
+  /** Absent if nothing was changed. */
+  readonly next?: string;
+  readonly warnings?: readonly string[];
+}
+
 const RESTART = 'restart the router-node; until then, it uses its previous settings';
 
 function requireSettings(directory: string): NodeSettings {
@@ -27,7 +36,7 @@ export async function startWatching(
   directory: string,
   models: readonly string[],
   options: Parameters<typeof planOptIn>[1],
-) {
+): Promise<WatchChange> {
   requireSettings(directory);
   const { coordinatorUrl: url, cluster } = readLocalSetUp(directory);
   if (url === undefined || cluster === undefined)
@@ -48,7 +57,7 @@ export async function startWatching(
   };
 }
 
-export async function stopWatching(directory: string) {
+export async function stopWatching(directory: string): Promise<WatchChange> {
   if (requireSettings(directory).shareModels === undefined)
     return {
       config: getConfigPath(directory),

@@ -20,7 +20,7 @@ const RESTATED = [BOUND_EXCEEDED, ROUTED_REQUESTS_NOTE.code];
 const LOST_MEASURES = ['signal_mean_nan', 'signal_fields_withheld'];
 
 /** @throws CommandError if the file is unreadable, or has no requests */
-export async function checkSignals(path: string, choices: FleetChoices): Promise<CommandResult> {
+export async function checkSignals(path: string, choices: FleetChoices): Promise<CommandResult<SignalCheck>> {
   const sample = readSample(path);
   const signals = [...new Map(sample.map(({ body, signal }) => [body, signal])).values()].filter(
     (signal) => signal !== undefined,

@@ -1,7 +1,11 @@
 /** The terminal forms of `status`, `doctor` and `check-source`. If one fails, its report already lists the fixes. */
-import { type Overview } from '@secagg/client';
+import { type Overview, type ParentCohorts } from '@secagg/client';
 import { clusterName } from '../../authority/directory/fleet-lookup';
-import { type Fields, type Invocation, type Step, type TerminalForms } from '../form';
+import { type Diagnosis } from '../../doctor/finding';
+import { type SpanCheck } from '../../source-check/report';
+import { type SignalCheck } from '../../source-check/signals/report';
+import { type ServiceStatus } from '../../status/service-status';
+import { type Invocation, type Step, type TerminalForms } from '../form';
 import { suggest, suggestForService } from '../suggestions';
 
 function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): Step {
@@ -16,27 +20,31 @@ function chooseFleetStep({ clusters, due }: Overview, invocation: Invocation): S
   return ['see the latest result', suggestForService(invocation, 'round result', ...selection)];
 }
 
-function chooseStep(status: Fields, invocation: Invocation): Step {
-  if (status.cohorts) return ["verify the parent's totals with `secagg total`"];
-  if (status.clusters) return chooseFleetStep(status as unknown as Overview, invocation);
+// A response may have unknown fields, so `in` alone does not narrow its type.
+const isParent = (status: ServiceStatus): status is ParentCohorts => 'cohorts' in status;
+const isFleet = (status: ServiceStatus): status is Overview => 'clusters' in status;
+
+function chooseStep(status: ServiceStatus, invocation: Invocation): Step {
+  if (isParent(status)) return ["verify the parent's totals with `secagg total`"];
+  if (isFleet(status)) return chooseFleetStep(status, invocation);
   if (status.standalone) return ['send traffic through your gateway, and check again'];
   return invocation.args[0] === undefined && status.signal_round
     ? ['see the latest result', suggest(invocation, 'round result')]
     : ["see the node's privacy budget", suggestForService(invocation, 'budget show')];
 }
 
-export const DIAGNOSIS_FORMS: TerminalForms = {
-  status: (status, invocation) => ({ next: chooseStep(status, invocation) }),
-  'check-source': ({ commands }) => ({
+export const DIAGNOSIS_FORMS = {
+  status: (status: ServiceStatus, invocation) => ({ next: chooseStep(status, invocation) }),
+  'check-source': (check: SpanCheck | SignalCheck) => ({
     next: [
-      commands
+      'commands' in check
         ? 'check the names and the promises, and run the commands above'
         : "export your application's spans to your node, and run `secagg names`",
     ],
   }),
-  doctor: ({ well }) => ({
+  doctor: ({ well }: Diagnosis) => ({
     next: well
       ? ['monitor the running service with `secagg status`']
       : ['resolve the warnings above, and repeat this command'],
   }),
-};
+} satisfies TerminalForms;

@@ -1,14 +1,24 @@
 /** The terminal forms of the authority's commands: `fleet`, `cluster` and `routers`. */
 import { dirname } from 'node:path';
+import { type ChangedWatch } from '../../authority/clusters/changes';
 import { type FleetDirectory } from '../../authority/directory/fleet-directory';
-import { clusterName } from '../../authority/directory/fleet-lookup';
+import { clusterName, getDefaultFleet } from '../../authority/directory/fleet-lookup';
+import { type InitialisedFleet } from '../../authority/init/init-fleet';
+import { type OfflineApproval, type PublishedApproval } from '../../authority/membership/approval-steps';
 import { describeContact } from '../../authority/membership/contacts';
-import { type Overview, STATE_LABELS } from '../../authority/membership/overview';
+import { STATE_LABELS } from '../../authority/membership/overview';
+import { type RouterList } from '../../authority/membership/router-list';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
+import { type Publication } from '../../authority/publishing/publish';
 import { type Fields, hide, type Invocation, ownText, type Step, type TerminalForm, type TerminalForms } from '../form';
 import { repeatLocation, suggest, suggestService } from '../suggestions';
 
-const getDirectory = ({ options }: Invocation): FleetDirectory => options.dir as FleetDirectory;
+/** The result of any command that changes the fleet. The form shows all other fields as they are. */
+type FleetChange = object &
+  Partial<Publication> & { readonly cluster?: string; readonly statement?: unknown; readonly next?: string };
+
+const getDirectory = ({ options: { dir } }: Invocation): FleetDirectory =>
+  typeof dir === 'object' ? dir : getDefaultFleet();
 
 /** A directory with only the online key can neither record a URL nor read a private fleet's status. */
 const hasOnlyOnlineKey = (directory: FleetDirectory): boolean =>
@@ -37,28 +47,28 @@ function publishDocuments(invocation: Invocation): Step {
 }
 
 /** Replaces the outcome `taken`, which the JSON retains. */
-function describePublication({ published }: Fields): Fields {
-  const outcomes = published ? Object.entries(published as Record<string, string>) : undefined;
+function describePublication({ published }: FleetChange): Fields {
+  const outcomes = published ? Object.entries(published) : undefined;
   return { published: outcomes?.map(([url, outcome]) => `${url}: ${outcome === 'taken' ? 'accepted' : outcome}`) };
 }
 
-const dryRun: TerminalForm = () => ({
+const dryRun: TerminalForm<object> = () => ({
   title: 'This is a dry run, so nothing was changed.',
   next: ['repeat the command without --dry-run'],
 });
 
 /** Creates the form of a command that changes the fleet. By default, unpublished changes must be published next. */
 const changed =
-  (title: string, chooseNext: (invocation: Invocation) => Step = publishDocuments): TerminalForm =>
+  (title: string, chooseNext: (invocation: Invocation) => Step = publishDocuments): TerminalForm<FleetChange> =>
   (result, invocation) =>
     invocation.options.dryRun
       ? dryRun(result, invocation)
       : {
           title,
           fields: {
-            ...hide('statement', 'next'),
+            ...hide<FleetChange>('statement', 'next'),
             ...describePublication(result),
-            ...(typeof result.cluster === 'string' && {
+            ...(result.cluster !== undefined && {
               cluster: clusterName(result.cluster, getDirectory(invocation)),
             }),
           },
@@ -70,12 +80,12 @@ const publishFile = (invocation: Invocation): Step => [
   suggest(invocation, 'fleet publish --signed', invocation.options.out),
 ];
 
-function startFleet({ invitations, coordinator }: Fields, invocation: Invocation): Step {
+function startFleet({ invitations, coordinator }: InitialisedFleet, invocation: Invocation): Step {
   if (invitations && invocation.options.dev)
     return ['start the fleet', suggest(invocation, 'fleet up', invocation.args[0])];
-  if (invitations)
+  if (invitations && coordinator)
     return [
-      `copy only ${dirname(String(coordinator))} to a server, keep \`secagg fleet maintain\` running on this ` +
+      `copy only ${dirname(coordinator)} to a server, keep \`secagg fleet maintain\` running on this ` +
         'machine, and start the coordinator on the server',
       suggestService('coordinator', coordinator),
     ];
@@ -83,30 +93,32 @@ function startFleet({ invitations, coordinator }: Fields, invocation: Invocation
   return ['issue a certificate to each party', suggest(invocation, 'fleet issue coordinator --roles coordinator')];
 }
 
-const created: TerminalForm = (result, invocation) =>
+const created: TerminalForm<InitialisedFleet> = (result, invocation) =>
   invocation.options.dryRun
     ? dryRun(result, invocation)
     : {
         title: `Created the fleet ${String(invocation.args[0])} in the directory ${getDirectory(invocation).path}.`,
-        fields: hide('file', 'version', 'cluster', 'statement', 'colluders'),
+        fields: hide<InitialisedFleet>('file', 'version', 'cluster', 'statement', 'colluders'),
         verbatim: 'To see all terms, repeat the command with --dry-run.',
         next: startFleet(result, invocation),
       };
 
-const watched: TerminalForm = ({ trigger }, invocation) => {
-  const { kind, everyMs } = (trigger ?? {}) as { kind?: string; everyMs?: number };
+const watched: TerminalForm<ChangedWatch> = ({ trigger }, invocation) => {
+  const { kind, everyMs } = trigger ?? {};
   return {
     title: 'Set the watched models. Each member opts in with `secagg watch`.',
     fields:
-      kind === 'interval' && everyMs ? { ...hide('trigger'), schedule: `a round every ${formatPeriod(everyMs)}` } : {},
+      kind === 'interval' && everyMs
+        ? { ...hide<ChangedWatch>('trigger'), schedule: `a round every ${formatPeriod(everyMs)}` }
+        : {},
     next: checkFleet(invocation),
   };
 };
 
-const routerList: TerminalForm = (result, invocation) => {
-  const contacts = (result.contacts ?? []) as Parameters<typeof describeContact>[0][];
+const routerList: TerminalForm<RouterList> = (result, invocation) => {
+  const contacts = result.contacts ?? [];
   const lastContacts = new Map<string, string>(contacts.map((contact) => [contact.party, describeContact(contact)]));
-  const routers = (result.routers as Overview['certificates']).map(({ id, roles, state, not_after: expires }) => ({
+  const routers = result.routers.map(({ id, roles, state, not_after: expires }) => ({
     id,
     roles,
     certificate: STATE_LABELS[state],
@@ -114,19 +126,19 @@ const routerList: TerminalForm = (result, invocation) => {
     contact: lastContacts.get(id),
   }));
   return {
-    fields: { ...hide('contacts', 'refused'), rejected: result.refused, routers },
+    fields: { ...hide<RouterList>('contacts', 'refused'), rejected: result.refused, routers },
     next:
-      (result.waiting as unknown[]).length > 0
+      result.waiting.length > 0
         ? ['admit the routers that you expect, by passing their names to `secagg routers approve`']
         : checkFleet(invocation),
   };
 };
 
-export const FLEET_FORMS: TerminalForms = {
+export const FLEET_FORMS = {
   // Only a dry run returns a result. Otherwise, the command logs until it is stopped.
   'fleet up': dryRun,
   'fleet init': created,
-  'fleet maintain': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'fleet maintain': (_: object, invocation) => ({ next: checkFleet(invocation) }),
   'fleet policy': changed('Signed the next policy.'),
   'fleet issue': changed('Issued the certificate.', (invocation) => [
     'add it to the roster',
@@ -140,13 +152,13 @@ export const FLEET_FORMS: TerminalForms = {
   'fleet upgrade': changed("Upgraded the fleet's policy."),
   'fleet sampling': changed('Signed the next policy.'),
   'fleet hand-over': changed("Rotated the authority's key.", publishFile),
-  'fleet show': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'fleet show': (_: object, invocation) => ({ next: checkFleet(invocation) }),
   'fleet freshness sign': changed('Signed a freshness statement.'),
   'fleet freshness lend': changed('Authorised the online key.', (invocation) => [
     'copy these files to the online machine, and sign a statement there',
     suggest(invocation, 'fleet freshness renew'),
   ]),
-  'fleet freshness renew': (result, invocation) => ({
+  'fleet freshness renew': (result: FleetChange, invocation) => ({
     ...changed('Signed a freshness statement with the online key.')(result, invocation),
     ...(result.published !== undefined && {
       next: ['repeat the command before the statement expires, or add --every'],
@@ -154,7 +166,7 @@ export const FLEET_FORMS: TerminalForms = {
     ...(invocation.options.every !== undefined && { next: undefined }),
   }),
   'fleet freshness revoke': changed('Revoked the online key.'),
-  'fleet freshness show': (_, invocation) => ({ next: checkFleet(invocation) }),
+  'fleet freshness show': (_: object, invocation) => ({ next: checkFleet(invocation) }),
   'cluster add-model': changed('Added the models to future rounds.', checkFleet),
   'cluster remove-model': changed('Removed the models from future rounds.', checkFleet),
   'cluster add-task': changed('Added the tasks to future rounds.', checkFleet),
@@ -167,16 +179,16 @@ export const FLEET_FORMS: TerminalForms = {
   'cluster apply': changed("Replaced the coordinator's clusters.", checkFleet),
   'routers invite': ownText,
   'routers list': routerList,
-  'routers approve': (result, invocation) =>
-    result.published
+  'routers approve': (result: PublishedApproval | OfflineApproval, invocation) =>
+    'published' in result
       ? changed('Admitted the routers.')(result, invocation)
       : {
           title: "Wrote the requests to a file, because this directory lacks the authority's key.",
-          fields: { ...hide('approved', 'next'), requests: result.approved },
+          fields: { ...hide<OfflineApproval>('approved', 'next'), requests: result.approved },
           next: [
             "copy the file to the authority's machine, and sign it there",
             suggest(invocation, 'fleet sign', result.file, '--all'),
           ],
         },
   'routers revoke': changed('Revoked the certificates and unused invitations.'),
-};
+} satisfies TerminalForms;

@@ -1,19 +1,30 @@
 /** The terminal forms of the commands for keys, logins, backups and settings. */
-import { type Fields, hide, ownText, type TerminalForms } from '../form';
+import { type settingRows } from '@secagg/host';
+import { type createNextIdentity, type sealIdentity } from '../../credentials/identity-keys';
+import { type removeLogin } from '../../credentials/logins';
+import { hide, ownText, type TerminalForms } from '../form';
 import { repeatOptions, suggest } from '../suggestions';
 
-export const OPERATION_FORMS: TerminalForms = {
+type SettingRow = ReturnType<typeof settingRows>[number];
+type NextIdentity = Awaited<ReturnType<typeof createNextIdentity>>;
+type SealedIdentity = ReturnType<typeof sealIdentity>;
+type RemovedLogin = Awaited<ReturnType<typeof removeLogin>>;
+
+interface LoginLink {
+  readonly link: string;
+}
+
+export const OPERATION_FORMS = {
   completion: ownText,
-  settings: ({ entries }, invocation) => ({
-    fields: hide('entries'),
-    verbatim: (entries as Fields[]).map(formatSetting).join('\n'),
+  settings: (rows: readonly SettingRow[], invocation) => ({
+    verbatim: rows.map(formatSetting).join('\n'),
     next: ["list a service's settings", suggest(invocation, 'router-node --settings')],
   }),
   'identity create': () => ({
     title: 'Generated a private key.',
     next: ["send the public key to the fleet's authority, for `secagg fleet issue --public-key`"],
   }),
-  'identity next': ({ promoted }) => ({
+  'identity next': ({ promoted }: NextIdentity) => ({
     title: promoted
       ? 'Replaced the old private key with the certified one, and generated the next key. Both files have changed.'
       : 'Generated the next private key.',
@@ -21,7 +32,7 @@ export const OPERATION_FORMS: TerminalForms = {
       "restart any service that uses these files, and send the public key to the fleet's authority, for `secagg fleet renew --public-key`",
     ],
   }),
-  'identity seal': ({ file }, invocation) => ({
+  'identity seal': ({ file }: SealedIdentity, invocation) => ({
     title: 'Encrypted the private key.',
     next: [
       'check that the store key decrypts it',
@@ -43,14 +54,14 @@ export const OPERATION_FORMS: TerminalForms = {
     title: 'Created the login. Its token is secret, and is shown only once.',
     next: ["log in to the coordinator's dashboard with the token"],
   }),
-  'login remove': () => ({
+  'login remove': (_: RemovedLogin) => ({
     title: 'Removed the login.',
-    fields: hide('removed'),
+    fields: hide<RemovedLogin>('removed'),
     next: ['create a replacement with `secagg login add`, if you need one'],
   }),
-  'login link': ({ link }) => ({
-    fields: hide('link'),
-    verbatim: String(link),
+  'login link': ({ link }: LoginLink) => ({
+    fields: hide<LoginLink>('link'),
+    verbatim: link,
     next: ['open this secret, single-use link in a browser within a minute'],
   }),
   backup: () => ({
@@ -58,7 +69,7 @@ export const OPERATION_FORMS: TerminalForms = {
     next: ['copy the file to private storage on another machine; `secagg restore` reads it'],
   }),
   restore: () => ({ title: 'Restored the backup.', next: ['start the service, which compensates for the lost state'] }),
-};
+} satisfies TerminalForms;
 
-const formatSetting = ({ variable, default: value, description }: Fields): string =>
-  `${String(variable)}${value ? ` (default: ${value as string})` : ''}\n  ${String(description)}`;
+const formatSetting = ({ variable, default: value, description }: SettingRow): string =>
+  `${variable}${value ? ` (default: ${value})` : ''}\n  ${description}`;

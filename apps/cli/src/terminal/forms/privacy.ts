@@ -1,10 +1,14 @@
 /** The terminal forms of the `privacy` and `budget` commands. */
+import { type BudgetHistory, type BudgetReport } from '../../privacy/budget-report';
+import { type planPrivacy } from '../../privacy/plan';
 import { roundUpCost } from '../../privacy/round-up';
 import { type Fields, hide, type TerminalForm, type TerminalForms } from '../form';
 import { repeatOptions, suggest, suggestForService } from '../suggestions';
 import { formatCluster } from '../../problems';
 
-const roundCosts = (result: Fields): Fields =>
+type PrivacyPlan = ReturnType<typeof planPrivacy>;
+
+const roundCosts = (result: PrivacyPlan): Fields =>
   Object.fromEntries(
     Object.entries(result).flatMap(([name, value]) =>
       typeof value === 'number' && name.includes('epsilon') ? [[name, roundUpCost(value)] as const] : [],
@@ -29,8 +33,15 @@ const labelErrors = (errors: StandardErrors): Fields =>
     }),
   );
 
-const converted: TerminalForm = (result, invocation) => {
-  const epsilon = roundUpCost(Number(result.epsilon));
+interface PrivacyCost {
+  readonly epsilon: number;
+  readonly rho: number;
+  readonly tau: number;
+  readonly delta: number;
+}
+
+const converted: TerminalForm<PrivacyCost> = (result, invocation) => {
+  const epsilon = roundUpCost(result.epsilon);
   const plan = suggest(invocation, 'privacy plan --epsilon', epsilon, ...repeatOptions(invocation, 'delta'));
   return {
     // Users copy rho into settings, so it retains every digit.
@@ -41,45 +52,57 @@ const converted: TerminalForm = (result, invocation) => {
 
 const OWNERS_HINT = 'For a fleet with --owners or --local, add --owners one|several and --routers.';
 
-export const PRIVACY_FORMS: TerminalForms = {
+export const PRIVACY_FORMS = {
   'privacy rho-to-epsilon': converted,
   'privacy epsilon-to-rho': converted,
   'privacy sum': converted,
-  'privacy plan': (result, { options }) => ({
+  'privacy plan': (result: PrivacyPlan, { options }) => ({
     title: 'The estimated privacy cost and accuracy of one round:',
     fields: {
       ...roundCosts(result),
-      standard_errors: labelErrors(result.standard_errors as StandardErrors),
-      ...hide('rho', 'tau', 'rho_with_all_participants', 'noise_per_router', 'sensitivity', 'dimension', 'protects'),
+      standard_errors: labelErrors(result.standard_errors),
+      ...hide<PrivacyPlan>(
+        'rho',
+        'tau',
+        'rho_with_all_participants',
+        'noise_per_router',
+        'sensitivity',
+        'dimension',
+        'protects',
+      ),
     },
     verbatim: options.owners ? undefined : OWNERS_HINT,
     next: ['vary --routers and --requests to match your fleet, or add --json for the parameters of the noise'],
   }),
-  'budget show': (result, invocation) => {
-    const epsilon = result.epsilon as Fields;
-    const amounts = Object.entries(result.rho as Fields).map(([amount, rho]) => ({
+  'budget show': (result: BudgetReport, invocation) => {
+    const epsilon: Readonly<Record<string, number | null>> = result.epsilon;
+    const amounts = Object.entries(result.rho).map(([amount, rho]) => ({
       amount,
       rho,
       epsilon: epsilon[amount],
     }));
     return {
-      fields: { ...hide('ledger', 'rho', 'epsilon', 'protects', 'window_days'), delta: epsilon.delta, amounts },
+      fields: {
+        ...hide<BudgetReport>('ledger', 'rho', 'epsilon', 'protects', 'window_days'),
+        delta: result.epsilon.delta,
+        amounts,
+      },
       next:
         result.ledger === 'coordinator'
           ? ["check a member's own budget with `secagg budget show` on its node's machine"]
           : ['list the charges', suggestForService(invocation, 'budget history')],
     };
   },
-  'budget history': ({ entries, next_before: before }, invocation) => ({
+  'budget history': ({ entries, next_before: before }: BudgetHistory, invocation) => ({
     fields: {
-      ...hide('protects', 'next_before'),
-      entries: (entries as Fields[]).map((entry) => ({
+      ...hide<BudgetHistory>('protects', 'next_before'),
+      entries: entries.map((entry) => ({
         ...entry,
-        cluster: formatCluster(String(entry.cluster)),
+        cluster: formatCluster(entry.cluster),
       })),
     },
     next: before
       ? ['list earlier entries', suggestForService(invocation, 'budget history', '--before', before)]
       : ['see the remaining budget', suggestForService(invocation, 'budget show')],
   }),
-};
+} satisfies TerminalForms;

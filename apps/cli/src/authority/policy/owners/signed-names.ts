@@ -27,6 +27,11 @@ export async function fetchCatalogue(client: CoordinatorClient, hash: string): P
 }
 
 /** Returns the new models or the new tasks. Throws a CommandError if the edit does not apply to these names. */
+/** Contains only the list that has changed. */
+export interface ChangedNames extends Partial<CatalogueNames> {
+  readonly cluster: string;
+}
+
 type Edit = (before: CatalogueNames) => readonly string[];
 
 /**
@@ -38,7 +43,7 @@ export async function publishNames(
   hash: string,
   field: keyof CatalogueNames,
   edit: Edit,
-): Promise<CommandResult> {
+): Promise<CommandResult<ChangedNames>> {
   // This also prevents a signature while the coordinator is unreachable, or has no plan for the cluster.
   const { keys } = await withCoordinator(coordinatorUrl(coordinator, directory), { directory }, (client) =>
     fetchCatalogue(client, hash),

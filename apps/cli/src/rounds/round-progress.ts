@@ -1,0 +1,23 @@
+/** The output of the commands that report on a round without showing its result. */
+import { type CoordinatorClient } from '@secagg/client';
+import { type ClusterHash, type getVectorShape } from '@secagg/schema';
+
+type ServedStatus = NonNullable<Awaited<ReturnType<CoordinatorClient['roundStatus']>>>;
+type NextRound = NonNullable<NonNullable<Awaited<ReturnType<CoordinatorClient['latestRound']>>>['next']>;
+
+export interface StartedRound {
+  readonly cluster: ClusterHash;
+  readonly round: number;
+  readonly deadline: string;
+  readonly epoch: number;
+  /** The number of model–task pairs. */
+  readonly keys: number;
+  readonly vector: ReturnType<typeof getVectorShape> | undefined;
+}
+
+export interface RoundProgress extends Pick<ServedStatus, 'round' | 'phase' | 'contributions'> {
+  readonly cluster: ClusterHash;
+  /** The reason for an abort. */
+  readonly reason: string | undefined;
+  readonly next: { readonly at: string; readonly put_off: NextRound['put_off'] } | null | undefined;
+}
