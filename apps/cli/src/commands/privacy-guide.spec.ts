@@ -40,7 +40,9 @@ describe.each([
       changed_request_epsilon: expect.closeTo(round, 3),
       at_limit_epsilon_in_window: expect.closeTo(schedule, 2),
       at_limit_epsilon_of_budget: expect.closeTo(budget, 2),
-      at_limit: expect.stringContaining(`${roundUp(schedule, 1)} over 124 rounds, or ${roundUp(budget, 1)} if`),
+      at_limit: expect.stringContaining(
+        `${roundUp(schedule, 1)} over 124 rounds, and a budget of 8 stops the rounds at ${roundUp(budget, 1)};`,
+      ),
     });
   });
 
@@ -61,7 +63,16 @@ it('bounds every question by the worst case of the analysis', () => {
   // A request changes its pair, and has the highest factor of one limit in both pairs.
   const [requests, signals] = [2.38, 4].map((factor) => toEpsilon(2 * factor * ROUND_RHO));
   expect(guide).toContain(`at most ${roundUp(requests, 1)}, or ${roundUp(signals, 2)} with signals`);
-  expect(guide).toContain(`to ${roundUp(toEpsilon(64 * ROUND_RHO), 2)} or beyond`);
+  expect(guide).toContain(`can reach ${roundUp(toEpsilon(64 * ROUND_RHO), 2)} or beyond`);
+});
+
+it('states the epsilon of two limits', () => {
+  const [round, budget] = [ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(16 * rho));
+  expect(guide).toContain(`${roundUp(round, 2)} in a round and ${roundUp(budget, 1)} in 30 days`);
+});
+
+it('covers signals if the fleet has no signed layout', async () => {
+  expect((await plan('--fleet-fields')).at_limit_epsilon_of_budget).toBeCloseTo(toEpsilon(4 * BUDGET_RHO), 2);
 });
 
 it('states the epsilon of a person with 50 requests', async () => {

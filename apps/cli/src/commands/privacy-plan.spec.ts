@@ -65,6 +65,8 @@ describe('the documented bounds for a changed request', () => {
     ['counts twice at one limit', 8.55],
     ['added anything to the sum', 1.38],
     ['The verdict of', 3.45],
+    ['its watched pair', 3.45],
+    ['both watched pairs', 2 * 3.45],
     ['the alternative pair', 4.27],
     ['in the rare case', 2 * 2.38],
   ])('match the analysis in the row "%s"', (text, factor) => {

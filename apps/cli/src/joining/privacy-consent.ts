@@ -111,7 +111,7 @@ function describeLimitCost(policy: ClusterPolicy, delta: number): string {
 const describeBusyRouter = (policy: ClusterPolicy, delta: number): string =>
   'A busy router usually reaches a limit on its requests, and the ledger does not charge the higher cost. In ordinary ' +
   `rounds, its requests then have an epsilon of ${describeLimitCost(policy, delta)}. Rarer cases, such as a ` +
-  'request that counts twice, are higher still.';
+  'full store or a request that counts twice, are higher still.';
 
 function describePairLimit(
   policy: ClusterPolicy,
@@ -169,7 +169,7 @@ export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, setti
       `${toEpsilon(round)} per round and ${toEpsilon(units)} ${describeSpan(policy)}, at delta ${delta}.`,
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
     unit === 'request'
-      ? `For a known request's outcome, or at a limit that busy routers usually reach, epsilon is ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`
+      ? `For a known request's outcome, or at a limit that busy routers usually reach, ordinary rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`
       : 'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
     ...(describeExtraScores(policy, settings).length > 0 ? [EXTRA_SCORES_NOTE] : []),

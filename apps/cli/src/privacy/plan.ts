@@ -27,7 +27,7 @@ import {
 } from '@secagg/schema/internal';
 import { DEFAULT_BUDGET_EPSILON } from '../authority/policy/policy-terms';
 import { UsageError, pluralise } from '../output';
-import { boundChangedRequest } from './changed-request';
+import { boundChangedRequest, MAX_CHANGED_FACTOR } from './changed-request';
 import { roundUpCost } from './round-up';
 
 /** The options of `privacy plan`, whose help describes them. */
@@ -182,7 +182,8 @@ export function planPrivacy(given: PlanOptions) {
       '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
       'values of a request, such as a good and a bad answer, and also applies to a request that displaces another ' +
       'at a limit; a request that changes its model or task at a limit costs up to twice the rho of that change',
-    ...summariseLimit(options, window, changedFactor),
+    // A fleet without a signed layout also accepts signals.
+    ...summariseLimit(options, window, options.input ? changedFactor : MAX_CHANGED_FACTOR),
     rho: charged,
     tau: worstCase.tau,
     delta: atDelta,
@@ -301,8 +302,8 @@ function summariseLimit(options: PlanOptions, window: WindowCost, factor: number
     at_limit:
       'a busy router usually reaches a limit, at which a request costs more than the ledger charges; one such ' +
       `request per round has an epsilon of up to ${roundUpCost(inWindow, 3)} over ${pluralise(window.rounds, 'round')}` +
-      (hasTotal ? `, or ${roundUpCost(ofBudget, 3)} if a node spends a whole budget of ${budgetEpsilon}` : '') +
-      '; rarer cases are higher still (docs/reference/privacy.md)',
+      (hasTotal ? `, and a budget of ${budgetEpsilon} stops the rounds at ${roundUpCost(ofBudget, 3)}` : '') +
+      '; rarer cases are higher still, such as a second limit from a full store or requestsPerRequester (docs/reference/privacy.md)',
   };
 }
 

@@ -268,6 +268,12 @@ describe('with an unmodified GAP-371 router', () => {
     expect(warning?.detail).toContain('reveals the volume');
   });
 
+  it('requires unrounded means when it advises a declaration', () => {
+    put(createPlainSignal(1));
+    const warning = getStatus()?.warnings.find(({ reason }) => reason === 'signal_fields_withheld');
+    expect(JSON.stringify(warning)).toContain('unrounded');
+  });
+
   it('adds up signals, also after the router restarts', () => {
     for (const round of [1, 2, 1]) put(createPlainSignal(round), disjoint);
     expect(contribute('c/1')).toBe(30);

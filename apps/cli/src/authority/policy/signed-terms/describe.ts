@@ -94,7 +94,7 @@ function warnAboutDeclarations(before: ClusterPolicy['layout'], after: ClusterPo
   return [
     "a measure counts only if a signal declares it within the policy's bounds, and a missing latency bound can make a " +
       'node reject the signal; each owner must update the router, or signalMeasures, signalMaxLatencyS and ' +
-      "signalMaxCostUsdPerToken in the node's configuration",
+      "signalMaxCostUsdPerToken in the node's configuration, and may declare only unweighted, unrounded means",
   ];
 }
 
