@@ -51,6 +51,9 @@ describe('signMessage and verifyMessage', () => {
     );
     const signature = signMessage(secretKey, { type: 'vote', fleet: 'ab' }, Buffer.from('c'));
     for (const [type, fleet, body] of [
+      ['seat', 'ab', 'c'],
+      ['vote', 'ax', 'c'],
+      ['vote', 'ab', 'x'],
       ['vote', 'a', 'bc'],
       ['vote', 'abc', ''],
       ['vot', 'eab', 'c'],

@@ -9,6 +9,7 @@ import {
   wordBitsFor,
 } from '@secagg/schema';
 import { evolveRouter, LocalFleet, type LocalFleetOptions, signDocument, worstCaseUnits } from '../src';
+import { MinimumRound, REQUESTS } from './support/minimum-round';
 import { distribute, nextDocuments } from './support/rosters';
 import { catchCode, now, plan, random, Scenario } from './support/scenario';
 import { flip } from './support/tamper';
@@ -415,4 +416,16 @@ it('skips earlier rounds and assumes budget was spent after a restore', () => {
   const { budget } = fresh.fleet.routers[0].limits;
   evolveRouter(fresh.fleet.routers[0].state, { type: 'restored', atMs: 1, units: budget.units - units + 1 });
   expect(rejectionCode(fresh, () => ({}))).toBe('budget_exhausted');
+});
+
+describe('when the policy signs a minimum of routers per pair', () => {
+  const scenario = new MinimumRound();
+  const offer = (routers: number, requests: number) =>
+    rejectionCode({ fleet: scenario.fleet, scenario }, layout({ pair_minimum: { routers, requests } }));
+
+  it('accepts the signed minimum', () => expect(offer(3, REQUESTS)).toBeUndefined());
+
+  it('rejects fewer routers', () => expect(offer(2, REQUESTS)).toBe('policy'));
+
+  it('rejects fewer requests', () => expect(offer(3, REQUESTS - 1)).toBe('policy'));
 });

@@ -21,7 +21,7 @@ import { checkOf } from '../src/core/checks/check';
 import { getRoundTimings } from '../src/core/coordinator/round-timings';
 import { type CommitteeDesk } from '../src/local/local-member';
 import { MaliciousMember } from './support/malicious-member';
-import { MinimumRound, REQUESTS } from './support/minimum-round';
+import { createMinimumFleet, MinimumRound, REQUESTS } from './support/minimum-round';
 import { catchCode, now } from './support/scenario';
 
 const OPEN = ['all', 'three'];
@@ -94,6 +94,13 @@ describe('an honest round', () => {
 it('closes a pair whose third router is missing', () => {
   const round = new MinimumRound();
   expect(round.contribute(round.fleet.routers.slice(0, 4)).finish().listOpenModels()).toEqual(['all']);
+});
+
+it('leaves the histograms of closed pairs masked in both openings', () => {
+  const fleet = createMinimumFleet(['success', 'latency', 'quality', 'cost', 'speed']);
+  const round = new MinimumRound(fleet).contribute().finish();
+  expect(round.listUnmasked(readPresence(round).pieces)).toEqual([]);
+  expect(round.listUnmasked(round.transcript.pieces)).toEqual(OPEN);
 });
 
 describe('a malicious coordinator', () => {

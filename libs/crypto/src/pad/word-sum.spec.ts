@@ -93,7 +93,9 @@ describe('WordSum', () => {
     const packed = sum.toPacked();
     sum.addPacked(packed);
     const expected = keystreamByDefinition(key, dimension, limbs).map((word) => Number(mod(4n * word, bits)));
-    expect([...unpack(sum.toPacked(), bits, dimension)]).toEqual(expected);
+    const words = unpack(sum.toPacked(), bits, dimension);
+    // Report only the first wrong word, because Jest needs minutes to print the difference of such long arrays.
+    expect(expected.findIndex((word, i) => word !== words[i])).toBe(-1);
   });
 
   it('adds a batch of keystreams of any size', () => {

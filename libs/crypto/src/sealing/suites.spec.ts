@@ -75,6 +75,12 @@ describe.each(sealingSuiteIds)('%s', (id) => {
     expect(suite.sealEach(info, [], random)).toEqual([]);
   });
 
+  it('draws a fresh ephemeral key for every batch', () => {
+    const messages = [{ recipient, associatedData: aad, plaintext: new Uint8Array(32) }];
+    const encapsulate = () => hex(suite.sealEach(info, messages, random)[0].encapsulation);
+    expect(encapsulate()).not.toBe(encapsulate());
+  });
+
   it('rejects a bit flip in the encapsulation, context or ciphertext', () => {
     const plaintext = new Uint8Array(40).fill(9);
     const { encapsulation, ciphertext } = suite.seal(recipient, info, aad, plaintext, random);

@@ -15,9 +15,9 @@ const USAGE = {
   two: [0, 100, 100, 0, 0],
 };
 
-function createMinimumFleet(): LocalFleet {
+export function createMinimumFleet(measures = ['success', 'quality']): LocalFleet {
   const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum: { routers: 3, requests: REQUESTS } };
-  const layout = createSignedLayout({ measures: ['success', 'quality'], pairs });
+  const layout = createSignedLayout({ measures, pairs });
   return quietFleet(4, 2, 5, {
     policy: { protocol_versions: [1, 5] },
     cluster: { privacy_units: ['request'], layout },

@@ -67,6 +67,9 @@ describe('canonical CBOR', () => {
 
   it.each([
     ['a non-shortest integer', '1817', 'not_canonical'],
+    ['2^8 - 1 in two bytes', '1900ff', 'not_canonical'],
+    ['2^16 - 1 in four bytes', '1a0000ffff', 'not_canonical'],
+    ['2^32 - 1 in eight bytes', '1b00000000ffffffff', 'not_canonical'],
     ['a non-shortest length', '580141', 'not_canonical'],
     ['an unsorted map', 'a2616201616101', 'not_canonical'],
     ['a duplicate key', 'a2616101616102', 'malformed'],

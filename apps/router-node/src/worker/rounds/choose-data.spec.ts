@@ -153,7 +153,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('put'), keys: fc.array(fc.constantFrom(...KEYS), { minLength: 1, maxLength: 6 }) }),
     fc.record({ kind: fc.constant('round'), keys: fc.subarray(KEYS, { minLength: 1 }) }),
-    fc.record({ kind: fc.constantFrom('publish', 'requeue'), which: fc.nat() }),
+    fc.record({ kind: fc.constantFrom('publish', 'abandon', 'requeue'), which: fc.nat() }),
     fc.record({ kind: fc.constantFrom('restart', 'assign') }),
   );
 
@@ -186,6 +186,7 @@ describe('over any sequence of reports, rounds and restarts', () => {
             const [key, ids] = [...openRounds][one.which % openRounds.size];
             openRounds.delete(key);
             if (one.kind === 'publish') return publish(key);
+            if (one.kind === 'abandon') return settleClaim(store, key, 'abandoned');
             requeue(key);
             for (const id of ids) if (inUse.delete(id)) returned.add(id);
           }
