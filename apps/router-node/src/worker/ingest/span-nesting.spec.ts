@@ -211,7 +211,7 @@ describe('when a parent has several children', () => {
   }
 
   it.each<Kind>(['answer', 'text', 'unknownError', 'timeout'])(
-    'counts each child by itself inside %s',
+    'counts each child separately inside %s',
     async (outer) => {
       const calls = await sendInEveryOrder([
         ['1', outer],

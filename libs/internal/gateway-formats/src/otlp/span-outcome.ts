@@ -120,16 +120,16 @@ function isUsable(reasons: readonly unknown[], answer: unknown, call: CallSpan, 
   return asObject(response)?.object === 'response' && !isUseless(response, expected);
 }
 
-/** Unfinished JSON is the model's fault only if the span shows that the model ended there by itself. */
+/** Unfinished JSON is the model's fault only if the span shows that the model ended normally. */
 function readExpectations(reasons: readonly unknown[], attributes: Attributes): RequestExpectations {
   const requested = readRequestExpectations(attributes);
-  const hasEndedByItself = (): boolean => {
+  const hasEndedNormally = (): boolean => {
     const stated = [...reasons, ...listFinishReasons(readRawResponse(attributes))].filter(Boolean);
     return stated.length > 0 && !isCutByRequest(judgeFinishReasons(stated), requested);
   };
   let wholeTexts: ReadonlySet<string> | undefined;
   const isWhole = (text: string): boolean => {
-    wholeTexts ??= hasEndedByItself() ? listWholeTexts(attributes) : new Set();
+    wholeTexts ??= hasEndedNormally() ? listWholeTexts(attributes) : new Set();
     return wholeTexts.has(text);
   };
   return { ...requested, mayBeShortened: true, isWhole };
