@@ -197,7 +197,7 @@ it('counts alike in any order, with repeated batches and restarts', async () => 
   await fc.assert(property, { numRuns: 15, endOnFailure: true });
 });
 
-describe('when a parent has several children', () => {
+describe.each(['once', 'twice'])('when a parent and several children are sent %s', (frequency) => {
   /** Sends each order of the spans as a call of its own, and returns the names of those calls. */
   async function sendInEveryOrder(spans: readonly [path: string, kind: Kind, values?: Values][]): Promise<string[]> {
     const orders = permute(spans);
@@ -206,7 +206,7 @@ describe('when a parent has several children', () => {
       order.map(([path, kind, values]) => createSpan(path, kind, { call: calls[i], values })),
     );
     const batches = spans.map((_, position) => rows.map((row) => row[position]));
-    await send([...batches, ...batches]);
+    await send(frequency === 'once' ? batches : [...batches, ...batches]);
     return calls;
   }
 
