@@ -33,6 +33,9 @@ const listNames = (kind: string, id: string | undefined, place: SpanPlace): stri
 export const nameSkippedChild = ({ reason, place }: SkippedChild): string =>
   ending(`${reason}:${place.trace}/${place.parent}`, place);
 
+/** Returns a second name of a skipped child, without its reason and time, so that most parents need one lookup. */
+export const nameAnySkippedChild = (trace: string, parent: string | undefined): string => `skipped:${trace}/${parent}`;
+
 /** Returns the name that a span stores for its child to find. The most common evidence needs none. */
 export const nameEvidence = (place: SpanPlace, evidence: SpanEvidence): string | undefined =>
   evidence === 'answer' ? undefined : ending(`${evidence}:${place.trace}/${place.span}`, place);

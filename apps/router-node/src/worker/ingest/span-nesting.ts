@@ -1,5 +1,11 @@
 /** Lets the inner of two nested spans decide how their call counts, for the rows of one batch. */
-import { listOverridingReasons, nameEvidence, namesOf, type SkippedChild } from '@secagg/gateway-formats/nested-spans';
+import {
+  listOverridingReasons,
+  nameAnySkippedChild,
+  nameEvidence,
+  namesOf,
+  type SkippedChild,
+} from '@secagg/gateway-formats/nested-spans';
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type IncomingRow, type ReportedRow } from '@secagg/gateway-formats/rows';
 import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
@@ -14,28 +20,35 @@ const isSpan = (row: IncomingRow): row is SpanRow => row.kind === 'observation' 
 /** A skipped span is not stored under its own name, or its ranking id would admit a redelivery to the trial. */
 const nameSkippedSpan = ({ own }: RequestIds): string => `skipped-${own}`;
 
-function listNamesToLookUp({ ids, nesting }: SpanRow): string[] {
-  const children = namesOf.overridingChild(nesting.place, nesting.evidence);
-  return children.length === 0 ? [] : [...children, nameSkippedSpan(ids)];
-}
+const nameAnyChild = ({ nesting: { place } }: SpanRow): string => nameAnySkippedChild(place.trace, place.span);
+
+const listNamesToLookUp = ({ ids, nesting }: SpanRow): string[] => [
+  ...namesOf.overridingChild(nesting.place, nesting.evidence),
+  nameSkippedSpan(ids),
+];
 
 export class SpanNesting {
   /** The spans that were skipped with their children, and now apply to their own parents. */
   readonly skipped: SkippedChild[] = [];
   /** The spans that were merged with a parent that arrived before them. */
   private readonly lateChildren: { readonly row: SpanRow; readonly parent: number }[] = [];
+  private readonly withSkippedChild: ReadonlySet<SpanRow>;
 
   constructor(
     private readonly tables: Pick<ObservationTables, 'excluded' | 'features' | 'observations'>,
     private readonly batch: RowBatch,
     rows: readonly IncomingRow[],
   ) {
-    batch.names.lookUp(rows.filter(isSpan).flatMap(listNamesToLookUp));
+    const spans = rows.filter(isSpan);
+    batch.names.lookUp(spans.map(nameAnyChild));
+    const parents = spans.filter((row) => this.isKnown([nameAnyChild(row)]));
+    batch.names.lookUp(parents.flatMap(listNamesToLookUp));
+    this.withSkippedChild = new Set(parents);
   }
 
   /** Returns true if the row is skipped with its child. Call this before the row is linked to other reports. */
   skipWithChild(row: ReportedRow, key: string): boolean {
-    if (!isSpan(row)) return false;
+    if (!isSpan(row) || !this.withSkippedChild.has(row)) return false;
     const { ids, nesting } = row;
     const { place, evidence } = nesting;
     const reason = listOverridingReasons(evidence).find((candidate) =>
