@@ -6,14 +6,16 @@ import { ending, endingNear, type SkipReason, type SpanEvidence, type SpanPlace 
 
 /** For each reason to skip a child, the parents that are skipped with it. The keys are part of stored names. */
 const OVERRIDDEN: Readonly<Partial<Record<SkipReason, readonly SpanEvidence[]>>> = {
+  // A rejected request has no output, so a parent's output comes from another attempt.
   caller_failure: ['assumed_success', 'unexplained_failure', 'model_failure'],
   rate_limit: ['assumed_success', 'unexplained_failure', 'model_failure'],
   // These reasons can follow from a missing response alone, so a parent that states the ending knows better.
-  client_gone: ['assumed_success', 'unexplained_failure'],
-  call_type: ['assumed_success', 'unexplained_failure'],
+  client_gone: ['output', 'assumed_success', 'unexplained_failure'],
+  call_type: ['output', 'assumed_success', 'unexplained_failure'],
 };
 const REASONS = Object.keys(OVERRIDDEN) as SkipReason[];
 const FAILURES: readonly SpanEvidence[] = ['unexplained_failure', 'model_failure', 'timeout'];
+const WITHOUT_ANSWER: readonly SpanEvidence[] = ['output', 'assumed_success', ...FAILURES];
 
 export interface SkippedChild {
   readonly reason: SkipReason;
@@ -44,6 +46,8 @@ export const nameEvidence = (place: SpanPlace, evidence: SpanEvidence): string |
 export const namesOf = {
   parent: (place: SpanPlace): string[] => listNames('outer', place.parent, place),
   failedParent: (place: SpanPlace): string[] => FAILURES.flatMap((kind) => listNames(kind, place.parent, place)),
+  parentWithoutAnswer: (place: SpanPlace): string[] =>
+    WITHOUT_ANSWER.flatMap((kind) => listNames(kind, place.parent, place)),
   overriddenParent: ({ reason, place }: SkippedChild): string[] =>
     (OVERRIDDEN[reason] ?? []).flatMap((kind) => listNames(kind, place.parent, place)),
   countedSibling: (place: SpanPlace): string[] => listNames('inner', place.parent, place),
@@ -53,7 +57,7 @@ export const namesOf = {
     listOverridingReasons(evidence).flatMap((reason) => listNames(reason, place.span, place)),
 };
 
-/** Lists the names of the spans that make up for a failed span without a model. */
+/** Lists the names of the spans that make up for a failed span without a model. The first is specific to that span. */
 export const listSubstitutes = (place: SpanPlace, evidence: SpanEvidence): string[] => [
   ...namesOf.countedChild(place),
   ...namesOf.overridingChild(place, evidence),

@@ -8,7 +8,10 @@ export function createIngestStore({ tables, writer, now }: Pick<StoreParts, 'tab
     acceptRows: (rows) => writer.acceptRows(rows),
     withdraw: (attempts) => writer.withdraw(attempts),
     skipParents: (children) => writer.skipParents(children),
-    knowsAny: (names) => tables.requests.known(names).first(names) !== undefined,
+    findKnownName(names) {
+      const known = tables.requests.known(names);
+      return names.find((name) => known.first([name]) !== undefined);
+    },
     readReport: (report) => tables.pairDraws.read(report),
     countUnknownOperation: (row) => unknownNames.add(row),
     countUnansweredCall: (tracer) => tracers.addUnansweredCall(tracer, now()),

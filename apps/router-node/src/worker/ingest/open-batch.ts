@@ -24,6 +24,7 @@ import { type RawReport, type SettledRow } from '@secagg/node-feature/worker';
 import { SecaggError } from '@secagg/schema';
 import { type ByFeature, WorkerFeatures } from '../../store/observations/worker-features';
 import { type IngestProgress, type IngestStart, type IngestStep } from '../messages';
+import { orderChildrenFirst } from './children-first';
 
 type Mapper = (value: unknown) => Row | readonly Row[];
 
@@ -33,8 +34,8 @@ export interface IngestStore {
   withdraw?(attempts: readonly CallAttempt[]): Promise<void>;
   /** Skips the parents that describe the same calls as these spans. */
   skipParents?(children: readonly SkippedChild[]): Promise<void>;
-  /** Returns true if a stored report has one of these names. */
-  knowsAny?(names: readonly string[]): boolean;
+  /** Returns the first of these names that a stored report has. */
+  findKnownName?(names: readonly string[]): string | undefined;
   /** Receives each report while its prompt is available. */
   readReport?(report: RawReport): void;
   /** Receives the skipped rows that have an unknown operation, once the other rows of their batch are stored. */
@@ -94,7 +95,7 @@ const ROWS_PER_COMMIT = 1000;
 export class IngestSession {
   private readonly answer = new IngestResponseBuilder();
   readonly settled: SettledRow<ByFeature>[] = [];
-  private readonly pending: { readonly row: IncomingRow; readonly note: ByFeature | undefined }[] = [];
+  private pending: { readonly row: IncomingRow; readonly note: ByFeature | undefined }[] = [];
   /** The skipped rows on which a feature has a note. */
   private readonly skipped: SettledRow<ByFeature>[] = [];
   private readonly withdrawn: CallAttempt[] = [];
@@ -190,6 +191,7 @@ export class IngestSession {
       const children = this.skippedChildren.splice(0, ROWS_PER_COMMIT);
       await this.store.skipParents?.(children);
     }
+    this.pending = orderChildrenFirst(this.pending);
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);
@@ -212,12 +214,19 @@ export class IngestSession {
   }
 
   private async settleFailuresWithoutModel(): Promise<void> {
+    // A parent makes up for only one of its children.
+    const spanBySubstitute = new Map<string, string>();
     while (this.withoutModel.length > 0) {
       for (const { index, error } of this.withoutModel.splice(0, ROWS_PER_COMMIT)) {
-        if (this.store.knowsAny?.(error.substitutes)) this.answer.skip('duplicate');
-        else {
+        const [span] = error.substitutes;
+        const available = error.substitutes.filter((name) => (spanBySubstitute.get(name) ?? span) === span);
+        const substitute = this.store.findKnownName?.(available);
+        if (substitute !== undefined) {
+          spanBySubstitute.set(substitute, span);
+          this.answer.skip('duplicate');
+        } else {
           this.answer.reject(index, error);
-          this.store.countFailureWithoutModel?.(error.tracer, error.substitutes);
+          this.store.countFailureWithoutModel?.(error.tracer, available);
         }
       }
       if (this.withoutModel.length > 0) await yieldToEventLoop();

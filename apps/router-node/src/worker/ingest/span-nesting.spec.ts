@@ -3,18 +3,22 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { NOW_MS, type OutcomesByModel, SpanStore } from '../../../test/support/span-store';
-import { claim, settleClaim } from '../../../test/support/stored-observations';
+import { claim, readWaiting, settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
 
 type Values = Record<string, string>;
 
 const TEXT = 'llm.output_messages.0.message.content';
+const PRIMARY = { 'llm.model_name': 'primary' };
+const RESPONSE = { 'gen_ai.response.id': 'chatcmpl-0123456789abcdefghijklmn' };
 const NO_MODEL = { 'llm.model_name': '' };
 
 /** The attributes of each kind of span, and how it counts alone. */
 const KINDS = {
   answer: [{ [TEXT]: 'Hi', 'llm.finish_reason': 'stop' }, 'success'],
   text: [{ [TEXT]: 'Hi' }, 'success'],
+  outputTokens: [{ 'llm.token_count.completion': '20' }, 'success'],
+  noOutput: [{ 'llm.token_count.prompt': '20' }, 'success'],
   emptyAnswer: [{ [TEXT]: '', 'llm.finish_reason': 'stop' }, 'failure'],
   emptyText: [{ [TEXT]: '' }, 'failure'],
   serverError: [{ 'error.type': '500' }, 'failure'],
@@ -33,8 +37,8 @@ const ALL = Object.keys(KINDS) as Kind[];
 /** For each child, the parents that are more informative. Otherwise, the child is. */
 const BETTER_PARENTS: Partial<Record<Kind, Kind[]>> = {
   namelessError: ALL,
-  invalid: ['answer', 'timeout', 'wrappedTimeout'],
-  rateLimit: ['answer', 'timeout', 'wrappedTimeout'],
+  invalid: ['answer', 'text', 'outputTokens', 'timeout', 'wrappedTimeout'],
+  rateLimit: ['answer', 'text', 'outputTokens', 'timeout', 'wrappedTimeout'],
   cancelled: ['answer', 'timeout', 'wrappedTimeout', 'emptyAnswer', 'serverError'],
   queued: ['answer', 'timeout', 'wrappedTimeout', 'emptyAnswer', 'serverError'],
 };
@@ -155,7 +159,12 @@ describe.each(DELIVERIES)('when the children arrive %s', (_, deliver) => {
     ['is no model call', child('invalid', { values: { 'openinference.span.kind': 'TOOL' } })],
     ['has no times', { ...child('invalid'), endTimeUnixNano: undefined }],
   ])('ignores a skipped span that %s', async (_case, skipped) => {
-    await send(deliver([skipped], [parent('text')]));
+    await send(deliver([skipped], [parent('noOutput')]));
+    expectCounts({ m: ['success'] });
+  });
+
+  it('counts the output of an untraced fallback after a rate limit', async () => {
+    await send(deliver([child('rateLimit', { values: PRIMARY })], [parent('text')]));
     expectCounts({ m: ['success'] });
   });
 
@@ -165,6 +174,76 @@ describe.each(DELIVERIES)('when the children arrive %s', (_, deliver) => {
     const batches = deliver([child('cancelled')], [routed('m'), routed('other')]);
     await send([...batches, ...batches]);
     expect(store.readWaiting()).toEqual({ other: ['success'] });
+  });
+});
+
+describe.each(DELIVERIES.slice(0, 2))('when several attempts arrive %s', (_, deliver) => {
+  const retried = [child('rateLimit', { endMs: -800 }), createSpan('12', 'answer')];
+
+  it('counts a routed call that succeeds after a rate limit', async () => {
+    const values = { 'secagg.ranking_id': store.rankingIds.create('m', 0.01, NOW_MS) };
+    await send(deliver(retried, [parent('noOutput', { values })]));
+    expect([store.readWaiting(), store.readOwn()]).toEqual([{ m: ['success'] }, { m: ['success'] }]);
+  });
+
+  it("joins the parent's score after a rate limit", async () => {
+    await send(deliver(retried, [parent('noOutput', { values: RESPONSE })]));
+    store.tables.requests.score([`response:${RESPONSE['gen_ai.response.id']}`], 0.5, NOW_MS);
+    expect([...readWaiting(store.tables, ['m:general'])].map(({ quality }) => quality)).toEqual([0.5]);
+  });
+
+  it('counts a failure and its fallback under their own models', async () => {
+    await send(deliver([child('serverError', { values: PRIMARY }), createSpan('12', 'answer')], [parent('answer')]));
+    expectCounts({ primary: ['failure'], m: ['success'] });
+  });
+
+  it("counts the retry that shares the parent's response id", async () => {
+    const children = [child('serverError', { endMs: -800 }), createSpan('12', 'answer', { values: RESPONSE })];
+    await send(deliver(children, [parent('answer', { values: RESPONSE })]));
+    expectCounts({ m: ['success'] });
+  });
+
+  it('rejects a failure without a model if its sibling replaces the parent', async () => {
+    const lost = createSpan('12', 'namelessError');
+    const [spans] = deliver([child('answer'), lost], [parent('serverError')]);
+    expect((await store.send(spans)).rejected).toMatchObject([{ index: spans.indexOf(lost) }]);
+    expectCounts({ m: ['success'] });
+  });
+
+  it('lets a parent make up for one failure without a model', async () => {
+    const children = ['11', '11', '12', '13'].map((path) => createSpan(path, 'namelessError'));
+    const [spans] = deliver(children, [parent('serverError')]);
+    expect((await store.send(spans)).rejected).toHaveLength(2);
+  });
+});
+
+describe('when a failed child names another model in a later batch', () => {
+  it.each<[Kind, string]>([
+    ['answer', 'success'],
+    ['text', 'failure'],
+  ])('counts a parent that shows %s as a %s', async (outer, outcome) => {
+    await sendSeparately(parent(outer), child('serverError', { values: PRIMARY }));
+    expectCounts({ m: [outcome] });
+  });
+});
+
+describe("when a gateway's span has the response id of a cancelled call", () => {
+  const gateway = { ...createSpan('7', 'answer', { values: RESPONSE }), traceId: 'ab'.repeat(16) };
+  const outer = parent('text', { values: RESPONSE });
+  const inner = child('cancelled');
+
+  it.each([
+    ['precedes the parent', [[gateway], [outer], [inner]]],
+    ['follows the child', [[outer], [inner], [gateway]]],
+    ['is in the same batch', [[outer, gateway, inner]]],
+  ])('counts that span if it %s', async (_, batches) => {
+    await send(batches);
+    expectCounts({ m: ['success'] });
+  });
+
+  it('withdraws that span if it was already merged into the parent', async () => {
+    await sendSeparately(outer, gateway, inner);
+    expectCounts({});
   });
 });
 
@@ -210,7 +289,7 @@ describe.each(['once', 'twice'])('when a parent and several children are sent %s
     return calls;
   }
 
-  it.each<Kind>(['answer', 'text', 'unknownError', 'timeout'])(
+  it.each<Kind>(['answer', 'noOutput', 'unknownError', 'timeout'])(
     'counts each child separately inside %s',
     async (outer) => {
       const calls = await sendInEveryOrder([
@@ -225,7 +304,7 @@ describe.each(['once', 'twice'])('when a parent and several children are sent %s
 
   it("applies the parent's ranking id despite a skipped child", async () => {
     await sendInEveryOrder([
-      ['1', 'text', { 'secagg.ranking_id': 'private' }],
+      ['1', 'noOutput', { 'secagg.ranking_id': 'private' }],
       ['11', 'invalid'],
       ['12', 'answer'],
     ]);
@@ -271,7 +350,7 @@ describe('a skipped child', () => {
     const calls = Array.from({ length: 200 }, (_, i) => `m${i}`);
     await send([
       calls.map((call) => child('invalid', { call })),
-      ['m99', 'm100'].map((call) => parent('text', { call })),
+      ['m99', 'm100'].map((call) => parent('noOutput', { call })),
     ]);
     expectCounts({ m99: ['success'] });
   });

@@ -88,13 +88,17 @@ export class SpanNesting {
   correctParents(): void {
     const { excluded, features, observations } = this.tables;
     const { names } = this.batch;
-    names.lookUp(this.lateChildren.flatMap(({ row }) => namesOf.failedParent(row.nesting.place)));
+    names.lookUp(this.lateChildren.flatMap(({ row }) => namesOf.parentWithoutAnswer(row.nesting.place)));
     for (const { row, parent } of this.lateChildren) {
       // A child may clear only its parent's own failure, and not one that a gateway's log has reported.
       if (row.observation.success && names.first(namesOf.failedParent(row.nesting.place)) !== parent) continue;
       // A trial row must have the values of the report with its ranking id, because a child may describe a fallback.
       if (excluded.precedesClaim(parent) || excluded.has(parent)) continue;
-      const correction = observations.correct(parent, addOutputTokens(row.observation, row.call));
+      // If the parent states an answer, another model's failure was an attempt before a fallback.
+      const requiresSameModel = !this.isKnown(namesOf.parentWithoutAnswer(row.nesting.place));
+      const correction = observations.correct(parent, addOutputTokens(row.observation, row.call), {
+        requiresSameModel,
+      });
       if (correction) features.notify({ kind: 'corrected', ...correction });
     }
   }

@@ -36,7 +36,7 @@ describe('a span of a model call', () => {
       {
         kind: 'observation',
         observation,
-        nesting: { evidence: 'assumed_success', place: expect.objectContaining({ trace }) as unknown },
+        nesting: { evidence: 'output', place: expect.objectContaining({ trace }) as unknown },
         call: { hasSeveralChoices: false, usage: { input: 200, output: 100, cacheRead: 0, cacheWrite: 0 } },
         servedModel: 'gpt-4o',
         answeringModel: 'gpt-4o-2024-11-20',

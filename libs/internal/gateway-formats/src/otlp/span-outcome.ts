@@ -70,7 +70,9 @@ function judgeResponse(call: CallSpan, rules: SpanRules, settings: OutcomeSettin
   if (status !== undefined) return judgeError({ codes: [status] }, attributes, settings);
   const isStated = recorded.some(Boolean) || rules.isBroken?.(call, reasons) === true;
   const success = isUsable(reasons, answer, call, rules);
-  return { success, evidence: toEvidence(success, isStated), unknownReasons: listUnknownReasons(recorded) };
+  const hasOutput = answer !== undefined || Boolean(call.usage.output);
+  const evidence = success && hasOutput && !isStated ? 'output' : toEvidence(success, isStated);
+  return { success, evidence, unknownReasons: listUnknownReasons(recorded) };
 }
 
 /** @param isStated true if the span states how its call ended */

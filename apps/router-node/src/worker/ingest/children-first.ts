@@ -1,0 +1,43 @@
+/** Restores the order in which nested spans ended. OTLP groups spans by tracer, so a parent can precede its children. */
+import { type IncomingRow, type SpanPlace } from '@secagg/gateway-formats/rows';
+
+interface Item {
+  readonly row: IncomingRow;
+}
+
+const findPlace = ({ row }: Item): SpanPlace | undefined =>
+  row.kind === 'observation' ? row.nesting?.place : undefined;
+
+/** Moves each span that follows its parent in front of that parent. Siblings and all other rows retain their order. */
+export function orderChildrenFirst<T extends Item>(items: readonly T[]): T[] {
+  const childrenByParent = groupByParent(items);
+  if (childrenByParent.size === 0) return [...items];
+  // A child is visited again at its original position, which the set ignores.
+  const ordered = new Set<T>();
+  const stack = [...items].reverse();
+  for (let item = stack.pop(); item; item = stack.pop()) {
+    const place = findPlace(item);
+    const id = place ? `${place.trace}/${place.span}` : '';
+    const children = childrenByParent.get(id);
+    if (children) {
+      // Each group is used once, so the time is linear even if ids repeat or form a cycle.
+      childrenByParent.delete(id);
+      stack.push(item);
+      for (const child of children.reverse()) stack.push(child);
+    } else ordered.add(item);
+  }
+  return [...ordered];
+}
+
+function groupByParent<T extends Item>(items: readonly T[]): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const place = findPlace(item);
+    if (place?.parent === undefined) continue;
+    const id = `${place.trace}/${place.parent}`;
+    const group = groups.get(id) ?? [];
+    group.push(item);
+    groups.set(id, group);
+  }
+  return groups;
+}
