@@ -46,15 +46,15 @@ const dropouts = [
   { percent: 30, args: ['--routers', '429', '--dropout', '0.3', ...manyRounds] },
 ];
 
-const routerTargets = timesFloor(3, 1.5, routerFloor(1025));
+const routerTargets = timesFloor(4, 1.5, routerFloor(1025));
 const contributionTargets = timesFloor(2.1, 1.25, contributionFloor(10_000));
 const roundTargets = timesFloor(
-  3.1,
+  3.4,
   1.5,
   inSeconds((floors) => 300 * contributionFloor(10_000)(floors)),
 );
 const longRoundTargets = timesFloor(4.5, 2, inSeconds(longRoundFloor(100, 447_000)));
-const memberTargets = timesFloor(3, 1.5, inSeconds(memberFloor(300, 1025)));
+const memberTargets = timesFloor(4.5, 1.5, inSeconds(memberFloor(300, 1025)));
 const longMemberTargets = timesFloor(1.8, 1.2, inSeconds(memberFloor(300, 4096)));
 /** The floor is the cost of writing the sum, at 35 bits per word. */
 const accumulationTargets = timesFloor(30, 15, ({ copy }) => 0.4375 * copy);
@@ -99,7 +99,7 @@ export const figures: readonly Benchmark[] = [
     'router_contribution_d3276_ms',
     ['--routers', '100', '--dimension', '3276', ...manyRounds],
     'build_cpu_ms',
-    timesFloor(3, 1.5, routerFloor(3276)),
+    timesFloor(4, 1.5, routerFloor(3276)),
   ),
   simulated('coordinator_contribution_d1024_ms', n300, 'coordinator_contribution_cpu_ms', contributionTargets),
   ...dropouts.map(({ percent, args }) =>

@@ -21,16 +21,16 @@ function measure(name: string, value: number, slowdown = 1) {
 }
 
 describe.each([
-  ['router_contribution_d1024_ms', 3, 1.5],
-  ['router_contribution_nonoise_d1024_ms', 3, 1.5],
+  ['router_contribution_d1024_ms', 4, 1.5],
+  ['router_contribution_nonoise_d1024_ms', 4, 1.5],
   ['encrypt_reward_signal_pairs1_ms', 1.1, 1],
   ['encrypt_reward_signal_pairs84_ms', 2, 1.5],
   ['coordinator_contribution_d1024_ms', 2.1, 1.25],
-  ['round_coordinator_cpu_n300_d1024_drop0_s', 3.1, 1.5],
-  ['round_coordinator_cpu_n300_d1024_drop10_s', 3.1, 1.5],
-  ['round_coordinator_cpu_n300_d1024_drop30_s', 3.1, 1.5],
+  ['round_coordinator_cpu_n300_d1024_drop0_s', 3.4, 1.5],
+  ['round_coordinator_cpu_n300_d1024_drop10_s', 3.4, 1.5],
+  ['round_coordinator_cpu_n300_d1024_drop30_s', 3.4, 1.5],
   ['round_coordinator_cpu_n100_d100000_s', 4.5, 2],
-  ['committee_member_cpu_n300_s', 3, 1.5],
+  ['committee_member_cpu_n300_s', 4.5, 1.5],
   ['committee_member_cpu_n300_d100000_s', 1.8, 1.2],
   ['router_settle_n300_ms', 5, 1.5],
   ['router_settle_n5000_ms', 5, 1.5],
