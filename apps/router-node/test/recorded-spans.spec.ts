@@ -5,9 +5,9 @@ import { SCOPE_ATTRIBUTE } from '@secagg/gateway-formats/otlp/conventions';
 import { findSpanRules } from '@secagg/gateway-formats/otlp/instrumentations';
 import { countOutputTokens } from '@secagg/schema/internal';
 import { RECORDED_CALLS, type RecordedCall, TIMEOUT_MS } from '@secagg/testbed/recordings/calls';
-import { type ExportRequest, mapSpans } from '@secagg/mock-services/otlp';
+import { type ExportRequest } from '@secagg/mock-services/otlp';
 import { ENCODINGS } from '@secagg/testbed/recordings/field-orders';
-import { readPinnedVersions, readRecording, type Recording } from '@secagg/testbed/recordings/recording';
+import { listExports, readPinnedVersions, readRecording } from '@secagg/testbed/recordings/recording';
 import { countSpans } from '../src/worker/ingest/count-spans';
 import { useTestFolder } from './support/test-directory';
 import { useTestNode } from './support/use-test-node';
@@ -17,6 +17,12 @@ type TableRow = Readonly<Record<string, string>>;
 
 const RECORDINGS = join(__dirname, '../../../tools/testing/testbed/src/recordings');
 const NOT_APPLICABLE = '–';
+
+/** The errors that the node cannot classify, because these sources omit the status. */
+const UNKNOWN_ERROR_TYPES: Readonly<Record<string, string>> = {
+  Mastra: 'unknown',
+  Agno: 'agno.exceptions.ModelProviderError',
+};
 
 const page = readFileSync(join(__dirname, '../../../docs/reference/sources.md'), 'utf8');
 const node = useTestNode();
@@ -36,26 +42,6 @@ const removeBold = (cell: string): string => cell.replaceAll('*', '');
 const recordedSources = readTables('Source')[0].filter((row) => row.Evidence === 'recorded');
 const outcomeTables = readTables('Call');
 const outcomeRows = outcomeTables.flat();
-
-/** Shifts the times of a recording, so that its last span has just ended. */
-function listExports({ calls }: Recording): ExportRequest[] {
-  const requests = calls.flatMap(({ exports }) => exports);
-  const groups = requests.flatMap(({ resourceSpans }) => resourceSpans.flatMap(({ scopeSpans }) => scopeSpans));
-  const ends = groups.flatMap(({ spans }) => spans.map((span) => Number(span.endTimeUnixNano)));
-  const offset = BigInt(Date.now() * 1e6 - Math.max(...ends));
-  const shift = (time: string): string => String(BigInt(time) + offset);
-  return requests.map((request) =>
-    mapSpans(request, (span) => ({
-      ...span,
-      startTimeUnixNano: shift(span.startTimeUnixNano),
-      endTimeUnixNano: shift(span.endTimeUnixNano),
-      events: span.events?.map((event) => ({
-        ...event,
-        timeUnixNano: event.timeUnixNano && shift(event.timeUnixNano),
-      })),
-    })),
-  );
-}
 
 /** Uses the node's store without its service, which is much faster. */
 async function countInStore(requests: readonly ExportRequest[], [contentType, , encode]: (typeof ENCODINGS)[number]) {
@@ -166,10 +152,13 @@ describe.each(recordedSources)('the recording of $Source', ({ Source: title, Lib
     expect(counts).toEqual(answers.map(() => ({ total: 30, output: 10 })));
     const invalidRequests = calls.filter(({ model }) => model.startsWith('status-400'));
     const hasStatuses = invalidRequests.every((call) => findCell(call) === 'skipped');
-    if (hasStatuses) expect(status).toHaveProperty('reports.skipped.caller_failure', invalidRequests.length);
+    const spansWithStatus = invalidRequests.length * (title === 'smolagents, two tracers' ? 2 : 1);
+    if (hasStatuses) expect(status).toHaveProperty('reports.skipped.caller_failure', spansWithStatus);
     const { length: rejected } = calls
       .filter((call) => findCell(call).includes('rejected'))
-      .flatMap(({ responses }) => responses.filter((response) => typeof response !== 'string'));
+      // smolagents exports one span for all attempts.
+      .flatMap(({ responses }) => (title === 'smolagents' ? responses.slice(-1) : responses))
+      .filter((response) => typeof response !== 'string');
     expect(status).toHaveProperty('reports.rejected', rejected > 0 ? { 'invalid: model': rejected } : {});
     const untimed = observations.filter(({ latency_s: latency }) => latency === 0);
     expect(untimed).toEqual(observations.filter(({ model }) => title === 'LlamaIndex' && model.endsWith('-stream')));
@@ -177,6 +166,10 @@ describe.each(recordedSources)('the recording of $Source', ({ Source: title, Lib
     if (title !== 'LlamaIndex') expect(timeouts.filter(({ latency_s: s }) => s < TIMEOUT_MS / 2000)).toEqual([]);
     for (const unknown of ['finish_reasons', 'operations'])
       expect(status).toHaveProperty(`reports.unknown_${unknown}`, {});
-    expect(status).toHaveProperty('reports.unknown_error_types', hasStatuses ? {} : { unknown: expect.any(Number) });
+    const unknownType = UNKNOWN_ERROR_TYPES[title];
+    expect(status).toHaveProperty(
+      'reports.unknown_error_types',
+      unknownType ? { [unknownType]: expect.any(Number) } : {},
+    );
   });
 });

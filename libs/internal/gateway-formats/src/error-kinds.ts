@@ -53,6 +53,11 @@ const NAMED: readonly (readonly [RegExp, number])[] = [
   [/badrequest|invalidrequest|invalidargument|unsupportedparam|unprocessableentity|(?:payload|request)toolarge/, 400],
   [/requestrejected|schematoocomplex|featureunsupported/, 400],
   [/modelquotaexceeded/, 402],
+  // DSPy.
+  [/lm(?:unsupportedfeature|configuration)error/, 400],
+  [/lm(?:auth|notconfigured)error/, 401],
+  [/lmbillingerror/, 402],
+  [/lmunsupportedmodelerror/, 404],
   // `ENOTFOUND` is a failed DNS lookup.
   [/(?<!^e)notfound/, 404],
   [/authenticationerror|unauthenticated|unauthorized|invalidapikey|permission(?:denied|error)|forbidden/, 401],
@@ -67,6 +72,8 @@ const PROVIDER_FAILURE_TYPES: readonly RegExp[] = [
   /(?:remoteprotocol|protocol|read|write|network|brokenpipe|chunkedencoding|responsestreaming|net\.op)error/i,
   /(?:io|modelnetwork|httprequest|resourceaccess|webclientrequest)exception|incompleteread|^E(?:CONN|PIPE|NOTFOUND)|^0$/i,
   /server_?error|internalserver|unavailable|overloaded|badgateway/i,
+  // DSPy.
+  /\bLM(?:Transport|StreamAssembly)Error$/,
 ];
 
 /** Bedrock reports a failure of the model with the status 424. Other providers use it for the caller's own tools. */

@@ -105,3 +105,46 @@ describe('LlamaIndex', () => {
     ["the caller's output limit", 'success', { ...cutOff, [PARAMETERS]: '{"num_output":5}' }, { name: 'OpenAI.chat' }],
   ]);
 });
+
+describe('smolagents', () => {
+  checkCases({ ...LLM, [SCOPE]: 'openinference.instrumentation.smolagents', 'output.value': 'Paris.' }, [
+    ['an answer without usage', 'success', {}, { name: 'OpenAIModel.generate' }],
+    ['a stream without usage', 'client_gone', {}, { name: 'OpenAIModel.generate_stream' }],
+  ]);
+});
+
+describe('DSPy', () => {
+  const call = { ...LLM, [SCOPE]: 'openinference.instrumentation.dspy', [PARAMETERS]: '{"max_tokens": null}' };
+  const output = (value: unknown): Values => ({ 'output.value': JSON.stringify(value) });
+  const print = (text: string, reason: string, usage = 'input_tokens=20, output_tokens=10'): string =>
+    `Response(\n    text='${text}',\n    model='m',\n    finish_reason='${reason}',\n    usage=Usage(${usage}),\n)`;
+  const callerErrors = ['Auth', 'Billing', 'Configuration', 'NotConfigured', 'UnsupportedFeature', 'UnsupportedModel'];
+
+  checkCases(call, [
+    ['white space', 'failure', output(print(' \\n', 'stop'))],
+    ["a module's output limit", 'success', output(print('', 'length'))],
+    ['a failed response', 'failure', output(print('Paris.', 'error'))],
+    ['a text that quotes a response', 'success', output(print(print('', 'error').replaceAll('\n', '\\n'), 'stop'))],
+    ['a direct answer that imitates a response', 'success', output([{ text: print('', 'error') }])],
+    ['an empty direct answer', 'failure', output([{ text: '' }])],
+    ['a direct tool call', 'success', output([{ text: '', tool_calls: [{}] }])],
+    ['a truncated output', 'success', { 'output.value': '"Response(\\n    text=' }],
+    ['a hidden output', 'success', { 'output.value': '__REDACTED__' }],
+    ...callerErrors.map((name): Case => [
+      `LM${name}Error`,
+      'caller_failure',
+      { 'error.type': `dspy.utils.exceptions.LM${name}Error` },
+    ]),
+  ]);
+
+  it('reads cached tokens, and ignores unknown counts', () => {
+    const usage = 'input_tokens=20, output_tokens=10, cache_read_tokens=5, cache_write_tokens=None';
+    const row = mapBareSpan({ ...call, ...output(print('Paris.', 'stop', usage)) });
+    expect(row).toMatchObject({ call: { usage: { input: 20, output: 10, cacheRead: 5, cacheWrite: 0 } } });
+  });
+
+  it("prefers the span's own counts", () => {
+    const row = mapBareSpan({ ...call, ...output(print('Paris.', 'stop')), 'llm.token_count.prompt': 90 });
+    expect(row).toMatchObject({ observation: { tokens: 100 } });
+  });
+});

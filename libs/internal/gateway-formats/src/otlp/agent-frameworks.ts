@@ -1,12 +1,14 @@
 /** Declares the rules for the spans of agent frameworks. instrumentations.ts has those of SDKs and gateways. */
 import { isUseless } from '../failures';
 import { asText, isTrue, type JsonObject } from '../fields';
+import { readDspyOutput } from './dspy';
 import { type Attributes, readEvent, readStructure } from './format';
 import { linkByParent, linkInSequence, linkToOwnChildren } from './span-attempt';
 import { readParameters } from './span-content';
 import { readErrorType } from './span-ending';
 import {
   type CallSpan,
+  EMPTY_ANSWER,
   hasFirstChunk,
   hasOnlyReasoned,
   hasZeroOutput,
@@ -114,5 +116,28 @@ export const AGENT_FRAMEWORKS: Readonly<Record<string, Instrumentation>> = {
       (call.attributes.has(OUTPUT_ROLE) && call.attributes.get('output.value') === 'assistant: None'),
     // A stream's span ends when the method returns its generator.
     mayEndEarly: true,
+  },
+  'OpenInference for Agno': {
+    isTested: true,
+    scopes: ['openinference.instrumentation.agno'],
+    // A stream without text or tool calls has no message.
+    deriveAttributes: (attributes) => (attributes.get('output.value') === '{"messages": []}' ? EMPTY_ANSWER : []),
+    // It records the response only when the call ends.
+    mayHaveResponded: () => true,
+    // All steps of an agent have the same parent, as do their retries and fallbacks.
+    readAttempt: linkInSequence,
+  },
+  'OpenInference for smolagents': {
+    isTested: true,
+    scopes: ['openinference.instrumentation.smolagents'],
+    // A stopped stream has the status OK, but lacks the usage that smolagents always requests.
+    isStopped: (call) => asText(call.span.name)?.endsWith('.generate_stream') === true && lacksUsage(call),
+    mayHaveResponded: () => true,
+  },
+  'OpenInference for DSPy': {
+    isTested: true,
+    scopes: ['openinference.instrumentation.dspy'],
+    deriveAttributes: readDspyOutput,
+    mayHaveResponded: () => true,
   },
 };

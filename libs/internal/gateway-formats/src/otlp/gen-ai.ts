@@ -10,7 +10,7 @@ import { type FormatSettings } from '../settings';
 import { NAMES, SCOPE_ATTRIBUTE, withMetadataPrefixes } from './conventions';
 import { EVALUATION, type Evaluations, invalid, scoreRow } from './evaluations';
 import { type Attributes, findScalar, hexId, readAttributes } from './format';
-import { findSpanRules } from './instrumentations';
+import { addDerivedAttributes, findSpanRules } from './instrumentations';
 import { readPrompt } from './span-content';
 import { hasError, readFailure } from './span-ending';
 import { findUnknownOperation, isModelCall } from './span-operation';
@@ -58,7 +58,7 @@ export function mapSpan(value: unknown, settings: GenAiSettings): Row[] {
       ? [{ kind: 'skip', reason: 'no_model_call', unknownOperation: findUnknownOperation(attributes) }]
       : scores.map((score) => scoreRow(score, of, evaluations));
   }
-  return [observationRow(span, attributes, evaluations.readLast(scores), settings)];
+  return [observationRow(span, addDerivedAttributes(attributes), evaluations.readLast(scores), settings)];
 }
 
 /**

@@ -215,3 +215,8 @@ export function findSpanRules(attributes: Attributes): SpanRules {
   const candidates = RULES_BY_SCOPE.get(attributes.get(SCOPE_ATTRIBUTE)) ?? RULES_OF_ANY_SCOPE;
   return candidates.find(({ matches }) => matches?.(attributes) ?? true) ?? DEFAULTS;
 }
+
+export function addDerivedAttributes(attributes: Attributes): Attributes {
+  const derived = findSpanRules(attributes).deriveAttributes?.(attributes);
+  return derived?.length ? new Map<string, unknown>([...derived, ...attributes]) : attributes;
+}

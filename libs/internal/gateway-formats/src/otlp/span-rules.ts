@@ -10,6 +10,10 @@ export interface CallSpan {
   readonly usage: Usage;
 }
 
+export type DerivedAttributes = readonly (readonly [name: string, value: string | number])[];
+
+export const EMPTY_ANSWER: DerivedAttributes = [['llm.output_messages.0.message.content', '']];
+
 export interface Instrumentation {
   /** The names of its tracers. If absent, `matches` alone identifies its spans. */
   readonly scopes?: readonly string[];
@@ -20,6 +24,8 @@ export interface Instrumentation {
   readonly operations?: readonly string[];
   /** Returns true for a span that looks like a model call, but is not one. */
   readonly isAuxiliary?: (span: JsonObject, attributes: Attributes) => boolean;
+  /** Translates what a model call records in its own format. The span's own attributes take precedence. */
+  readonly deriveAttributes?: (attributes: Attributes) => DerivedAttributes;
   /** Returns true if the span's error is the caller's cancellation, although it is not named so. */
   readonly isCancelled?: (span: JsonObject, attributes: Attributes) => boolean;
   /** Returns true if the caller stopped a call that has neither an error nor a finish reason. */

@@ -10,6 +10,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
 import { type SpanRecorder, startSpanRecorder } from '@secagg/mock-services/span-recorder';
+import { NO_VENDOR_REQUESTS } from '@secagg/mock-services/vendor-requests';
 import { formatPrompt, type ScriptedProviders, startScriptedProviders } from '../sources/calls';
 import { RECORDED_CALLS, TIMEOUT_MS } from './calls';
 import { type CallRecord, detectLanguage, readPinnedVersions, writeRecording } from './recording';
@@ -81,8 +82,8 @@ async function makeCalls(
   // Inherit only the search path, to exclude the developer's own exporters, proxies and keys.
   const env = {
     ...NO_CLOUD_DISCOVERY,
-    MASTRA_OFFLINE: 'true',
-    MASTRA_TELEMETRY_DISABLED: 'true',
+    ...NO_VENDOR_REQUESTS,
+    HF_HUB_OFFLINE: '1',
     PATH: process.env.PATH,
     PYTHONPATH: dirname(directory),
     PROVIDER_URL: providers.providerUrl,

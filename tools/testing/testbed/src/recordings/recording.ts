@@ -1,7 +1,7 @@
 /** Reads and writes a source's `spans.jsonl`, which has one line for the versions and then one for each call. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ExportRequest } from '@secagg/mock-services/otlp';
+import { type ExportRequest, mapSpans } from '@secagg/mock-services/otlp';
 
 export type Versions = Readonly<Record<string, string>>;
 
@@ -30,6 +30,26 @@ export function readRecording(directory: string): Recording {
 export function writeRecording(directory: string, { versions, calls }: Recording): void {
   const lines = [{ versions }, ...calls].map((line) => `${JSON.stringify(line)}\n`);
   writeFileSync(join(directory, FILE), lines.join(''));
+}
+
+/** Shifts the times of a recording, so that its last span has just ended. */
+export function listExports({ calls }: Pick<Recording, 'calls'>): ExportRequest[] {
+  const requests = calls.flatMap(({ exports }) => exports);
+  const groups = requests.flatMap(({ resourceSpans }) => resourceSpans.flatMap(({ scopeSpans }) => scopeSpans));
+  const ends = groups.flatMap(({ spans }) => spans.map((span) => Number(span.endTimeUnixNano)));
+  const offset = BigInt(Date.now() * 1e6 - Math.max(...ends));
+  const shift = (time: string): string => String(BigInt(time) + offset);
+  return requests.map((request) =>
+    mapSpans(request, (span) => ({
+      ...span,
+      startTimeUnixNano: shift(span.startTimeUnixNano),
+      endTimeUnixNano: shift(span.endTimeUnixNano),
+      events: span.events?.map((event) => ({
+        ...event,
+        timeUnixNano: event.timeUnixNano && shift(event.timeUnixNano),
+      })),
+    })),
+  );
 }
 
 /** The file that pins the versions of a source in each language, and the pattern of a name and its version. */
