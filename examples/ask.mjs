@@ -19,11 +19,16 @@ new OpenAIInstrumentation().manuallyInstrument(OpenAI);
 // The check shortens this timeout when its provider does not respond.
 const client = new OpenAI({ timeout: 1000 * Number(process.env.CHECK_SOURCE_TIMEOUT_S) });
 
+// The check sends this signal to test a cancellation.
+const cancellation = new AbortController();
+process.once('SIGINT', () => cancellation.abort());
+
 try {
   const messages = [{ role: 'user', content: 'What is the capital of France?' }];
   // Without streaming, this instrumentation exports no span if the connection breaks during the response.
   const options = { stream: true, stream_options: { include_usage: true } };
-  const stream = await client.chat.completions.create({ model: 'gpt-4o-mini', messages, ...options });
+  const request = { model: 'gpt-4o-mini', messages, ...options };
+  const stream = await client.chat.completions.create(request, { signal: cancellation.signal });
   for await (const { choices } of stream) process.stdout.write(choices[0]?.delta.content ?? '');
 } finally {
   // The instrumentation reads its own copy of the stream. Let it end the span, and flush even if the call fails.

@@ -30,5 +30,5 @@ try:
     response = client.chat.completions.create(model="gpt-4o-mini", messages=messages)
     print(response.choices[0].message.content)
 finally:
-    # Flush the span even if the call fails.
+    # Flush the span even if the call fails, or the check interrupts it to test a cancellation.
     provider.shutdown()

@@ -14,11 +14,12 @@ const MIN_ROUTERS = 3;
 const MAX_ROUTERS = 1000;
 
 const DETAILS = `
-For spans, the check runs the command seven times against a mock provider, and
+For spans, the check runs the command once per case against a mock provider, and
 needs no node. It sets OPENAI_BASE_URL, ANTHROPIC_BASE_URL and the OTLP
 variables, replaces those providers' keys, and removes other keys and exporters
 from the environment.
 To test timeouts, set your client's timeout to CHECK_SOURCE_TIMEOUT_S seconds.
+To test cancellations, cancel the call on SIGINT, as Python does by default.
 
 The check is not a sandbox. The command can still read your files and reach the
 network, so use a throwaway script that loads no keys or URLs of its own.

@@ -37,6 +37,14 @@ export const EMPTY_ANSWER: Case = {
 /** The provider withholds this response. It arrives only if the command ignores its timeout, so that the run ends. */
 export const TIMEOUT: Case = { name: 'timeout', title: 'Timeout', expected: 'failure', respond: ANSWER.respond };
 
+/** The provider also withholds this response, and the check interrupts the command as Ctrl-C would. */
+export const CANCELLATION: Case = {
+  name: 'cancellation',
+  title: 'Cancellation',
+  expected: 'skipped',
+  respond: ANSWER.respond,
+};
+
 export const CASES: readonly Case[] = [
   ANSWER,
   EMPTY_ANSWER,
@@ -54,4 +62,6 @@ export const CASES: readonly Case[] = [
     }),
   },
   TIMEOUT,
+  // Windows has no signal that a command could handle.
+  ...(process.platform === 'win32' ? [] : [CANCELLATION]),
 ];

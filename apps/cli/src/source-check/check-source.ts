@@ -4,6 +4,7 @@ import { version } from '../../package.json';
 import { CommandError, type CommandOutput, type CommandResult } from '../output';
 import { ANSWER, CASES } from './cases';
 import { judgeCase, RAISE_TIME_LIMIT } from './judge-case';
+import { SDK_BYPASSED } from './remedies';
 import { buildReport, type CaseResult, type SpanCheck } from './report';
 import { type CaseRun, runCase } from './run-case';
 
@@ -31,13 +32,13 @@ export async function checkSource(
     saveLine({ case: testCase.name, exports: run.exports }, 'a');
     const problem = testCase === ANSWER ? findSetupProblem(run, timeoutS) : undefined;
     if (problem) throw new CommandError([problem, ...warnings, ...describeExit(run)].join('\n'));
-    results.push({ testCase, run, checks: judgeCase(testCase, run, results.at(0)?.run.calls.at(0)?.model) });
+    results.push({ testCase, run, checks: judgeCase(testCase, run, results.at(0)?.run ?? run) });
   }
   return buildReport(results, warnings);
 }
 
 function findSetupProblem(run: CaseRun, timeoutS: number): string | undefined {
-  const { hasTimedOut, status, requests, spans, rejected } = run;
+  const { hasTimedOut, status, requests, spans, rejected, usesSdk } = run;
   if (hasTimedOut)
     return (
       `the check is inconclusive, because the first run reached its time limit of ${timeoutS} s` +
@@ -52,9 +53,10 @@ function findSetupProblem(run: CaseRun, timeoutS: number): string | undefined {
     return `the command's spans could not be read: ${rejected[0]}. Use a standard exporter for OTLP over HTTP.`;
   if (spans === 0)
     return (
-      'the command called the mock provider, but exported no span. Its exporter was probably not flushed: shut ' +
-      'down the tracer provider before the script exits. Also check that the client is instrumented, and that the ' +
-      'exporter sends OTLP over HTTP, not gRPC, to OTEL_EXPORTER_OTLP_TRACES_ENDPOINT.'
+      'the command called the mock provider, but exported no span. ' +
+      (usesSdk ? '' : `${SDK_BYPASSED} Instrument your framework instead. `) +
+      'If the call is instrumented, the exporter was probably not flushed: shut down the tracer provider before the ' +
+      'script exits. Also check that the exporter sends OTLP over HTTP, not gRPC, to OTEL_EXPORTER_OTLP_TRACES_ENDPOINT.'
     );
   if (requests > 1)
     return `expected one model call, but the command made ${requests}. Make a single call that accepts any answer.`;

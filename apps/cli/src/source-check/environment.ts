@@ -1,5 +1,6 @@
 /** Builds the environment of the owner's command, so that its libraries reach only the mocks by default. */
 import { NO_CLOUD_DISCOVERY } from '@secagg/mock-services/cloud-discovery';
+import { NO_VENDOR_REQUESTS } from '@secagg/mock-services/vendor-requests';
 
 const DUMMY_KEY = 'sk-secagg-check-source';
 
@@ -32,6 +33,7 @@ export function buildEnvironment(
   return {
     ...Object.fromEntries(retained),
     ...NO_CLOUD_DISCOVERY,
+    ...NO_VENDOR_REQUESTS,
     [TIMEOUT_VARIABLE]: String(callTimeoutS),
     NO_PROXY: noProxy,
     no_proxy: noProxy,

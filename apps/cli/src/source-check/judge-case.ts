@@ -2,8 +2,8 @@
 import { DEFAULT_TOKENS } from '@secagg/mock-services/provider-formats';
 import { type RewardObservation } from '@secagg/schema';
 import { countOutputTokens } from '@secagg/schema/internal';
-import { ANSWER, ANSWER_MS, type Case } from './cases';
-import { chooseRemedy, findSkipReason, USE_TIMEOUT } from './remedies';
+import { ANSWER, ANSWER_MS, CANCELLATION, type Case } from './cases';
+import { adviseOnTokens, chooseRemedy, findSkipReason, HANDLE_INTERRUPTION, USE_TIMEOUT } from './remedies';
 import { type CaseRun } from './run-case';
 
 /** One row of the table. */
@@ -20,12 +20,13 @@ const TOLERANCE_MS = 50;
 
 export const RAISE_TIME_LIMIT = 'Make the script exit after its call, reduce its retries, or raise --timeout-s.';
 
-/** @param answerModel the model under which the answer counted */
-export function judgeCase(testCase: Case, run: CaseRun, answerModel: string | undefined): Check[] {
-  const outcome = checkOutcome(testCase, run);
+/** @param answer the run in which the provider answered */
+export function judgeCase(testCase: Case, run: CaseRun, answer: CaseRun): Check[] {
+  const outcome = checkOutcome(testCase, run, answer);
   if (outcome.result !== 'agrees' || run.calls.length === 0) return [outcome];
   const [call] = run.calls;
-  if (testCase === ANSWER) return [outcome, checkLatency(call, run), checkTokens(call)];
+  if (testCase === ANSWER) return [outcome, checkLatency(call, run), checkTokens(call, run)];
+  const answerModel = answer.calls.at(0)?.model;
   if (answerModel === undefined || call.model === answerModel) return [outcome];
   const remedy = 'Failures count under another model than answers. Set gen_ai.request.model when the span starts.';
   return [outcome, { check: 'model', expected: answerModel, counted: call.model, ...decide(false, remedy) }];
@@ -34,10 +35,12 @@ export function judgeCase(testCase: Case, run: CaseRun, answerModel: string | un
 const decide = (agrees: boolean, remedy: string): Pick<Check, 'result' | 'remedy'> =>
   agrees ? { result: 'agrees' } : { result: 'differs', remedy };
 
-function checkOutcome(testCase: Case, run: CaseRun): Check {
+function checkOutcome(testCase: Case, run: CaseRun, answer: CaseRun): Check {
   const isSkipped = testCase.expected === 'skipped';
   const row = { check: 'outcome', expected: isSkipped ? '0 calls' : `1 ${testCase.expected}` } as const;
-  if (run.hasIgnoredTimeout) return { ...row, counted: 'timeout ignored', result: 'not_tested', remedy: USE_TIMEOUT };
+  const obstacle = testCase === CANCELLATION ? explainUntestedCancellation(run) : undefined;
+  if (obstacle) return { ...row, counted: obstacle, result: 'not_tested', remedy: HANDLE_INTERRUPTION };
+  if (run.hasKeptWaiting) return { ...row, counted: 'timeout ignored', result: 'not_tested', remedy: USE_TIMEOUT };
   if (run.hasTimedOut)
     return { ...row, counted: 'time limit reached', result: 'inconclusive', remedy: RAISE_TIME_LIMIT };
   if (run.requests === 0) {
@@ -46,7 +49,14 @@ function checkOutcome(testCase: Case, run: CaseRun): Check {
   }
   const counted = describeCalls(run);
   const agrees = isSkipped ? run.calls.length === 0 : counted === row.expected;
-  return { ...row, counted, ...decide(agrees, chooseRemedy(testCase, run)) };
+  return { ...row, counted, ...decide(agrees, chooseRemedy(testCase, run, answer)) };
+}
+
+/** A command that the signal kills exports no span of its call, which reveals nothing about a real cancellation. */
+function explainUntestedCancellation(run: CaseRun): string | undefined {
+  if (run.hasKeptWaiting || run.requests > 1) return 'signal ignored';
+  const hasSpan = run.calls.length > 0 || run.rejected.length > 0 || findSkipReason(run) !== 'no_model_call';
+  return hasSpan || run.requests === 0 ? undefined : 'no span';
 }
 
 function describeCalls(run: CaseRun): string {
@@ -78,12 +88,9 @@ function checkLatency({ latency_s: latencyS }: RewardObservation, { durationMs }
   };
 }
 
-function checkTokens(call: RewardObservation): Check {
+function checkTokens(call: RewardObservation, run: CaseRun): Check {
   const format = (total: number, output?: number): string => `${total} (${output || 'no'} output)`;
   const expected = format(DEFAULT_TOKENS.input + DEFAULT_TOKENS.output, DEFAULT_TOKENS.output);
   const counted = call.tokens ? format(call.tokens, countOutputTokens(call)) : 'none';
-  const remedy =
-    "Record the provider's counts in gen_ai.usage.input_tokens and gen_ai.usage.output_tokens. OpenAI's chat " +
-    'streams include them only if the request sets stream_options.include_usage.';
-  return { check: 'tokens', expected, counted, ...decide(counted === expected, remedy) };
+  return { check: 'tokens', expected, counted, ...decide(counted === expected, adviseOnTokens(run)) };
 }

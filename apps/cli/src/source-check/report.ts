@@ -1,8 +1,9 @@
 /** Formats the result of `check-source` as a table and as JSON. */
 import { addWarnings, alignColumns, CommandResult, ExitWithStatus, type WithWarnings } from '../output';
 import { wrap } from '../terminal/layout';
-import { type Case } from './cases';
+import { CANCELLATION, type Case, TIMEOUT } from './cases';
 import { type Check } from './judge-case';
+import { chooseGeneralRemedy } from './remedies';
 import { type CaseRun } from './run-case';
 
 export interface CaseResult {
@@ -20,10 +21,8 @@ interface CaseSummary extends Pick<CaseRun, 'requests' | 'spans' | 'skipped' | '
 }
 
 const WIDTH = 80;
-const GENERAL_REMEDY =
-  "If you cannot change the spans, try another instrumentation for the provider's SDK, such as OpenInference's, or " +
-  'send plain observations to POST /v1/observations. If the spans are correct, save them with --record FILE, and ' +
-  'report a bug in Secagg.';
+/** The cases that need the script's cooperation, by their names in the report. */
+const OPTIONAL_CASES = Object.entries({ cancellations: CANCELLATION, timeouts: TIMEOUT });
 
 /** The JSON output. */
 export interface SpanCheck extends WithWarnings {
@@ -36,20 +35,26 @@ export interface SpanCheck extends WithWarnings {
 export function buildReport(results: readonly CaseResult[], warnings: readonly string[]): CommandResult<SpanCheck> {
   const checks = results.flatMap((result) => result.checks);
   const agrees = checks.every(({ result }) => result === 'agrees' || result === 'not_tested');
-  const omitsTimeouts = checks.some(({ result }) => result === 'not_tested');
-  const notTested = ['cancellations', ...(omitsTimeouts ? ['timeouts'] : [])];
-  const remedy = checks.some(({ result }) => result === 'differs') ? GENERAL_REMEDY : undefined;
+  const tested = results
+    .filter(({ checks: [outcome] }) => outcome.result !== 'not_tested')
+    .map(({ testCase }) => testCase);
+  const notTested = OPTIONAL_CASES.filter(([, testCase]) => !tested.includes(testCase)).map(([name]) => name);
+  const remedy = checks.some(({ result }) => result === 'differs') ? chooseGeneralRemedy(results[0].run) : undefined;
   const json = { agrees, cases: results.map(toJson), not_tested: notTested, remedy };
   const paragraphs = [
     ...listRemedies(results),
     ...(remedy ? [remedy] : []),
-    (agrees ? `Every ${omitsTimeouts ? 'other ' : ''}case counts as defined. ` : '') +
-      `Cancellations ${omitsTimeouts ? 'and timeouts ' : ''}are not tested.`,
+    ...summarise(agrees, notTested),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ];
   const blocks = [formatTable(results), ...paragraphs.map((paragraph) => wrap(paragraph, WIDTH))];
   const text = blocks.map((lines) => lines.join('\n')).join('\n\n');
   return new CommandResult(addWarnings(json, warnings), text, agrees ? undefined : new ExitWithStatus(1));
+}
+
+function summarise(agrees: boolean, notTested: readonly string[]): string[] {
+  if (notTested.length === 0) return agrees ? ['Every case counts as defined.'] : [];
+  return [`${agrees ? 'Every other case counts as defined. ' : ''}The check did not test ${notTested.join(' or ')}.`];
 }
 
 function toJson({ testCase, run: { requests, spans, calls, skipped, rejected }, checks }: CaseResult): CaseSummary {

@@ -22,6 +22,7 @@ const MAX_STDERR_LENGTH = 2000;
 const STDERR_WAIT_MS = 2000;
 
 /**
+ * @param interruption sends SIGINT to the command's process group when it is aborted
  * @throws CommandError if the program cannot be started
  * @throws ExitWithStatus if this process receives a signal to stop
  */
@@ -29,6 +30,7 @@ export async function runCommand(
   [program, ...args]: readonly string[],
   env: NodeJS.ProcessEnv,
   timeoutMs: number,
+  interruption?: AbortSignal,
 ): Promise<CommandRun> {
   const startMs = performance.now();
   const child = await start(program, args, env);
@@ -43,9 +45,12 @@ export async function runCommand(
   const timer = setTimeout(() => stop('timeout'), timeoutMs);
   // The command has its own process group, so the terminal's signals do not reach it.
   for (const name of STOP_SIGNALS) process.on(name, stop);
+  const interrupt = (): void => kill(-(child.pid as number), 'SIGINT');
+  interruption?.addEventListener('abort', interrupt);
   const [code, signal] = (await once(child, 'exit')) as [number | null, string];
   const durationMs = performance.now() - startMs;
   clearTimeout(timer);
+  interruption?.removeEventListener('abort', interrupt);
   for (const name of STOP_SIGNALS) process.off(name, stop);
   if (!IS_WINDOWS) kill(-(child.pid as number));
 
@@ -75,7 +80,7 @@ async function start(program: string, args: readonly string[], env: NodeJS.Proce
 
 function killTree(child: ChildProcess): void {
   if (IS_WINDOWS) spawnSync('taskkill', ['/pid', String(child.pid), '/t', '/f']);
-  else listDescendants(child.pid as number).forEach(kill);
+  else for (const pid of listDescendants(child.pid as number)) kill(pid);
   child.kill('SIGKILL');
 }
 
@@ -90,9 +95,9 @@ function listDescendants(root: number): number[] {
 }
 
 /** A negative id selects a process group. */
-function kill(pid: number): void {
+function kill(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
   try {
-    process.kill(pid, 'SIGKILL');
+    process.kill(pid, signal);
   } catch {
     // The process has already exited.
   }

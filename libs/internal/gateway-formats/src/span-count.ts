@@ -13,6 +13,8 @@ export interface SpanCount {
   readonly calls: readonly RewardObservation[];
   /** The distinct tracers whose spans describe a call. */
   readonly tracers: readonly string[];
+  /** The largest number of such spans that one tracer exported. */
+  readonly maxSpansPerTracer: number;
   /** The distinct reasons for which the node skipped spans. */
   readonly skipped: readonly string[];
   /** The distinct errors with which the node rejected spans or exports. */

@@ -14,6 +14,7 @@ interface Report {
 
 const PYTHON_BIN = join(homedir(), '.cache/secagg-tools/instrumentations/bin');
 const GUIDE = ['connect-a-gateway', 'Check your instrumentation'] as const;
+const HAS_SIGNALS = process.platform !== 'win32';
 const project = usePackedProject(['secagg']);
 
 function secagg(args: string[], variables = {}): Promise<{ status: unknown; out: string; err: string }> {
@@ -68,7 +69,7 @@ it('passes a correct tracer that ignores the timeout', async () => {
   const tracer = readFileSync(join(workspace, 'e2e/advice/own-tracer.mjs'), 'utf8');
   writeFileSync(script, tracer.replace('1000 * CHECK_SOURCE_TIMEOUT_S', '600_000'));
   const { status, out } = await secagg(['check-source', '--', process.execPath, script]);
-  expect(out).toMatch(/^Timeout .+ NOT TESTED$.+CHECK_SOURCE_TIMEOUT_S.+and timeouts are not\stested/ms);
+  expect(out).toMatch(/^Timeout .+ NOT TESTED$.+CHECK_SOURCE_TIMEOUT_S.+not\stest\scancellations\sor\stimeouts/ms);
   expect(status).toBe(0);
 });
 
@@ -85,13 +86,14 @@ describe('with a wrong tracer', () => {
       'answer tokens: 7 (2 output)',
       ...cases.map((name) => `${name} outcome: 1 success`),
       'timeout outcome: timeout ignored',
+      ...(HAS_SIGNALS ? ['cancellation outcome: 1 success'] : []),
     ]);
     expect(result.status).toBe(1);
   });
 
   it('records the spans without the resource, and warns about prompts', () => {
     const recording = readFileSync(join(project.directory, 'spans.jsonl'), 'utf8');
-    expect(recording.match(/^\{"case":.+gen_ai\.request\.model/gm)).toHaveLength(7);
+    expect(recording.match(/^\{"case":.+gen_ai\.request\.model/gm)).toHaveLength(HAS_SIGNALS ? 8 : 7);
     expect(recording).not.toContain('private-host');
     expect(JSON.parse(result.out)).toHaveProperty('warnings', [expect.stringContaining('can contain prompts')]);
   });
@@ -112,7 +114,7 @@ describe('stops after the first run', () => {
 
   it.each([
     ['crashes', 'require("missing")', [], /never called the mock provider.+Cannot find module/s],
-    ['exports nothing', call, [], /probably not flushed/],
+    ['exports nothing', call, [], /bypassed the SDKs.+probably not flushed/],
     ['exports another format', call + exportText, [], /the content type must be/],
     ['never exits', 'setInterval(() => {}, 1000)', ['--timeout-s', '1'], /inconclusive/],
   ])('if the command %s', async (_, code, options, message) => {

@@ -1,8 +1,10 @@
 /** A faulty tracer for `secagg check-source`. It reports every call as an instant success, with invented tokens. */
+import { once } from 'node:events';
 import { gzipSync } from 'node:zlib';
 
 const { ANTHROPIC_BASE_URL, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT } = process.env;
-await fetch(`${ANTHROPIC_BASE_URL}/v1/messages`, { method: 'POST', body: '{"model":"small","stream":true}' });
+const call = fetch(`${ANTHROPIC_BASE_URL}/v1/messages`, { method: 'POST', body: '{"model":"small","stream":true}' });
+await Promise.race([call, once(process, 'SIGINT')]);
 
 const now = Date.now();
 const span = {
