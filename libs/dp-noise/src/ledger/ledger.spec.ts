@@ -245,7 +245,8 @@ describe('window', () => {
       fc.record({
         hours: fc.integer({ min: 0, max: 40 }),
         units: fc.integer({ min: 1, max: 100 }),
-        actual: fc.double({ min: 0, max: 1, noNaN: true }),
+        // Most values of fc.double are nearly zero, and such costs would never fill a window.
+        actual: fc.constantFrom(0, 0.5, 0.9, 1),
         outcome: fc.constantFrom('correct', 'release', 'open'),
       }),
       { maxLength: 60 },
@@ -277,6 +278,7 @@ describe('window', () => {
           expect(window.reduce((sum, { units }) => sum + units, 0)).toBeLessThanOrEqual(100);
         }
       }),
+      { numRuns: 1000 },
     );
   });
 });
