@@ -283,6 +283,7 @@ interface Ended {
 
   it('resumes with all stored data, skipping possibly used round numbers', async () => {
     await Promise.all(replicas.map((replica) => replica.kill()));
+    const [{ last }] = await query<{ last: number }>(target, 'SELECT max(id)::int AS last FROM journal');
     const onTarget = { ...config, databaseUrl: target };
     replicas = await Promise.all([TestCoordinator.spawn(fleet, onTarget), TestCoordinator.spawn(fleet, onTarget)]);
     const [{ client }] = replicas;
@@ -318,8 +319,10 @@ interface Ended {
       reward_signals: { 'm1:t1': { total_samples: (ROUTERS * (ROUTERS + 1)) / 2 } },
     });
     await until(async () => (await client.suspicion(fleet.cluster)).rounds === 2);
-    const ids = (await query<{ id: number }>(target, 'SELECT id::int FROM journal ORDER BY id')).map(({ id }) => id);
-    expect(ids).toEqual(ids.map((_, i) => i + ids[0]));
+    // The new entries continue the restored ones. Those can have gaps, because an abandoned epoch's entries are deleted.
+    const added = await query<{ id: number }>(target, `SELECT id::int FROM journal WHERE id > ${last} ORDER BY id`);
+    expect(added.length).toBeGreaterThan(10);
+    expect(added.map(({ id }) => id)).toEqual(added.map((_, i) => last + 1 + i));
     // After another restart, the database no longer counts as restored.
     await replicas[0].kill();
     replicas[0] = await TestCoordinator.spawn(fleet, onTarget);

@@ -78,7 +78,9 @@ function isSuperseded(proof: FreshnessProof, stored: VerifiedFreshness | undefin
 /** Opens the configured backend. The replica code is loaded only if the database is PostgreSQL. */
 export async function openStorageBackend(needs: StorageOptions): Promise<StorageBackend> {
   const { databaseUrl } = needs.config;
-  return databaseUrl === undefined ? openEmbedded(needs) : (await import('../replicas')).openReplica(needs, databaseUrl);
+  return databaseUrl === undefined
+    ? openEmbedded(needs)
+    : (await import('../replicas')).openReplica(needs, databaseUrl);
 }
 
 async function openEmbedded(needs: StorageOptions): Promise<StorageBackend> {

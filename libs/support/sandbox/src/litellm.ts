@@ -90,7 +90,12 @@ export async function startLitellm(options: LitellmOptions): Promise<Litellm> {
     if (lines.filter((line) => line.includes('Application startup complete')).length < workers) return false;
     return (await fetch(`${url}/health/liveliness`).catch(() => undefined))?.ok === true;
   };
-  await eventually('LiteLLM to start', isReady, 240_000);
+  try {
+    await eventually('LiteLLM to start', isReady, 240_000);
+  } catch (error) {
+    await running.kill();
+    throw error;
+  }
   if (!running.isRunning) throw new Error(`LiteLLM did not start:\n${running.readLogTail()}`);
   return { url, lines, process: running };
 }
