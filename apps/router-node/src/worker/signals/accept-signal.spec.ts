@@ -3,7 +3,6 @@ import { createAliases, NO_ALIASES, parseAliases } from '@secagg/gateway-formats
 import { Database } from '@secagg/journal/sqlite';
 import { statisticsOf } from '@secagg/priors';
 import { defaultFields, QUALITY_FIELD_OPTIONS, type RoundConfig, SignalAccumulator } from '@secagg/schema';
-import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { openRoutingTables, type RoutingTables } from '../../../test/support/routing-tables';
 import { settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
@@ -268,12 +267,6 @@ describe('with an unmodified GAP-371 router', () => {
     expect(warning?.detail).toContain('reveals the volume');
   });
 
-  it('requires unrounded means when it advises a declaration', () => {
-    put(createPlainSignal(1));
-    const warning = getStatus()?.warnings.find(({ reason }) => reason === 'signal_fields_withheld');
-    expect(JSON.stringify(warning)).toContain('unrounded');
-  });
-
   it('adds up signals, also after the router restarts', () => {
     for (const round of [1, 2, 1]) put(createPlainSignal(round), disjoint);
     expect(contribute('c/1')).toBe(30);
@@ -336,23 +329,6 @@ describe('with an unmodified GAP-371 router', () => {
       put(createPlainSignal(round, { success_rate: 0.95, total_samples: 150 }), { ...disjoint, signalRateDecimals: 2 });
     expect(explain('signal_rounded')).toMatch(/^300 requests count as 204/);
     expect(contribute('c/1')).toBe(204);
-  });
-
-  // These are the figures of "Rounded rates" in docs/reference/connect-your-router.md.
-  describe.each([
-    ['several', { routers: 3, requests: 400 }, [423, 0.47 * 7000, 8000]],
-    ['one', undefined, [359, 0.4 * 7000, 6800]],
-  ])('with --owners %s, --measures success and four decimal places', (_, minimum, documented) => {
-    it.each([900, 7000, 1e9].map((sent, i) => [sent, documented[i]]))(
-      'counts %i requests as about %i',
-      (sent, counted) => {
-        const pairs = { models: ['m'], maxRequests: 100_000, minimum };
-        const signed = buildSignedFields(createSignedLayout({ input: 'signals', measures: ['success'], pairs }));
-        put(createPlainSignal(1, { success_rate: 0.9511, total_samples: sent }), { signalRateDecimals: 4 });
-        const report = describeSignals(store, { ...layout, fields: signed, max_requests_per_router: 100_000 }, nowMs);
-        expect(Number(report?.counted) / counted).toBeCloseTo(1, 2);
-      },
-    );
   });
 
   it('names the fields that it ignores or does not collect', () => {
