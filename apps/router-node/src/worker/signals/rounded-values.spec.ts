@@ -1,4 +1,4 @@
-/** Checks what the node tells an owner about rounded rates and means. */
+/** Checks the weights and the advice that the node reports for rounded rates and means. */
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
 import { openRoutingTables } from '../../../test/support/routing-tables';
