@@ -11,6 +11,7 @@ import { findShippedProgram } from '@secagg/fixtures/programs';
 import {
   type Bytes,
   type Decision,
+  epochMessage,
   type OpenRound,
   roundConfigMessage,
   SecaggError,
@@ -72,7 +73,8 @@ interface Ended {
     await query((server as TestPostgres).createDatabase(), 'CREATE ROLE backed_up LOGIN; CREATE ROLE restored LOGIN');
     source = await createOwnedDatabase('backed_up');
     target = await createOwnedDatabase('restored');
-    config = fleet.config({ databaseUrl: source }, { groups: 2 });
+    // A setup that timed out would be replaced, and its deleted entries would leave gaps in the journal.
+    config = fleet.config({ databaseUrl: source, epochSetupTimeoutMs: 600_000 }, { groups: 2 });
     replicas = [await TestCoordinator.spawn(fleet, config), await TestCoordinator.spawn(fleet, config)];
     members = fleet.routers.slice(0, 4).map((identity) => new HttpMember(fleet.view, identity));
     serving = members.map((member) => member.serve(() => replicas[0].origin));
@@ -152,6 +154,9 @@ interface Ended {
     epoch: await client.currentEpoch(),
   });
   const getRoundNumber = ({ announcement }: OpenRound): number => roundConfigMessage.decode(announcement.body).round;
+  /** Waits until the members have formed the epoch that a restored coordinator starts. */
+  const waitForNewEpoch = ({ client }: TestCoordinator): Promise<unknown> =>
+    until(async () => epochMessage.decode((await client.currentEpoch())?.body as Bytes).epoch > 4096);
   /** Installs a wrapper around a real command that records its arguments, which any local user could see. */
   const watchedProgram = (name: string): Record<string, string> => {
     const folder = join(fleet.folder, 'watched');
@@ -283,7 +288,8 @@ interface Ended {
 
   it('resumes with all stored data, skipping possibly used round numbers', async () => {
     await Promise.all(replicas.map((replica) => replica.kill()));
-    const [{ last }] = await query<{ last: number }>(target, 'SELECT max(id)::int AS last FROM journal');
+    // A restored coordinator replaces its epoch immediately. Delay that, so that the stored epoch can be compared.
+    for (const member of members) member.ignores.add('seat');
     const onTarget = { ...config, databaseUrl: target };
     replicas = await Promise.all([TestCoordinator.spawn(fleet, onTarget), TestCoordinator.spawn(fleet, onTarget)]);
     const [{ client }] = replicas;
@@ -291,6 +297,7 @@ interface Ended {
     const resumed = replicas.flatMap(({ log }) => log).filter(({ msg }) => msg.includes('restored from a backup'));
     expect(resumed).toHaveLength(1);
     expect(await shown(replicas[0])).toEqual(before);
+    for (const member of members) member.ignores.delete('seat');
     // The open round is dropped with a reason. Only contributions that already had a receipt get one again.
     expect(await client.latestRound(fleet.cluster)).toMatchObject({
       round: 2,
@@ -308,6 +315,7 @@ interface Ended {
       reason: 'coordinator_restored',
     });
 
+    await waitForNewEpoch(replicas[1]);
     third = await startRound(replicas[1]);
     expect(getRoundNumber(third)).toBeGreaterThan(4096);
     await contributeTo(third, 0);
@@ -319,10 +327,8 @@ interface Ended {
       reward_signals: { 'm1:t1': { total_samples: (ROUTERS * (ROUTERS + 1)) / 2 } },
     });
     await until(async () => (await client.suspicion(fleet.cluster)).rounds === 2);
-    // The new entries continue the restored ones. Those can have gaps, because an abandoned epoch's entries are deleted.
-    const added = await query<{ id: number }>(target, `SELECT id::int FROM journal WHERE id > ${last} ORDER BY id`);
-    expect(added.length).toBeGreaterThan(10);
-    expect(added.map(({ id }) => id)).toEqual(added.map((_, i) => last + 1 + i));
+    const ids = (await query<{ id: number }>(target, 'SELECT id::int FROM journal ORDER BY id')).map(({ id }) => id);
+    expect(ids).toEqual(ids.map((_, i) => i + ids[0]));
     // After another restart, the database no longer counts as restored.
     await replicas[0].kill();
     replicas[0] = await TestCoordinator.spawn(fleet, onTarget);
@@ -341,6 +347,7 @@ interface Ended {
     replicas = [await TestCoordinator.spawn(fleet, { ...config, databaseUrl: again })];
     const [{ client }] = replicas;
     expect((await client.roundStatus(fleet.cluster, 2, { waitMs: 50_000 }))?.phase).toBe('aborted');
+    await waitForNewEpoch(replicas[0]);
     const next = await startRound(replicas[0]);
     expect(getRoundNumber(next)).toBeGreaterThan(getRoundNumber(third));
     await contributeTo(next, 0);
