@@ -1,8 +1,8 @@
 /**
  * Exports that are not part of the documented API. This is not dead code. `@secagg/protocol`, the services and the CLI
  * import most of them, such as `domainHash` and `identityPublicKey`. The published types declare these names
- * deprecated, but only to discourage their use outside Secagg. The build exempts the types that this library's
- * documented API refers to.
+ * deprecated, but only to discourage their use outside Secagg. The build exempts the types that the documented
+ * API of this library or of `@secagg/protocol` refers to.
  *
  * Earlier releases exported every name here, so none can be removed. Do not add to the list: a new public name belongs
  * in `index.ts`, and a new name for Secagg's own projects in `internal.ts`.

@@ -47,17 +47,19 @@ function findReachable(statements, roots) {
 /**
  * @param {string} declarations the output of API Extractor
  * @param {readonly string[]} documented the names of the documented exports
+ * @param {readonly string[]} [sharedTypes] the names of the types that another package's documented API refers to
  * @returns {string}
  */
-function deprecateInternal(declarations, documented) {
+function deprecateInternal(declarations, documented, sharedTypes = []) {
   const { statements } = ts.createSourceFile('index.d.ts', declarations, ts.ScriptTarget.Latest, true);
   // API Extractor renames a declaration if its name is taken, and exports it in a separate statement.
   const specifiers = statements.filter(ts.isExportDeclaration).flatMap(({ exportClause }) => exportClause.elements);
   const aliases = new Map(specifiers.map(({ name, propertyName = name }) => [propertyName.text, name.text]));
   const getExportedName = (statement) =>
     hasModifier(statement, ts.SyntaxKind.ExportKeyword) ? getName(statement) : aliases.get(getName(statement));
-  const roots = statements.filter((statement) => documented.includes(getExportedName(statement)));
-  const reachable = findReachable(statements, roots);
+  const findExports = (names) => statements.filter((statement) => names.includes(getExportedName(statement)));
+  const roots = findExports(documented);
+  const reachable = findReachable(statements, [...roots, ...findExports(sharedTypes)]);
   const first = [];
   const last = [];
   for (const statement of statements) {
