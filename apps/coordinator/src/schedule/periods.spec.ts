@@ -85,30 +85,47 @@ describe('when the first of four routers has sent an invalid proof', () => {
 });
 
 describe('when a round needs three of four routers', () => {
-  /** Returns a function that connects some routers at a time after the start, and returns the round's delay. */
-  function createSchedule() {
+  function createTriggers(now: () => number) {
     const { cluster, coordinator, routers } = createFleet();
     const plan = { cluster, groups: 1, minParticipantsPerGroup: 2 } as ClusterPlan;
     const trigger = { kind: 'interval', everyMs: 6 * HOUR_MS, maxSkippedIntervals: 0, spreadBudget: false } as const;
     const waiting = new WaitingRouters();
     let marks = new Map<string, number>();
-    let nowMs = START_MS;
-    const runtime = {
-      journal: memoryJournal(coordinator.state),
-      tasks: createTasks(),
-      now: () => nowMs,
-    } as RuntimeState;
+    const journal = memoryJournal(coordinator.state);
+    const runtime = { journal, tasks: createTasks(), now } as RuntimeState;
     const triggers = new RoundTriggers(runtime, [{ plan, trigger }], waiting, jest.fn(), jest.fn(), () => marks);
-    return (elapsedMs: number, connected: number): number => {
-      nowMs = START_MS + elapsedMs;
+    const connect = (connected: number): void => {
       marks = new Map(routers.slice(0, connected).map(({ identity }) => [identity.id, START_MS]));
       waiting.setElsewhere(cluster, [...marks.keys()]);
+    };
+    return { cluster, journal, triggers, connect };
+  }
+
+  /** Returns a function that connects some routers at a time after the start, and returns the round's delay. */
+  function createSchedule() {
+    let nowMs = START_MS;
+    const { cluster, triggers, connect } = createTriggers(() => nowMs);
+    return (elapsedMs: number, connected: number): number => {
+      nowMs = START_MS + elapsedMs;
+      connect(connected);
       return (triggers.next(cluster)?.atMs ?? Infinity) - nowMs;
     };
   }
 
   it('waits ten minutes for the fourth', () => {
     expect(createSchedule()(6 * HOUR_MS, 3)).toBe(600_000);
+  });
+
+  it('waits if the round becomes due during a check', () => {
+    let earlyReads = 0;
+    const { journal, triggers, connect } = createTriggers(() => START_MS + 6 * HOUR_MS - (earlyReads-- > 0 ? 1 : 0));
+    const record = jest.spyOn(journal, 'recordIfDue');
+    connect(3);
+    for (let reads = 0; reads < 20; reads++) {
+      earlyReads = reads;
+      triggers.check();
+    }
+    expect(record).not.toHaveBeenCalled();
   });
 
   it('waits 45 seconds for the fourth after an outage', () => {

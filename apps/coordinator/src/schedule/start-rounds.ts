@@ -163,8 +163,10 @@ export class RoundTriggers {
   private isDue(state: CoordinatorState, plan: ClusterPlan, trigger: Trigger): boolean {
     // Check this first, so that a blocked round does not begin its wait for absent routers here.
     if (this.isBlocked(state, plan, trigger)) return false;
-    const start = this.findStart(state, plan, trigger, this.situation(state, plan.cluster));
-    return start !== undefined && this.runtime.now() >= start.atMs;
+    const situation = this.situation(state, plan.cluster);
+    const start = this.findStart(state, plan, trigger, situation);
+    // Do not read the clock again, because a start that was still in the future omits the wait for absent routers.
+    return start !== undefined && situation.nowMs >= start.atMs;
   }
 
   /** Returns whether a temporary condition prevents a round, even if its start time has passed. */
