@@ -6,7 +6,7 @@ import { createNames } from '@secagg/gateway-formats/names';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { Jobs } from '@secagg/host';
-import { z } from 'zod';
+import * as z from 'zod';
 import { RankingIds } from '../../src/store/observations/ranking-ids';
 import { createIngestStore } from '../../src/worker/ingest/ingest-store';
 import { OpenBatches } from '../../src/worker/ingest/open-batch';
