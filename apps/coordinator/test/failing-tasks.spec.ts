@@ -173,8 +173,11 @@ function testCases(store: Store, cases: Record<string, Case>): void {
     speedUpFailures(name);
     const repair = await start(store, found);
     await found.act?.();
-    let failing = await listFailing();
-    await eventually('the condition', async () => Boolean((failing = await listFailing())?.length));
+    // The journal's poll fails too if it shares a transaction that the fault rolls back.
+    const listOwn = async () =>
+      (await listFailing())?.filter(({ detail }) => name === 'journal_poll' || !detail.includes('task journal_poll '));
+    let failing = await listOwn();
+    await eventually('the condition', async () => Boolean((failing = await listOwn())?.length));
     expect(failing).toEqual([
       expect.objectContaining({ severity: 'due', detail: expect.stringMatching(`task ${name} .*planted fault`) }),
     ]);
