@@ -2,12 +2,10 @@
  * Runs `secagg backup --postgres` against replicas in the middle of a round, then restores the backup into another
  * database and starts a coordinator on it.
  */
-import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PASSWORD, TestPostgres } from '@secagg/fixtures/postgres';
 import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
-import { findShippedProgram } from '@secagg/fixtures/programs';
 import {
   type Bytes,
   type Decision,
@@ -21,30 +19,22 @@ import {
 import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import pg from 'pg';
-import { secagg as runInProcess } from '../../apps/cli/test/support/secagg';
 import { CoordinatorFleet } from '../../apps/coordinator/test/support/fleet';
 import { HttpMember, HttpRouter, operatorRequest } from '../../apps/coordinator/test/support/parties';
 import { TestCoordinator } from '../../apps/coordinator/test/support/test-coordinator';
+import { createCommandRunner } from '../support/command-runner';
 
 const ROUTERS = 20;
 /** The number of routers that contribute to the open round before the backup. One more contributes during it. */
 const BEFORE = 11;
-const secaggScript = findShippedProgram('cli');
 const server = TestPostgres.start();
 if (!server) console.error('PostgreSQL is not installed: skipping the backup tests');
-else if (!existsSync(secaggScript)) throw new Error('build the CLI first: npm test does');
 
 const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
   promise.then(
     () => 'accepted',
     (error: unknown) => (error instanceof SecaggError ? error.code : String(error)),
   );
-
-interface Ended {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
 
 (server ? describe : describe.skip)('PostgreSQL backups', () => {
   let fleet: CoordinatorFleet;
@@ -87,33 +77,7 @@ interface Ended {
     server?.stop();
   });
 
-  const secagg = (args: readonly string[], environment: Record<string, string> = {}): Promise<Ended> =>
-    new Promise((done) => {
-      const env = { PATH: process.env.PATH ?? '', ...environment };
-      execFile(process.execPath, [secaggScript, ...args], { cwd: fleet.folder, env }, (error, out, err) =>
-        done({ code: error ? Number(error.code) : 0, out, err }),
-      );
-    });
-  /** Runs a command that fails, in this process, and returns its message. */
-  const expectFailure = async (args: readonly string[], environment: Record<string, string> = {}): Promise<string> => {
-    const home = process.cwd();
-    const replaced = jest.replaceProperty(process, 'env', { PATH: process.env.PATH, ...environment });
-    process.chdir(fleet.folder);
-    const {
-      status: code,
-      out,
-      err,
-    } = await runInProcess(...args).finally(() => {
-      process.chdir(home);
-      replaced.restore();
-    });
-    // Exit status 1 is a failed operation, 2 is a usage error, and 78 is an invalid setting.
-    expect({ known: [1, 2, 78].includes(code), out }).toEqual({ known: true, out: '' });
-    expect(err).toMatch(/^(secagg|error): /);
-    expect(err).not.toContain(PASSWORD);
-    expect(err).not.toMatch(/\n +at /);
-    return err;
-  };
+  const { secagg, expectFailure, watchedProgram } = createCommandRunner(() => fleet.folder);
   const query = async <T extends object>(url: string, text: string): Promise<T[]> => {
     const client = new pg.Client(url);
     await client.connect();
@@ -157,20 +121,6 @@ interface Ended {
   /** Waits until the members have formed the epoch that a restored coordinator starts. */
   const waitForNewEpoch = ({ client }: TestCoordinator): Promise<unknown> =>
     until(async () => epochMessage.decode((await client.currentEpoch())?.body as Bytes).epoch > 4096);
-  /** Installs a wrapper around a real command that records its arguments, which any local user could see. */
-  const watchedProgram = (name: string): Record<string, string> => {
-    const folder = join(fleet.folder, 'watched');
-    mkdirSync(folder, { recursive: true });
-    writeFileSync(
-      join(folder, name),
-      `#!/bin/sh\necho "$0 $*" >> "${folder}/arguments"\nexec env PATH="$REAL_PATH" ${name} "$@"\n`.replace(
-        '$REAL_PATH',
-        process.env.PATH ?? '',
-      ),
-    );
-    chmodSync(join(folder, name), 0o755);
-    return { PATH: `${folder}:${process.env.PATH ?? ''}` };
-  };
 
   it('backs up in the middle of a round while both replicas run', async () => {
     const first = await startRound(replicas[0]);
