@@ -54,9 +54,7 @@ describe.each(selectVersions(RELEASES))('with the node of %s', (release) => {
     await model.flush(60_000);
     // The first release also counts the overflow, as it does every reported failure.
     const expected = { 'first:chat': release === 'f2396c9b' ? 2 : 1, 'second:chat': 2 };
-    if (
-      ['5fcc3919', 'd4c6b0b7', '5bcfcde0', 'f8a6cc4a', 'd7019ca6', '6a3c4c12', 'fa8a1713', '6ed3fe02'].includes(release)
-    ) {
+    if (RELEASES.indexOf(release) <= RELEASES.indexOf('5fcc3919')) {
       // These releases store no routed request for rounds, so they list no names.
       expect((await fleet.status('router-0')).reports?.accepted).toBe(expected['first:chat'] + expected['second:chat']);
     } else {

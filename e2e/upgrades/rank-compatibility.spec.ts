@@ -37,6 +37,7 @@ const features: Record<(typeof RELEASES)[number], { requests: object[]; reads: (
   '6a3c4c12': { requests: routedRequests, reads: allReads },
   fa8a1713: { requests: routedRequests, reads: allReads },
   '6ed3fe02': { requests: routedRequests, reads: allReads },
+  e66573f6: { requests: routedRequests, reads: allReads },
 };
 /** Repeats each request often enough that some of them are scored and explore. */
 const REPEATS = 100;

@@ -4,6 +4,7 @@ import { extractArchive, type FindProgram, readArchive, type Release } from './r
 
 /** The released commits, latest first. */
 export const RELEASES = [
+  'e66573f6',
   '6ed3fe02',
   'fa8a1713',
   '6a3c4c12',
