@@ -30,7 +30,7 @@ export { isSameDecision } from './core/round/decision';
 export { getPresenceHash, type VerifiedPresence } from './core/round/openings';
 export { getPresenceThreshold, listOpenPairs, planPairMinimum } from './core/round/pair-minimum';
 export { getWaitFactor } from './core/round/committee-time';
-export { PREPARATION_MS } from './core/round/preparation-time';
+export { findQuotaRowsMs, PREPARATION_MS } from './core/round/preparation-time';
 export { getSampling, PPM } from './core/round/privacy';
 export {
   allowsSampledRounds,

@@ -1,8 +1,8 @@
 /** Lets a round's deadline follow the roster and the signed pairs (docs/reference/rounds.md, "When a router sends"). */
 import { type FleetView } from '@secagg/protocol';
-import { estimateProvenBytes, PREPARATION_MS } from '@secagg/protocol/internal';
+import { estimateProvenBytes, findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
 import { unlessRefused } from '@secagg/schema';
-import { ROWS_PER_NODE } from '@secagg/schema/internal';
+import { ROWS_PER_NODE, SCORES_PER_PAIR } from '@secagg/schema/internal';
 import { type ClusterPlan, DEFAULT_REQUESTS_PER_ROUTER } from '../cluster-config';
 import { eligibleRouters } from '../fleet/routers';
 import { withRosterLimit } from './participant-limit';
@@ -16,7 +16,7 @@ const MAX_WORD_BYTES = 8;
 const RECEIVE_MS = 10;
 /** The coordinator checks proofs one at a time, and allows each a tenth of the time for proving. */
 const VERIFY_MS_PER_COORDINATE = PREPARATION_MS.perProvenCoordinate / 10;
-/** A node that has joined a fleet with signed pairs stores the rows of two full rounds. */
+/** A node that has joined a fleet with signed pairs but no quotas stores the rows of two full rounds. */
 const STORE_MS = PREPARATION_MS.perStoredRow * 2 * ROWS_PER_NODE;
 
 /** Sizing a proof builds its statement, which is too slow to repeat at every check of the epoch. */
@@ -45,7 +45,10 @@ function computePairsMs(view: FleetView, plan: ClusterPlan, senders: number): nu
   const { keys, fields, maxRequestsPerRouter } = withActiveFields(view, plan);
   const dimension = keys.length * fields.length;
   const coveredRows = Math.min(plan.maxRequestsPerRouter, DEFAULT_REQUESTS_PER_ROUTER);
-  const rowsMs = PREPARATION_MS.perRequest * (Math.min(maxRequestsPerRouter, ROWS_PER_NODE) - coveredRows);
+  const allRowsMs =
+    findQuotaRowsMs(layout.pairs, keys.length, { scoresPerPair: SCORES_PER_PAIR }) ??
+    STORE_MS + PREPARATION_MS.perRequest * Math.min(maxRequestsPerRouter, ROWS_PER_NODE);
+  const rowsMs = Math.max(0, allRowsMs - PREPARATION_MS.perRequest * coveredRows);
   const vectorMs = dimension * (proofs ? PREPARATION_MS.perProvenCoordinate : PREPARATION_MS.perCoordinate);
   // If the layout is too large to prove, planProblems reports it and no round starts.
   const bytes = proofs
@@ -53,5 +56,5 @@ function computePairsMs(view: FleetView, plan: ClusterPlan, senders: number): nu
     : dimension * MAX_WORD_BYTES;
   const uploadMs = Math.max(bytes / NODE_BYTES_PER_MS, (senders * bytes) / COORDINATOR_BYTES_PER_MS);
   const verifyMs = proofs ? senders * dimension * VERIFY_MS_PER_COORDINATE : 0;
-  return Math.ceil(STORE_MS + rowsMs + vectorMs + uploadMs + verifyMs);
+  return Math.ceil(rowsMs + vectorMs + uploadMs + verifyMs);
 }

@@ -4,6 +4,7 @@ import { CONTINUOUS_MEASURES, type ContinuousMeasure } from '../signal/measures'
 import { type RewardSignal } from '../signal/signal';
 import { COUNT_NAMES, type PairTotals, type SignalTotals, sumPairs } from '../signal/totals';
 import { encodeSignal, requestNorm } from './encode';
+import { coversExchange } from './exchange';
 import { countsLatencies, fieldMagnitude, type FieldSpec, getDenominator } from './fields';
 import { keyIndex, layoutDimension, type RoundLayout } from './layout';
 import { drawBytes } from '../bytes';
@@ -24,6 +25,13 @@ export function fitsBound(
   const field = fields.find((candidate) => candidate.name === name);
   return field !== undefined && Math.round((bounds[name] ?? 0) * field.scale) <= field.bound_units;
 }
+
+/**
+ * Returns true if a round sends a measure. Rounded and exact signals meet if the owner changes the declaration. At a
+ * limit, a request with a rounded rate would then also rescale the other measures, which a quota's noise does not cover.
+ */
+export const sendsMeasure: typeof fitsBound = (fields, name, totals) =>
+  fitsBound(fields, name, totals) && (totals.bounds.rounded === undefined || !coversExchange(fields));
 
 /** Returns the largest effect of one request of a rounded signal on the coordinates other than `successes`. */
 function getCountNorm(fields: readonly FieldSpec[]): number {
@@ -83,7 +91,7 @@ function createFieldEncoder(
   if (!measure) return () => 0;
   const { name } = measure;
   const countName = COUNT_NAMES[name].samples;
-  const isSent = fitsBound(fields, name, totals);
+  const isSent = sendsMeasure(fields, name, totals);
   const read = (pair: PairTotals, sum: keyof PairTotals): number => (isSent ? (pair[sum] ?? 0) : 0);
   if (field.name === countName) return (pair) => read(pair, countName) * scale;
 
@@ -100,7 +108,7 @@ function createFieldEncoder(
 
 /**
  * Encodes totals for the privacy unit `request`. Adding or removing one request moves the vector by at most
- * `requestNorm`, or by twice that if the totals exceed the request limit.
+ * `requestNorm`, or by twice that if the totals exceed the request limit and the policy has no quota.
  * @param listed the totals of the pairs in the layout
  * @param random the secret source with which scaled totals are rounded, or undefined in a round without noise
  */

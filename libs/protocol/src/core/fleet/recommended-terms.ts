@@ -51,6 +51,8 @@ export interface FleetChoices {
   readonly input?: SignedLayout['input'];
   readonly requestsPerPair?: number;
   readonly proofs?: boolean;
+  /** Defaults to true with several owners. `fitsQuotas` decides whether the pairs and their limit allow them. */
+  readonly quotas?: boolean;
   readonly epsilon?: number;
 }
 
@@ -69,7 +71,7 @@ export interface RecommendedTerms extends RecommendedQuorum {
   /** Includes speed if the routers report requests. */
   readonly measures: readonly string[];
   /** The options of `createSignedLayout` for signed pairs, apart from their names. */
-  readonly pairs: { readonly maxRequests: number; readonly proofs: boolean };
+  readonly pairs: { readonly maxRequests: number; readonly proofs: boolean; readonly quotas: boolean };
   /**
    * The minimum of routers per pair, or undefined if the fleet has none. `planPairMinimum` derives its cap, and reports
    * whether the noise and the limit per pair allow it.
@@ -125,14 +127,14 @@ export function recommendRoutersPerPair(choices: FleetChoices): number | undefin
 
 /** Returns the terms that `owners` selects. */
 export function recommendTerms(choices: FleetChoices & { readonly owners: Owners }): RecommendedTerms {
-  const { owners, requestsPerPair = REQUESTS_PER_PAIR[owners], proofs = true } = choices;
+  const { owners, requestsPerPair = REQUESTS_PER_PAIR[owners], proofs = true, quotas = owners === 'several' } = choices;
   const hasSpeed = choices.input !== 'signals';
   const versions = [1, SIGNED_ROUND_VERSION, PAIRS_ROUND_VERSION, ...(hasSpeed ? [LAYOUT_V2_ROUND_VERSION] : [])];
   return {
     committee: recommendCommittee(choices),
     ...recommendQuorum(choices),
     measures: hasSpeed ? SIGNED_MEASURES : DEFAULT_MEASURES,
-    pairs: { maxRequests: requestsPerPair, proofs },
+    pairs: { maxRequests: requestsPerPair, proofs, quotas },
     routersPerPair: recommendRoutersPerPair(choices),
     epsilon: choices.epsilon ?? DEFAULT_ROUND_PLAN.epsilon,
     budget: { ...BUDGET },

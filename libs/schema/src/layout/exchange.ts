@@ -1,0 +1,55 @@
+/**
+ * Makes the norm of a request cover the exchange of two requests within one model–task pair
+ * (docs/design/privacy-analysis.md, "Quotas"). That norm is the L2 sensitivity of the discrete Gaussian mechanism
+ * (Canonne, Kamath and Steinke, "The Discrete Gaussian for Differential Privacy", NeurIPS 2020, theorem 14).
+ *
+ * Counts cancel in an exchange, so their weights can rise until an added request is equally far. The more precise
+ * counts repay most of the additional noise.
+ */
+import { fieldMagnitude, type FieldSpec, listRowKinds } from './fields';
+import { getKnots } from './histogram';
+
+/** Above sqrt(3), losing a signal's latency with its count would be further than crossing the latency's range. */
+const OPTIONAL_COUNT_FACTOR = 1.6;
+/** Rounding a signal changes a difference by less than 1.5 units in each of at most nine fields. */
+const ROUNDING_UNITS = 5;
+
+const square = (units: number): number => units * units;
+const sumSquares = (fields: readonly FieldSpec[]): number =>
+  fields.reduce((sum, field) => sum + square(fieldMagnitude(field)), 0);
+
+const countsAllRequests = ({ name }: FieldSpec): boolean => name === 'samples' || name === 'presence';
+const countsOptionalValues = ({ name }: FieldSpec): boolean => name.endsWith('_samples');
+const rescale = (count: FieldSpec, scale: number): FieldSpec => ({ ...count, scale, bound_units: scale });
+
+/** Returns the part of an exchange's squared distance that belongs to a field. A value's part includes its count. */
+function getSquaredDistance(field: FieldSpec, fields: readonly FieldSpec[]): number {
+  if (countsAllRequests(field) || countsOptionalValues(field)) return 0;
+  const range = square(field.bound_units);
+  // The furthest requests have different outcomes, because `successes` outweighs the histograms that a failure lacks.
+  if (getKnots(field.name)) return field.successes_only ? range : 2 * range;
+  // A value either crosses its range, or disappears together with its count.
+  const counts = fields.filter(({ name }) => name === `${field.name}_samples`);
+  return Math.max(range, sumSquares([field, ...counts]));
+}
+
+function getSquaredExchange(fields: readonly FieldSpec[]): number {
+  const exact = fields.reduce((sum, field) => sum + getSquaredDistance(field, fields), 0);
+  return square(Math.ceil(Math.sqrt(exact)) + ROUNDING_UNITS);
+}
+
+/** @param fields the fields of signed pairs, with one field for each histogram */
+export function raiseCounts(fields: readonly FieldSpec[]): FieldSpec[] {
+  const raised = fields.map((field) =>
+    countsOptionalValues(field) ? rescale(field, Math.round(OPTIONAL_COUNT_FACTOR * field.scale)) : field,
+  );
+  const spare = getSquaredExchange(raised) - sumSquares(raised.filter((field) => !countsAllRequests(field)));
+  const scale = Math.ceil(Math.sqrt(spare / raised.filter(countsAllRequests).length));
+  return raised.map((field) => (countsAllRequests(field) ? rescale(field, scale) : field));
+}
+
+/** Recognises the fields of {@link raiseCounts} in a round, which does not state whether its policy has a quota. */
+export function coversExchange(fields: readonly FieldSpec[]): boolean {
+  const { request } = listRowKinds(fields);
+  return sumSquares(request) >= getSquaredExchange(request);
+}
