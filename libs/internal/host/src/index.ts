@@ -94,7 +94,7 @@ export { detectShell, formatPrintFile, formatSetVariable, formatWithVariable, sh
 export { BackgroundTasks } from './tasks/background-tasks';
 export type { Task } from './tasks/task-conditions';
 export { deserializeError, type SerializedError, serializeError } from './threads/errors';
-export { Jobs, type Step, type Urgency } from './threads/jobs';
+export { type JobOptions, Jobs, type Step, type Urgency } from './threads/jobs';
 export { serveStore, startStoreThread, type ThreadHost } from './threads/store-thread';
 export { startTraces, type Traces } from './traces';
 export type { OptionsOf, TypedCommand, TypedOption } from './typed-command';

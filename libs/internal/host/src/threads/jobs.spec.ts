@@ -37,3 +37,34 @@ describe('jobs', () => {
     expect(await jobs.do('routine', () => ({ done: 7 }))).toBe(7);
   });
 });
+
+describe('a job that shares its time', () => {
+  /** Runs six steps of 10 ms beside an endless supply of other jobs, and returns the order of all steps. */
+  async function listSteps(urgency: 'routine' | 'maintenance' | 'claim', otherMs: number): Promise<string> {
+    let [clockMs, seen] = [0, ''];
+    const jobs = new Jobs(() => clockMs);
+    const createStep = (name: string, durationMs: number, isLast: () => boolean) => () => {
+      clockMs += durationMs;
+      seen += name;
+      return isLast() ? { done: undefined } : undefined;
+    };
+    const isFinished = (): boolean => seen.split('R').length > 6;
+    await Promise.all([
+      jobs.do('claim', createStep('R', 10, isFinished), { sharesTime: true }),
+      jobs.do(urgency, createStep('o', otherMs, isFinished)),
+    ]);
+    return seen;
+  }
+
+  it('gives routine jobs a third of the time', async () => {
+    expect(await listSteps('routine', 2.5)).toBe('RooRooRooRooRooRo');
+  });
+
+  it('recovers the time that a long routine step has exceeded', async () => {
+    expect(await listSteps('routine', 15)).toBe('RoRRRoRRo');
+  });
+
+  it.each(['maintenance', 'claim'] as const)('lets no %s job run before it has finished', async (urgency) => {
+    expect(await listSteps(urgency, 1)).toBe('RRRRRRo');
+  });
+});
