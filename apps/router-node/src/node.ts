@@ -68,7 +68,7 @@ export function createNode(
   });
   const fleet = new FleetTracker(authorityKey, client, contact, log, now);
   logUnreadableTerms(config, log);
-  fleet.onAccepted = (view) => logWeakerPolicy(view, config, log);
+  fleet.onAccepted.push((view) => logWeakerPolicy(view, config, log));
   warnings.addDetector(() => checkSamplingConsent(config, fleet.view));
   const metrics = createMetrics({ app: 'router-node', processMetrics: ownsProcess });
   metrics.clustersKnown(config.standalone ? [] : [config.cluster]);

@@ -248,13 +248,13 @@ describe('when the store is full', () => {
 
   it('evicts the spare rows before the buckets change', () => {
     store.replay(createRequests(1, 100));
-    store.tables.reservoir.setSignedPairs({ ...store.tables.buckets.signed!, models: ['x'] }, store.sample);
-    expect(store.tables.reservoir.size).toBe(95);
+    store.tables.sample.setSignedPairs({ ...store.tables.buckets.signed!, models: ['x'] });
+    expect(store.tables.sample.size).toBe(95);
   });
 
   it('leaves no spare unlisted rows for the next round', () => {
     const requests = createRequests(1, 100).map((row) => ({ ...row, observation: { ...row.observation, model: 'x' } }));
     run(requests).take('c/1');
-    expect(store.tables.reservoir.size).toBe(95);
+    expect(store.tables.sample.size).toBe(95);
   });
 });

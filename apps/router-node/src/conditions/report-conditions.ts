@@ -33,6 +33,22 @@ export const reportsLost = defineCondition<Losses>({
   remedies: ({ causes }) => [...new Set(causes.map((cause) => LOSS_REMEDIES.get(cause) ?? CORRECT_REPORTS))],
 });
 
+export const scoresUnmatched = defineCondition<{ unmatched: number; scores: number }>({
+  reason: 'scores_unmatched',
+  summary: 'At least a tenth of the scores have [found no stored request](troubleshooting.md#the-account).',
+  severity: 'note',
+  detail: ({ unmatched, scores }) =>
+    `${unmatched} of the ${scores} scores since the node started have found no stored request, so no round counts them`,
+  remedies: () => [
+    {
+      actor: 'gateway_owner',
+      text:
+        'this is expected for requests that are routed, or outside the sample of a busy pair; otherwise, check that ' +
+        "each score has its request's id, and arrives within requestWindowHours",
+    },
+  ],
+});
+
 export const laterAttempts = defineCondition<{ attempts: number }>({
   reason: 'later_attempts',
   summary: '[Retries and fallbacks](privacy.md#what-is-protected) stayed out of rounds.',

@@ -25,7 +25,7 @@ function adviseOnLoss(loss: Loss, { missed, isRetentionTooShort }: LostRequests)
         actor: 'operator',
         text:
           'check that enough members stay online, because a period restarts if a round needs a new or restored ' +
-          'node, or if the signed tasks change',
+          'node, if the signed tasks change, or if quotas are switched',
       };
     case 'expired':
       if (isRetentionTooShort)

@@ -44,7 +44,7 @@ export class FleetTracker {
   /** Called when documents are rejected, because the error may contain evidence of misbehaviour. */
   onRejected: (error: unknown, view: FleetView) => void = () => undefined;
   /** Called when newer documents are accepted. */
-  onAccepted: (view: FleetView) => void = () => undefined;
+  readonly onAccepted: ((view: FleetView) => void)[] = [];
 
   constructor(
     private readonly authorityKey: Uint8Array,
@@ -249,7 +249,7 @@ export class FleetTracker {
     if (taken.some((events) => events.length > 0)) {
       const view = this.view as FleetView;
       this.log.info({ policy: view.policy.version, roster: view.roster.version }, 'fleet documents accepted');
-      this.onAccepted(view);
+      for (const listener of this.onAccepted) listener(view);
     }
   }
 

@@ -18,6 +18,7 @@ import { checkPeriods } from '../conditions/period-problems';
 import {
   laterAttempts,
   reportsLost,
+  scoresUnmatched,
   unknownErrorTypes,
   unknownFinishReasons,
   unknownOperations,
@@ -33,6 +34,8 @@ import {
 } from '../conditions/round-conditions';
 import { annotateWarning, type Warning } from '../conditions/warning-list';
 import { checkWeakerPolicy } from '../conditions/weaker-policy';
+
+const MIN_UNMATCHED_SCORES = 20;
 
 interface Sources {
   readonly router: RouterParts;
@@ -77,6 +80,7 @@ export function listConditions({ router, participant, features }: Sources, findi
     }),
     ...checkPeriods(status),
     ...checkReports(status),
+    ...(status.account ? checkScores(held) : []),
     ...findings.warnings.map(annotateWarning),
     ...findings.signalNotes,
     ...checkResults(status),
@@ -139,6 +143,11 @@ function checkReports({ reports }: Status): Condition[] {
   if (hasNames(reports?.unknown_error_types)) conditions.push(unknownErrorTypes(reports.unknown_error_types));
   if (hasNames(reports?.unknown_operations)) conditions.push(unknownOperations(reports.unknown_operations));
   return conditions;
+}
+
+/** Some scores always precede their requests for a moment. */
+function checkScores({ rowCounts: { scores, unmatchedScores: unmatched } }: StoreStatus): Condition[] {
+  return unmatched >= Math.max(MIN_UNMATCHED_SCORES, scores / 10) ? [scoresUnmatched({ unmatched, scores })] : [];
 }
 
 const hasNames = (counts: Record<string, number> | undefined): counts is Record<string, number> =>

@@ -2,7 +2,7 @@
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { addOutcomes, countOutcomes, LOSSES, type Outcome } from '../store/observations/outcomes';
 import { type AccountReport } from '../worker/account/account';
-import { type RowCounts } from '../worker/ingest/row-counts';
+import { type StoreStatus } from '../worker/messages';
 
 type ReportOutcomes = NonNullable<NonNullable<Status['reports']>['outcomes']>;
 
@@ -19,7 +19,7 @@ const sumCounts = (counts: Readonly<Record<string, number>>): number =>
  */
 export function describeOutcomes(
   { reports, requests }: Pick<Status, 'reports' | 'requests'>,
-  rowCounts: RowCounts,
+  rowCounts: StoreStatus['rowCounts'],
   { sinceStartup, unlistedAtStartup }: Pick<AccountReport, 'sinceStartup' | 'unlistedAtStartup'>,
 ): ReportOutcomes | undefined {
   if (!reports || !requests) return undefined;
@@ -31,7 +31,8 @@ export function describeOutcomes(
     remaining -= count;
     assigned[reason] = (assigned[reason] ?? 0) + count;
   };
-  assign('counted', rowCounts.scores);
+  assign('unmatched_score', rowCounts.unmatchedScores);
+  assign('counted', rowCounts.scores - rowCounts.unmatchedScores);
   assign('stale', rowCounts.stale);
   assign('routed', rowCounts.routed);
   assign('unverified_mark', rowCounts.unverifiedTags);

@@ -48,7 +48,7 @@ export async function enterRound(
   const { config } = round;
   if (config.layout.vector) router.vectors.learn(config.layout.vector, config.round);
   else router.values.learn(config.layout);
-  const slot = chooseSlot(config, router.config, seenAtMs);
+  const slot = chooseSlot(config, { ...router.config, pairs: round.policy.layout?.pairs }, seenAtMs);
   router.periods.admitAttempt(config, checkedAtMs);
   const preparation = prepareRound(router, { open, round, checkedAtMs }, slot, signal);
   return { preparation, slot };

@@ -170,7 +170,7 @@ export class Participant {
       this.checkJoinable(config);
       const entered = await enterRound(router, open, seenAtMs, signal);
       this.cursor.recordStarted(round);
-      this.pollTiming.observe(config, router.config);
+      this.pollTiming.observe(config, { ...router.config, pairs: router.periods.pairs });
       this.preparing.add(round);
       this.lastRejection = undefined;
       this.declined = undefined;

@@ -90,8 +90,8 @@ it('declines a period whose first requests have passed their retention', () => {
 });
 
 describe('when a policy signs pairs', () => {
-  function sign(models: string[], tasks = ['code']): Promise<void> {
-    cluster.layout = createSignedLayout({ pairs: { models, tasks, maxRequests: 10 } });
+  function sign(models: string[], tasks = ['code'], quotas = false): Promise<void> {
+    cluster.layout = createSignedLayout({ pairs: { models, tasks, maxRequests: 10, quotas } });
     terms.tasks = cluster.layout.pairs!.tasks;
     store.nowMs += 1000;
     return periods.sync();
@@ -115,6 +115,24 @@ describe('when a policy signs pairs', () => {
   it('starts a new period if another task is added', async () => {
     await sign(['a'], ['code', 'writing']);
     expect(periods.findPolledMark()).toBe(store.nowMs);
+  });
+
+  it.each([true, false])('starts a new period if quotas are switched to %s', async (quotas) => {
+    await sign(['a'], ['code'], !quotas);
+    await sign(['a'], ['code'], quotas);
+    const switchedAtMs = store.nowMs;
+    await sign(['a', 'b'], ['code'], quotas);
+    expect(periods.findPolledMark()).toBe(switchedAtMs);
+    await restart();
+    expect(periods.findPolledMark()).toBe(switchedAtMs);
+  });
+
+  it('leaves the pairs in the store while the journal has no policy', async () => {
+    await sign(['a'], ['code'], true);
+    const setSignedPairs = jest.spyOn(store.service, 'setSignedPairs');
+    const node = { config: { cluster: 'ab' }, now: () => store.nowMs };
+    await new PeriodService(node as never, { hasBegun: false } as never, store.service).sync();
+    expect(setSignedPairs).not.toHaveBeenCalled();
   });
 
   it('sends the pairs to the store even without periods', async () => {

@@ -7,7 +7,7 @@ import { MINUTE_MS, type SignedPairs } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { HOUR_MS } from '../store/retention-limits';
-import { type Expiry, haveSameTasks, type PeriodTerms, type StoreAge } from '../store/observations/periods';
+import { continuesPeriod, type Expiry, type PeriodTerms, type StoreAge } from '../store/observations/periods';
 import { type RouterStore } from '../store/router/router-store';
 
 /** A polled mark must remain acceptable for this long, although the retention limit advances with the clock. */
@@ -34,10 +34,11 @@ export class PeriodService {
   /** Sends the terms of the latest policy to the store, if they have changed. */
   async sync(): Promise<void> {
     const { terms, pairs } = this;
-    const text = JSON.stringify({ terms, pairs });
+    const text = JSON.stringify({ terms, pairs, isKnown: this.journal.hasBegun });
     if (text === this.storedTerms) return;
     const tasksSinceMs = this.trackTaskChange() ?? this.node.now();
-    await this.observations.setSignedPairs(pairs);
+    // A node that has lost its journal must not switch its store's quotas off until it has the policy again.
+    if (this.journal.hasBegun) await this.observations.setSignedPairs(pairs);
     this.age = await this.observations.setPeriodTerms(terms && { ...terms, tasksSinceMs });
     this.storedTerms = text;
   }
@@ -48,7 +49,8 @@ export class PeriodService {
     this.trackTaskChange();
     checkMark(config, this.findCreationTime(), 'its store was created later; it joins after its first full period');
     checkMark(config, nowMs - this.retentionMs, 'observationRetentionHours is shorter than the period');
-    checkMark(config, this.findTaskMark(), 'it received the signed tasks later; it joins after its next full period');
+    const cause = 'it received the signed tasks or a switch of quotas later; it joins after its next full period';
+    checkMark(config, this.findTaskMark(), cause);
   }
 
   /** Counts a round that the node is about to prepare. Throws `policy` if it has prepared too many recently. */
@@ -128,15 +130,15 @@ export class PeriodService {
     return this.node.config.observationRetentionHours * HOUR_MS;
   }
 
-  /** The coordinator decides when each node receives a policy, so a period must not span a change of the tasks. */
+  /** The coordinator decides when each node receives a policy, so a period must not span a change of its terms. */
   private findTaskMark(): number {
     return this.tasksChangedAtMs ?? this.age?.tasksSinceMs ?? 0;
   }
 
-  /** Returns when the tasks last changed since startup. The store's speed must not affect a time that polls reveal. */
+  /** Returns when the period last restarted since startup. The store's speed must not affect a time that polls reveal. */
   private trackTaskChange(): number | undefined {
     const { terms, latestTerms } = this;
-    if (terms && latestTerms && !haveSameTasks(latestTerms, terms)) this.tasksChangedAtMs = this.node.now();
+    if (terms && latestTerms && !continuesPeriod(latestTerms, terms)) this.tasksChangedAtMs = this.node.now();
     // A time from a clock that was ahead would exclude the node from rounds until that time.
     this.tasksChangedAtMs &&= Math.min(this.tasksChangedAtMs, this.node.now());
     this.latestTerms = terms;

@@ -3,8 +3,7 @@
  * The node expects the next round to resemble the last one. The timing never depends on the node's data.
  */
 import { type RoundConfig } from '@secagg/schema';
-import { type Config } from '../config';
-import { preparationMs } from './slot';
+import { preparationMs, type SlotConfig } from './slot';
 
 /** The limit for a round and a node with default settings. It applies until the node has accepted a round. */
 const DEFAULT_SILENCE_MS = 15_000;
@@ -19,7 +18,7 @@ export class RoundPollTiming {
   private silenceMs = DEFAULT_SILENCE_MS;
 
   /** @param round a verified announcement */
-  observe(round: RoundConfig, config: Config): void {
+  observe(round: RoundConfig, config: SlotConfig): void {
     const { round_time_ms, send_from_ms, deadline_ms } = round;
     const latestSendMs = Math.max(send_from_ms, round_time_ms + preparationMs(round, config)) + config.sendSpreadMs;
     this.silenceMs = Math.max(MIN_SILENCE_MS, Math.floor(deadline_ms - latestSendMs - RECOVERY_MS));

@@ -1,4 +1,5 @@
 import { defaultFields, type RoundConfig } from '@secagg/schema';
+import { createSignedLayout, listSignedKeys } from '@secagg/schema/internal';
 import { chooseSlot, preparationMs, toLocalSendTime, chooseResumedSlot } from './slot';
 
 describe('the announced time', () => {
@@ -68,6 +69,19 @@ describe('the slot of a contribution', () => {
     ])('allows for the capacity of a store with %j', (settings, storeMs) => {
       const own = { ...limits, ...settings };
       expect(preparationMs(withPairs(), own) - preparationMs(round(), own)).toBeCloseTo(storeMs);
+    });
+
+    // Each of the 84 pairs has 7,440 places, a quota of 5,952 and a limit of 2,500.
+    it.each([
+      [{}, 85 * 372 + 84 * 500],
+      [{ scoresPerPair: 250 }, 85 * 372 + 84 * (238.08 + 500)],
+      [{ maxObservations: 127_500, maxRequestsPerRound: 8400 }, 85 * 50 + 84 * 20],
+    ])('follows the quota with %j', (settings, rowsMs) => {
+      const models = Array.from({ length: 84 }, (_, i) => `m${i}`);
+      const { pairs } = createSignedLayout({ pairs: { models, maxRequests: 2500, quotas: true } });
+      const { layout, ...terms } = withPairs();
+      const config = { ...terms, layout: { ...layout, keys: listSignedKeys(pairs!), fields: [] } };
+      expect(preparationMs(config, { prepareMs: 0, sendSpreadMs: 0, pairs, ...settings })).toBeCloseTo(rowsMs);
     });
 
     // Release 0.7.0 allows 30 s for 10,000 requests, and 0.2 ms for each further request.

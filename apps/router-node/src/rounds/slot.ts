@@ -4,8 +4,9 @@
  */
 import { pause } from '@secagg/client';
 import { ensure } from '@secagg/protocol';
-import { PREPARATION_MS } from '@secagg/protocol/internal';
+import { findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
 import { layoutDimension, type RoundConfig } from '@secagg/schema';
+import { type SignedPairs } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { getSampleLimits } from '../store/observations/sample-limits';
 import { getRequestLimit } from '../worker/messages';
@@ -17,29 +18,33 @@ export interface Slot {
   readonly sendAtMs: number;
 }
 
-type SlotConfig = Pick<
+export interface SlotConfig extends Pick<
   Config,
   'prepareMs' | 'sendSpreadMs' | 'maxRequestsPerRound' | 'maxObservations' | 'scoresPerPair'
->;
+> {
+  /** The pairs that the round's policy signs. */
+  readonly pairs?: SignedPairs | undefined;
+}
 
 function getMsPerCoordinate({ verified_inputs, layout }: RoundConfig): number {
   if (verified_inputs) return PREPARATION_MS.perProvenCoordinate;
   return layout.vector ? PREPARATION_MS.perVectorElement : PREPARATION_MS.perCoordinate;
 }
 
-/** Returns the time for reading a full store, and for first returning an aborted round's rows to it. */
+/** Returns the time for reading a full store without quotas, and for first returning an aborted round's rows to it. */
 function getStoreMs({ layout }: RoundConfig, limits: SlotConfig): number {
   if (layout.max_requests_per_pair === undefined) return 0;
   const msPerRow = PREPARATION_MS.perStoredRow + (limits.scoresPerPair ? PREPARATION_MS.perRowForScores : 0);
   return Math.min(msPerRow * getSampleLimits(limits).maxObservations, PREPARATION_MS.maxForStore);
 }
 
+const getRowsMs = (config: RoundConfig, limits: SlotConfig): number =>
+  findQuotaRowsMs(limits.pairs, config.layout.keys.length, limits) ??
+  getStoreMs(config, limits) + PREPARATION_MS.perRequest * getRequestLimit(config, limits);
+
 /** Returns an upper bound on the preparation time. It depends on limits and settings, never on the node's data. */
 export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =>
-  limits.prepareMs +
-  getStoreMs(config, limits) +
-  PREPARATION_MS.perRequest * getRequestLimit(config, limits) +
-  getMsPerCoordinate(config) * layoutDimension(config.layout);
+  limits.prepareMs + getRowsMs(config, limits) + getMsPerCoordinate(config) * layoutDimension(config.layout);
 
 /**
  * Chooses a send time that is no earlier than the announced time and leaves enough time for preparation. Random jitter

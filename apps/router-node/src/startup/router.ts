@@ -20,6 +20,7 @@ import { BudgetForecast } from '../rounds/budget-forecast';
 import { findExhaustedBudget } from '../rounds/vector-budget';
 import { VectorService } from '../rounds/vector-service';
 import { isSignedTask } from '../store/observations/periods';
+import { TASKS } from '../tasks';
 import { logCondition } from '../conditions/reader';
 import { budgetExhausted } from '../conditions/round-conditions';
 import { type ObservationStore } from '../worker/observation-store';
@@ -34,6 +35,8 @@ export function createRouterParts(node: Node, stores: Stores, features: RunningF
   const observations = addRoundWarnings(node, stores.observations);
   const reports = new Reports(metrics, node.now);
   const periods = new PeriodService(node, store.journal, observations);
+  // With quotas, a report counts under the pairs that the store had when it arrived, so this must not wait for a poll.
+  node.fleet.onAccepted.push(() => void node.tasks.attempt(TASKS.periodTerms, () => periods.sync()));
   // The policy determines which tasks the node may detect in prompts. If it has no such terms, the catalogue does.
   const mayDetect = (key: string) => isSignedTask(periods.terms ?? periods.pairs, key) ?? values.isListed(key);
   const trial = new TrialService(node, observations);

@@ -1,6 +1,6 @@
 /** The store's service for retention, recovery, health checks and shutdown. */
 import { wipe } from '@secagg/crypto';
-import { deleteAllData, deleteExpiredChunk } from '../store/observations/expiry';
+import { deleteAllData, deleteExpiredChunk, releaseExpiredRows } from '../store/observations/expiry';
 import { type StoreParts } from './store-parts';
 
 export class MaintenanceJobs {
@@ -8,14 +8,19 @@ export class MaintenanceJobs {
 
   /** Deletes everything that is past its retention period at `nowMs`. Other jobs run between the steps. */
   async deleteExpired(nowMs: number = this.parts.now()): Promise<void> {
-    for (let isDone = false; !isDone;)
-      isDone = await this.parts.jobs.once('routine', () => expireNextChunk(this.parts, nowMs));
+    const { jobs, tables, options, sample } = this.parts;
+    let isDone = await jobs.once('maintenance', () => {
+      sample.forgetCounts();
+      releaseExpiredRows(tables, options.config, nowMs);
+      return expireNextChunk(this.parts, nowMs);
+    });
+    while (!isDone) isDone = await jobs.once('maintenance', () => expireNextChunk(this.parts, nowMs));
   }
 
   /** Deletes all data after a restore, because a backup cannot know which data has since been published. */
   clear(): Promise<void> {
     const { jobs, tables, account, sample, now } = this.parts;
-    return jobs.once('routine', () => {
+    return jobs.once('maintenance', () => {
       deleteAllData(tables, now());
       account.recordStartup();
       sample.reset();
@@ -35,7 +40,7 @@ export class MaintenanceJobs {
 
   close(): Promise<void> {
     const { jobs, tables, options } = this.parts;
-    return jobs.once('routine', () => {
+    return jobs.once('maintenance', () => {
       try {
         tables.trial.save();
       } catch {

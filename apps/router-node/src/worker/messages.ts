@@ -13,7 +13,8 @@ import { type Config } from '../config';
 import { type RequestCounts } from './account/request-counts';
 import { type Claim } from '../store/observations/claims';
 import { type Expiry } from '../store/observations/periods';
-import { type Sampling } from '../store/observations/reservoir';
+import { type Sampling } from '../store/observations/sample';
+import { getSampleLimits } from '../store/observations/sample-limits';
 import { type TrialCounts } from '../store/observations/trial';
 import { type ByFeature } from '../store/observations/worker-features';
 import { type NearMatch } from '../conditions/name-conditions';
@@ -35,6 +36,8 @@ export interface Prepared extends BuiltContribution {
   /** The exact counts in the contribution, for local warnings only. */
   readonly counts: readonly RequestCounts[];
   readonly observations: number;
+  /** The value of {@link StoreStatus.isStoreFull} when the round selected its rows. */
+  readonly wasStoreFull: boolean;
   readonly warnings: readonly Condition[];
 }
 
@@ -42,6 +45,8 @@ export interface StoreStatus {
   readonly waiting: number;
   readonly taken: number;
   readonly sampling: Sampling;
+  /** True if signed pairs without quotas share a full store, which is then a further limit on a round's rows. */
+  readonly isStoreFull: boolean;
   readonly trial: TrialCounts;
   /** The number of waiting observations whose model–task pair is not in the latest catalogue. */
   readonly unlisted: number;
@@ -49,7 +54,8 @@ export interface StoreStatus {
   readonly isFullOfUnlisted: boolean;
   /** The number of unlisted observations discarded since startup. */
   readonly unlistedSkipped: number;
-  readonly rowCounts: RowCounts;
+  /** `unmatchedScores` is the part of `scores` that has reached no stored row. */
+  readonly rowCounts: RowCounts & { readonly unmatchedScores: number };
   /** The calls since start-up that had each unknown finish reason, error type or operation. */
   readonly unknownNames: UnknownNameCounts;
   /** The number of observations that expired before a round used them, counted from startup. */
@@ -127,9 +133,9 @@ export interface ObservationStoreOptions {
   readonly onProgress?: (text: string) => void;
 }
 
-/** Returns the maximum number of requests that this router contributes to a round. */
+/** Returns the maximum number of requests that this router contributes to a round without quotas. */
 export const getRequestLimit = ({ layout }: RoundConfig, config: Pick<Config, 'maxRequestsPerRound'>): number =>
-  Math.min(layout.max_requests_per_router, config.maxRequestsPerRound);
+  Math.min(layout.max_requests_per_router, getSampleLimits(config).maxRequestsPerRound);
 
 export interface IngestStart extends BodyFormat {
   readonly bounds: ValueBounds;

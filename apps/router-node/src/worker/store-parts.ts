@@ -3,7 +3,6 @@ import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
 import { Jobs } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
 import { type ObservationTables } from '../store/observations/observation-tables';
-import { countRoundRows, getSampleLimits, type SampleLimits } from '../store/observations/sample-limits';
 import { Account } from './account/account';
 import { WaitingNames } from './diagnostics/waiting-names';
 import { ReportWriter } from './ingest/report-writer';
@@ -21,7 +20,6 @@ export interface StoreParts {
   /** The queue that orders the work of all services. */
   readonly jobs: Jobs;
   readonly aliases: Aliases;
-  readonly limits: SampleLimits;
   readonly writer: ReportWriter;
   readonly sample: WaitingSample;
   readonly verified: VerifiedRounds;
@@ -42,13 +40,10 @@ export function openStoreParts(
   const aliases = createAliases(options.aliases);
   const verified = new VerifiedRounds();
   if (openFeatures) tables.features.add(openFeatures({ ...tables.shared, listRounds: () => verified }, config));
-  const limits = getSampleLimits(config);
-  const waitingLimits = { ...limits, maxUnlistedObservations: config.maxUnlistedObservations };
-  const writer = new ReportWriter(tables, jobs, waitingLimits, () => tables.periods.stamp());
+  const writer = new ReportWriter(tables, jobs, config, () => tables.periods.stamp());
   const { sample } = writer.rows;
   const waitingNames = new WaitingNames(tables);
-  const maxRequests = countRoundRows(limits);
-  const account = new Account(tables, { names: waitingNames, verified, aliases, maxRequests, now });
+  const account = new Account(tables, { names: waitingNames, verified, aliases, now });
   const expired = { all: 0, unlisted: 0 };
-  return { options, now, tables, jobs, aliases, limits, writer, sample, verified, waitingNames, account, expired };
+  return { options, now, tables, jobs, aliases, writer, sample, verified, waitingNames, account, expired };
 }

@@ -10,6 +10,7 @@ import { defaultFields } from '@secagg/schema';
 import { configSchema } from '../../src/config';
 import { openFeatures } from '../../src/features/worker';
 import { OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
+import { getSampleLimits } from '../../src/store/observations/sample-limits';
 import { observationSettings } from '../../src/worker/messages';
 import { openObservationStore } from '../../src/worker/observation-store';
 
@@ -60,10 +61,11 @@ export async function simulateBusyWeek(dataDir: string, scale: number, idEvery: 
     coordinatorUrl: 'https://coordinator.example',
     ...paths,
   });
+  const limits = getSampleLimits(defaults);
   const config = observationSettings({
     ...defaults,
-    maxObservations: scale === 1 ? undefined : (2 * defaults.maxRequestsPerRound) / scale,
-    maxRequestsPerRound: defaults.maxRequestsPerRound / scale,
+    maxObservations: limits.maxObservations / scale,
+    maxRequestsPerRound: limits.maxRequestsPerRound / scale,
     maxRememberedRequests: defaults.maxRememberedRequests / scale,
   });
   // The contribution is encrypted, so record the vector before the node adds noise.

@@ -2,7 +2,7 @@
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
-import { countRetainedRows, type SampleLimits } from '../../src/store/observations/sample-limits';
+import { type SampleLimits } from '../../src/store/observations/sample-limits';
 import { chooseData } from '../../src/worker/rounds/choose-data';
 import { RowAdder } from '../../src/worker/ingest/row-adder';
 
@@ -39,11 +39,16 @@ export class PairStore {
     this.sample = { maxObservations: capacity, maxRequestsPerRound: limits.node };
     const signed = createSignedLayout({ pairs: { models: ['a', 'b', 'c'], tasks: limits.tasks, maxRequests: pair } });
     const draw = (): number => this.current.draw;
-    this.tables = openObservationTables({ dataDir, hash: (id) => id, draw, requestsPerRequester: requester });
-    this.tables.reservoir.setSignedPairs(signed.pairs, this.sample);
+    this.tables = openObservationTables({
+      dataDir,
+      hash: (id) => id,
+      draw,
+      requestsPerRequester: requester,
+      ...this.sample,
+    });
+    this.tables.sample.setSignedPairs(signed.pairs);
     if (startMs !== undefined) this.tables.periods.setTerms({ minMs: 100, layout: signed });
-    const adderLimits = { ...this.sample, maxUnlistedObservations: 0 };
-    this.adder = new RowAdder(this.tables, adderLimits, () => this.current.atMs);
+    this.adder = new RowAdder(this.tables, { maxUnlistedObservations: 0 }, () => this.current.atMs);
     const keys = listSignedKeys(signed.pairs!);
     const bounds = { max_requests_per_pair: pair, max_requests_per_router: sumPairLimits(keys, pair) };
     const layout = { keys, fields: buildSignedFields(signed), input: 'requests', ...bounds };
@@ -65,13 +70,11 @@ export class PairStore {
   /** Also returns the latencies of the selected rows, by which tests identify them. */
   choose(scoresPerPair = this.limits.scoresPerPair): ReturnType<typeof chooseData> & { latencies: number[] } {
     const { node, requester = Number.MAX_SAFE_INTEGER } = this.limits;
-    const { observations, reservoir } = this.tables;
+    const { observations } = this.tables;
     const read = jest.spyOn(observations, 'read');
     const data = chooseData(this.tables, this, {
       requestsPerRequester: requester,
       maxRequests: node,
-      maxDraw: reservoir.findMaxDraw(this.sample),
-      retainedRows: countRetainedRows(this.sample),
       scoresPerPair,
       nowMs: 0,
     });

@@ -29,7 +29,6 @@ const SETTINGS = {
   groupAccess: false,
   cluster: 'ab' as never,
   maxRememberedRequests: 500_000,
-  maxRequestsPerRound: 50_000,
   maxUnlistedObservations: 100,
   observationRetentionHours: 168,
   countRateLimits: true,

@@ -16,7 +16,7 @@ const status = () => ({
   unlisted: 0,
   isFullOfUnlisted: false,
   unlistedSkipped: 0,
-  rowCounts: { unlistedSkipped: 0, unverifiedTags: 0, laterAttempts: 0, routed: 0, stale: 0, scores: 0 },
+  rowCounts: { unlistedSkipped: 0, unverifiedTags: 0, laterAttempts: 0, routed: 0, stale: 0, scores: 0, unmatchedScores: 0 },
   notes: [],
   warnings: [],
   expired: 0,

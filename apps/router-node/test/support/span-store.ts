@@ -37,14 +37,10 @@ export class SpanStore {
       hash: (text) => hash('sha256', text),
       rankingIds,
       maxRememberedRequests,
+      maxObservations: MAX_ROWS,
       now,
     });
-    this.writer = new ReportWriter(
-      this.tables,
-      new Jobs(),
-      { maxObservations: MAX_ROWS, maxUnlistedObservations: 0 },
-      now,
-    );
+    this.writer = new ReportWriter(this.tables, new Jobs(), { maxUnlistedObservations: 0 }, now);
     this.batches = new OpenBatches(
       settings,
       names,

@@ -40,7 +40,10 @@ export function groupRows<Row, Name>(rows: readonly Row[], getName: (row: Row) =
   return [...groups];
 }
 
-export function selectLowest<Row extends DrawnRow>(rows: readonly Row[], count: number): readonly Row[] {
+export function selectLowest<Row extends Pick<DrawnRow, 'id' | 'draw'>>(
+  rows: readonly Row[],
+  count: number,
+): readonly Row[] {
   if (rows.length <= count) return rows;
   // Sorting a typed array is much faster than sorting the rows with a comparator.
   const cutoff = new Float64Array(rows.map(({ draw }) => draw)).sort()[count];

@@ -10,6 +10,8 @@ import { addOutcomes, type Outcomes } from './outcomes';
 import { type ClaimedPeriod, PERIOD_STEPS, type PeriodTable } from './periods';
 
 const RETENTION_DAYS = 28;
+/** Dates the requests that the store counts as omitted. It is not an outcome, so that they do not count twice. */
+const OMITTED = 'omitted';
 
 export interface AccountPeriod {
   /** Null if no known round has covered this time. */
@@ -98,7 +100,7 @@ export class AccountTable {
   }
 
   /** Counts requests that have no row in the store. They are never dated into a period that a round has claimed. */
-  count(outcomes: Outcomes, arrivedAtMs: number): void {
+  count(outcomes: Outcomes | Record<typeof OMITTED, number>, arrivedAtMs: number): void {
     const sql = `INSERT INTO account_count VALUES (
                    max(?, (SELECT settled_ms FROM account_state), (SELECT coalesce(max(round_time_ms), 0) FROM claim)), ?, ?
                  ) ON CONFLICT DO UPDATE SET requests = requests + excluded.requests`;
@@ -107,8 +109,25 @@ export class AccountTable {
   }
 
   sumCounts(sinceMs: number, untilMs = Number.MAX_SAFE_INTEGER): Outcomes {
-    const sql = 'SELECT outcome, total(requests) FROM account_count WHERE at_ms >= ? AND at_ms < ? GROUP BY outcome';
+    const sql = `SELECT outcome, total(requests) FROM account_count
+                 WHERE at_ms >= ? AND at_ms < ? AND outcome <> '${OMITTED}' GROUP BY outcome`;
     return Object.fromEntries(this.database.all(sql, sinceMs, untilMs) as [string, number][]);
+  }
+
+  /** Records when listed requests arrived that the sample has no space for. */
+  countOmitted(requests: number, arrivedAtMs: number): void {
+    this.count({ [OMITTED]: requests }, arrivedAtMs);
+  }
+
+  /** Adds up those requests since a claim's time, but only in the steps that have ended by `untilMs`. */
+  sumOmitted(sinceMs: number, untilMs: number): number {
+    const sql = `SELECT total(requests) FROM account_count WHERE at_ms >= ? AND at_ms < ? AND outcome = '${OMITTED}'`;
+    return this.database.get(sql, sinceMs, this.findStepStart(untilMs))?.[0] as number;
+  }
+
+  /** Call this when retention counts the omitted requests before this time as `unsampled`. */
+  forgetOmitted(beforeMs: number): void {
+    this.database.run(`DELETE FROM account_count WHERE at_ms < ? AND outcome = '${OMITTED}'`, beforeMs);
   }
 
   /** Returns the oldest claim first. */
@@ -191,7 +210,8 @@ export class AccountTable {
     this.decoded.clear();
   }
 
-  private get stepMs(): number {
+  /** The account dates requests to this precision. */
+  get stepMs(): number {
     return Math.ceil((this.periods.terms?.minMs ?? HOUR_MS) / PERIOD_STEPS);
   }
 

@@ -1,4 +1,5 @@
 import { type Database } from '@secagg/journal/sqlite';
+import { type ObservationTable } from './observations';
 
 /** Stores the keys of the last round that this node prepared for. */
 export class Catalogue {
@@ -32,6 +33,11 @@ export class Catalogue {
   /** Returns true if the rows of a key enter the sample, and false if they count against the quota of unlisted rows. */
   admits(key: string): boolean {
     return !this.hasQuota || this.keys.has(key);
+  }
+
+  /** Counts the waiting rows whose keys {@link admits} accepts. */
+  countAdmitted(observations: Pick<ObservationTable, 'countListed' | 'counts'>): number {
+    return this.hasQuota ? observations.countListed() : observations.counts().waiting;
   }
 
   lists(key: string): boolean {

@@ -10,9 +10,10 @@
  */
 import { type Database } from '@secagg/journal/sqlite';
 import { ensure } from '@secagg/protocol';
+import { type Discards } from './discards';
 import { type LocalSignalTable } from './local-signal';
 import { type IdRange, type ObservationTable } from './observations';
-import { type Reservoir } from './reservoir';
+import { type PlaceTable } from './place-table';
 import { type ClaimedKeys } from './waiting-rows';
 import { type WorkerFeatures } from './worker-features';
 
@@ -36,7 +37,8 @@ export class Claims {
   constructor(
     private readonly database: Database,
     private readonly observations: ObservationTable,
-    private readonly reservoir: Reservoir,
+    private readonly discards: Discards,
+    private readonly places: PlaceTable,
     /** The tables of precomputed data, which a round claims instead of observations. */
     private readonly precomputed: readonly Pick<LocalSignalTable, 'remove' | 'requeue'>[],
     private readonly features: WorkerFeatures,
@@ -57,9 +59,10 @@ export class Claims {
   put({ roundKey, observations }: Claim, coverage?: Coverage): void {
     const isNew = this.database.get('SELECT 1 FROM claim WHERE round_key = ?', roundKey) === undefined;
     ensure('round.once', isNew, 'stale_round', 'this node has already selected its data for the round');
-    const omitted = coverage ? this.reservoir.omitted : 0;
-    this.reservoir.countOmitted(-omitted);
+    const omitted = coverage ? this.discards.omitted : 0;
+    this.discards.addOmitted(-omitted);
     if (coverage) this.database.run('UPDATE state SET claimed_until_id = ?', coverage.until);
+    if (coverage) this.places.claim(roundKey);
     const claim = {
       round_key: roundKey,
       observations,
@@ -72,6 +75,12 @@ export class Claims {
     // A conflict is possible only in the adversary tests, which disable the check above.
     const onConflict = 'ON CONFLICT (round_key) DO UPDATE SET observations = observations + excluded.observations';
     this.database.insert('claim', claim, onConflict);
+  }
+
+  /** Replaces the estimates of a claim whose rows were read after it was recorded, in the caller's transaction. */
+  setCounts({ roundKey, observations }: Claim, comparisons: number): void {
+    const sql = 'UPDATE claim SET observations = ?, comparisons = ? WHERE round_key = ?';
+    this.database.run(sql, observations, comparisons, roundKey);
   }
 
   all(): Claim[] {
@@ -112,12 +121,12 @@ export class Claims {
       const done =
         outcome === 'unused'
           ? this.observations.requeueClaimedChunk(roundKey)
-          : this.observations.deleteClaimedChunk(roundKey);
+          : this.observations.deleteClaimedChunk(roundKey) && this.places.deleteClaimedChunk(roundKey);
       if (done) {
         if (outcome === 'unused') {
           const omitted = this.database.get('SELECT omitted FROM claim WHERE round_key = ?', roundKey)?.[0] ?? 0;
-          this.reservoir.countOmitted(omitted as number);
-          for (const table of this.precomputed) table.requeue(roundKey);
+          this.discards.addOmitted(omitted as number);
+          for (const table of [this.places, ...this.precomputed]) table.requeue(roundKey);
           this.features.notify({ kind: 'returned', roundKey });
         } else {
           for (const table of this.precomputed) table.remove(roundKey);
@@ -133,5 +142,6 @@ export class Claims {
 
   clear(): void {
     this.database.run('DELETE FROM claim');
+    this.places.clear();
   }
 }

@@ -6,6 +6,7 @@
 import { type Database } from '@secagg/journal/sqlite';
 import { IS_ORDINARY, IS_TRIAL_OR_COMPARISON } from './draws';
 import { type ObservationTable } from './observations';
+import { IS_UNCLAIMED } from './waiting-rows';
 
 export class ExcludedRequests {
   constructor(
@@ -24,7 +25,7 @@ export class ExcludedRequests {
    * @returns true if the request was drawn for a comparison, whose row is withdrawn if it still waits
    */
   add(id: number): boolean {
-    if (this.database.get(`SELECT 1 FROM observation WHERE id = ? AND ${IS_ORDINARY} AND taken_by IS NULL`, id))
+    if (this.database.get(`SELECT 1 FROM observation WHERE id = ? AND ${IS_ORDINARY} AND ${IS_UNCLAIMED}`, id))
       this.observations.evict([id]);
     this.database.run('UPDATE unsampled_request SET is_routed = 1 WHERE id = ?', id);
     const comparison = this.findComparison(id);

@@ -15,8 +15,19 @@ interface ExpiredChunk {
   readonly isDone: boolean;
 }
 
+const findObservationCutoff = ({ observationRetentionHours }: Retention, nowMs: number): number =>
+  nowMs - observationRetentionHours * HOUR_MS;
+
+/** Frees the space of all expired observations together, so that the size of a chunk has no effect on the sample. */
+export function releaseExpiredRows(tables: ObservationTables, retention: Retention, nowMs: number): void {
+  tables.transaction(() => {
+    while (!tables.claims.assignNextChunk());
+    tables.sample.sampler.release(findObservationCutoff(retention, nowMs));
+  });
+}
+
 /**
- * Deletes a bounded amount of expired data in one transaction.
+ * Deletes a bounded amount of expired data in one transaction. Call {@link releaseExpiredRows} before the first chunk.
  * @param divide adds up the listed and the unlisted requests, so that the account can record the deleted ones
  */
 export function deleteExpiredChunk(
@@ -25,8 +36,8 @@ export function deleteExpiredChunk(
   nowMs: number,
   divide?: (requests: KeyCounts) => Record<'listed' | 'unlisted', number>,
 ): ExpiredChunk {
-  const { observations, reservoir, requests, batches, features } = tables;
-  const observedBeforeMs = nowMs - retention.observationRetentionHours * HOUR_MS;
+  const { observations, discards, requests, batches, features } = tables;
+  const observedBeforeMs = findObservationCutoff(retention, nowMs);
   const reportedBeforeMs = nowMs - retention.requestWindowHours * HOUR_MS;
   requests.trimIndex();
   return tables.transaction(() => {
@@ -54,8 +65,9 @@ export function deleteExpiredChunk(
     const expired = before.waiting - after.waiting;
     const deleted = expired + before.taken - after.taken - deferred;
     // The sample is uniform, so about the same fraction of the omitted reports has expired.
-    const unsampled = expired > 0 ? Math.round((reservoir.omitted * expired) / before.waiting) : 0;
-    reservoir.countOmitted(-unsampled);
+    const unsampled = expired > 0 ? Math.round((discards.omitted * expired) / before.waiting) : 0;
+    discards.addOmitted(-unsampled);
+    tables.account.forgetOmitted(observedBeforeMs);
     if (tables.periods.terms) tables.periods.countExpired({ retention: deleted, unsampled });
     if (divide) {
       const { listed, unlisted } = divide([...waiting, ...signals]);
@@ -76,7 +88,7 @@ export function deleteAllData(tables: ObservationTables, nowMs: number): void {
     tables.account.clear(nowMs);
     tables.trial.close(nowMs);
     tables.features.notify({ kind: 'cleared' });
-    tables.reservoir.countOmitted(-tables.reservoir.omitted);
+    tables.discards.addOmitted(-tables.discards.omitted);
   });
   tables.checkpoint();
 }

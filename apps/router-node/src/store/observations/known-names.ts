@@ -1,5 +1,6 @@
 /** Finds the requests that the names of a batch's reports refer to, and links the reports of one call. */
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
+import { isScoreName } from '@secagg/gateway-formats/rows';
 import { hashWholeName, NameHasher } from './name-hasher';
 import { type NameLog } from './name-log';
 import { type RequesterHash } from './requester-hash';
@@ -21,7 +22,7 @@ export class KnownNames {
   private readonly added = new Map<string, number>();
   private readonly mergedInto = new Map<number, number>();
   private readonly duplicates: Duplicate[] = [];
-  private readonly hasher: NameHasher;
+  readonly hasher: NameHasher;
 
   constructor(
     private readonly log: NameLog,
@@ -80,13 +81,15 @@ export class KnownNames {
   /** Must run after the observations are added, in the same transaction. */
   write(nowMs: number): void {
     if (this.added.size === 0) return;
-    const rows = new Map<number, string[]>();
+    const entries = new Map<number, { observation: number; atMs: number; names: string[]; scoreNames: number }>();
     for (const [name, observation] of this.added) {
-      const hashes = rows.get(observation) ?? [];
-      hashes.push(this.hasher.hashName(name));
-      rows.set(observation, hashes);
+      const entry = entries.get(observation) ?? { observation, atMs: nowMs, names: [], scoreNames: 0 };
+      const hashed = this.hasher.hashName(name);
+      if (isScoreName(name)) entry.names.splice(entry.scoreNames++, 0, hashed);
+      else entry.names.push(hashed);
+      entries.set(observation, entry);
     }
-    this.log.append(rows, nowMs);
+    this.log.append([...entries.values()]);
     this.added.clear();
     for (const duplicate of this.duplicates.splice(0)) this.absorb(duplicate);
   }

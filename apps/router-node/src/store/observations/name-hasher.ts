@@ -21,7 +21,7 @@ interface HashedId {
   readonly secret: string;
 }
 
-/** Hashes the name of a waiting score, or of a request that an earlier release stored. */
+/** Hashes the name of a request or of a waiting score that an earlier release stored. */
 export const hashWholeName = (hash: RequesterHash, name: string): string => hash(`request ${name}`);
 
 /** Caches the hash of each id, so use one instance per batch. */

@@ -35,8 +35,9 @@ it.each([1, 2, 3])('finds the latest stored row of each name (seed %i)', (seed) 
     for (let i = random.below(4); i >= 0; i--)
       rows.set(random.chance(0.2) ? latest - random.below(20) : ++latest, [random.pick(NAMES), random.pick(NAMES)]);
     rows.set(++latest, FILLER);
-    log.append(rows, nowMs);
-    model = [...model, ...Array.from(rows, ([observation, names]) => ({ observation, names, atMs: nowMs }))];
+    const entries = Array.from(rows, ([observation, names]) => ({ observation, names, atMs: nowMs }));
+    log.append(entries);
+    model = [...model, ...entries];
   }
   function move(): void {
     const [from, to] = [latest - random.below(20), latest - random.below(20)];
@@ -45,8 +46,8 @@ it.each([1, 2, 3])('finds the latest stored row of each name (seed %i)', (seed) 
   }
   function expire(): void {
     const [beforeMs, beforeId] = [nowMs + 5 - random.below(60), latest - random.below(150)];
-    while (!log.deleteChunkBelow('at_ms', beforeMs, 5));
-    while (!log.deleteChunkBelow('observation', beforeId, 5));
+    while (!log.deleteChunkOlderThan(beforeMs, 5));
+    while (log.takeChunkBefore(beforeId, 5).length > 0);
     model = model.filter(({ atMs, observation }) => atMs >= beforeMs && observation >= beforeId);
   }
   function compare(): void {

@@ -20,6 +20,16 @@ const MIN_BUCKETS = 2 ** 16;
 const FILTER_BYTES_PER_BUCKET = 2;
 
 type NameRow = readonly [id: number, observation: number, names: string];
+type DatedRow = readonly [...NameRow, atMs: number, scoreNames: number | null];
+
+/** The hashed names that one batch has stored for one request. Names must not contain commas. */
+export interface NameEntry {
+  readonly observation: number;
+  readonly atMs: number;
+  readonly names: readonly string[];
+  /** The number of the first names that a score can use. Defaults to all. */
+  readonly scoreNames?: number | undefined;
+}
 
 /** All methods that write run in the caller's transaction. */
 export class NameLog {
@@ -35,6 +45,7 @@ export class NameLog {
     private readonly database: Database,
     expectedRequests = 0,
     minObservation = 0,
+    private readonly table: 'request_names' | 'retained_names' = 'request_names',
   ) {
     const buckets = clamp(2 * expectedRequests, MIN_BUCKETS, MAX_BUCKETS);
     this.index = new NameIndex(buckets);
@@ -47,14 +58,19 @@ export class NameLog {
     return this.lastLegacyRow !== undefined;
   }
 
-  /** Appends one row for each observation id. Names must not contain commas. */
-  append(namesByObservation: ReadonlyMap<number, readonly string[]>, nowMs: number): void {
-    const first = nextId(this.database, 'request_names');
-    const rows = Array.from(namesByObservation, ([observation, names], i) => {
+  append(entries: readonly NameEntry[]): void {
+    if (entries.length === 0) return;
+    const first = nextId(this.database, this.table);
+    const rows = entries.map(({ observation, names, atMs, scoreNames }, i) => {
       for (const name of names) this.addToIndex(name, first + i);
-      return [first + i, observation, names.join(), nowMs];
+      return [first + i, observation, names.join(), atMs, scoreNames ?? null];
     });
-    this.database.insertAll('request_names', ['id', 'observation', 'names', 'at_ms'], rows);
+    this.database.insertAll(this.table, ['id', 'observation', 'names', 'at_ms', 'score_names'], rows);
+  }
+
+  /** Returns false only if no row has this name. It reads only the index. */
+  mayContain(name: string): boolean {
+    return this.index.find(name, () => true) !== undefined;
   }
 
   /** Returns false only if no name in the current format has this id. It is much faster than {@link find}. */
@@ -79,23 +95,38 @@ export class NameLog {
   }
 
   move(from: number, to: number): void {
-    this.database.run('UPDATE request_names SET observation = ? WHERE observation = ?', to, from);
+    this.database.run(`UPDATE ${this.table} SET observation = ? WHERE observation = ?`, to, from);
   }
 
   delete(observation: number): void {
-    this.database.run('DELETE FROM request_names WHERE observation = ?', observation);
+    this.database.run(`DELETE FROM ${this.table} WHERE observation = ?`, observation);
   }
 
-  /** Deletes up to `limit` rows whose value in `column` is below `bound`. @returns whether none remain */
-  deleteChunkBelow(column: 'at_ms' | 'observation', bound: number, limit: number): boolean {
-    const sql = `DELETE FROM request_names WHERE id IN (SELECT id FROM request_names WHERE ${column} < ? LIMIT ?)`;
-    return this.database.run(sql, bound, limit) < limit;
+  /** Deletes up to `limit` rows that were written before `beforeMs`. @returns whether none remain */
+  deleteChunkOlderThan(beforeMs: number, limit: number): boolean {
+    const sql = `DELETE FROM ${this.table} WHERE id IN (SELECT id FROM ${this.table} WHERE at_ms < ? LIMIT ?)`;
+    return this.database.run(sql, beforeMs, limit) < limit;
+  }
+
+  /** Deletes and returns up to `limit` rows of the observations below `beforeId`, starting with the lowest. */
+  takeChunkBefore(beforeId: number, limit: number): NameEntry[] {
+    const lowest = `FROM ${this.table} WHERE observation < ? ORDER BY observation, id LIMIT ?`;
+    const sql = `SELECT json_group_array(json_array(id, observation, names, at_ms, score_names)) FROM (SELECT * ${lowest})`;
+    const rows = JSON.parse(this.database.get(sql, beforeId, limit)?.[0] as string) as DatedRow[];
+    if (rows.length > 0)
+      this.database.run(`DELETE FROM ${this.table} WHERE id IN (SELECT id ${lowest})`, beforeId, limit);
+    return rows.map(([, observation, names, atMs, scoreNames]) => ({
+      observation,
+      atMs,
+      names: names.split(','),
+      scoreNames: scoreNames ?? undefined,
+    }));
   }
 
   /** Frees the memory of deleted rows. It does nothing in a transaction, because a rollback could restore them. */
   trimIndex(): void {
     if (this.database.inTransaction) return;
-    const firstRow = (this.database.get('SELECT min(id) FROM request_names')?.[0] as number | null) ?? Infinity;
+    const firstRow = (this.database.get(`SELECT min(id) FROM ${this.table}`)?.[0] as number | null) ?? Infinity;
     this.index.dropBefore(firstRow);
     this.ids.dropBefore(firstRow);
     if (firstRow > (this.lastLegacyRow ?? 0)) this.lastLegacyRow = undefined;
@@ -104,6 +135,7 @@ export class NameLog {
   private addToIndex(name: string, row: number): void {
     this.index.add(name, row);
     this.ids.add(name, row);
+    if (!name.startsWith(FORMAT_MARKER)) this.lastLegacyRow = Math.max(row, this.lastLegacyRow ?? 0);
   }
 
   private rebuildIndex(minObservation: number): void {
@@ -113,10 +145,7 @@ export class NameLog {
       for (const [id, observation, names] of rows) {
         last = id;
         if (observation < minObservation) continue;
-        for (const name of names.split(',')) {
-          this.addToIndex(name, id);
-          if (!name.startsWith(FORMAT_MARKER)) this.lastLegacyRow = id;
-        }
+        for (const name of names.split(',')) this.addToIndex(name, id);
       }
     }
   }
@@ -128,7 +157,7 @@ export class NameLog {
   /** Reads a single JSON value, which is much cheaper than having the driver return each row. */
   private select(condition: string, value: string | number): NameRow[] {
     const sql = `SELECT json_group_array(json_array(id, observation, names))
-                 FROM (SELECT id, observation, names FROM request_names WHERE ${condition})`;
+                 FROM (SELECT id, observation, names FROM ${this.table} WHERE ${condition})`;
     return JSON.parse(this.database.get(sql, value)?.[0] as string) as NameRow[];
   }
 }

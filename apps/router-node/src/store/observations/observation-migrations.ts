@@ -333,4 +333,23 @@ export const observationMigrations: readonly Migration[] = [
       CREATE TABLE account_settlement (id INTEGER PRIMARY KEY AUTOINCREMENT, until_ms INTEGER NOT NULL, body TEXT NOT NULL);
       ALTER TABLE claim ADD COLUMN is_accounted INTEGER NOT NULL DEFAULT 0;
     `,
+  `
+      -- The places of a sample with quotas. place-table.ts explains the columns.
+      CREATE TABLE place_list (id INTEGER PRIMARY KEY, claim TEXT, pair TEXT NOT NULL, has_overflowed INTEGER NOT NULL DEFAULT 0);
+      CREATE INDEX place_list_by_claim ON place_list (claim, pair);
+      CREATE TABLE place (list INTEGER NOT NULL, id INTEGER NOT NULL, draw INTEGER, at_ms INTEGER NOT NULL, PRIMARY KEY (list, id)) WITHOUT ROWID;
+      -- has_switched: 1 from a switch of quotas until the store has received the terms that belong to it.
+      ALTER TABLE period_state ADD COLUMN places_per_pair INTEGER;
+      ALTER TABLE period_state ADD COLUMN has_switched INTEGER NOT NULL DEFAULT 0;
+
+      -- score_names: the number of the first names that a score can use, or NULL for all.
+      -- retained_names: those names of the requests beyond maxRememberedRequests whose rows are stored.
+      ALTER TABLE request_names ADD COLUMN score_names INTEGER;
+      CREATE TABLE retained_names (
+        id INTEGER PRIMARY KEY AUTOINCREMENT, observation INTEGER NOT NULL, at_ms INTEGER NOT NULL, names TEXT NOT NULL, score_names INTEGER
+      );
+      CREATE INDEX retained_names_by_age ON retained_names (at_ms);
+      CREATE INDEX retained_names_by_observation ON retained_names (observation);
+      ALTER TABLE waiting_score ADD COLUMN has_found_row INTEGER NOT NULL DEFAULT 0;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -9,6 +9,7 @@ import { AccountTable } from './account-table';
 import { Catalogue } from './catalogue';
 import { Claims, type ClaimOutcome } from './claims';
 import { ContributedPairs } from './contributed-pairs';
+import { Discards } from './discards';
 import { ExcludedRequests } from './excluded-requests';
 import { LocalSignalTable } from './local-signal';
 import { LocalVectorTable } from './local-vector';
@@ -17,19 +18,20 @@ import { observationMigrations, OBSERVATIONS_FILE } from './observation-migratio
 import { ObservationTable } from './observations';
 import { PairBuckets } from './pair-buckets';
 import { PeriodTable } from './periods';
+import { PlaceTable } from './place-table';
 import { type RankingIds } from './ranking-ids';
 import { Renaming } from './renaming';
 import { ReportedRequests } from './reported-requests';
-import { Reservoir } from './reservoir';
 import { type RequesterHash } from './requester-hash';
 import { openRowSeal, type RowSealOptions } from './row-seal';
+import { Sample, type SampleSettings } from './sample';
 import { SharedComparisons } from './shared-comparisons';
 import { TrialTable } from './trial';
 import { WorkerFeatures } from './worker-features';
 
 export type ObservationTables = ReturnType<typeof openObservationTables>;
 
-interface TablesOptions {
+interface TablesOptions extends SampleSettings {
   readonly dataDir: string;
   readonly cluster?: string;
   readonly privacyUnit?: string;
@@ -40,8 +42,6 @@ interface TablesOptions {
   readonly rankingIds?: RankingIds;
   /** The key that seals row bodies. Without it, they are stored unencrypted. */
   readonly sealing?: RowSealOptions | undefined;
-  /** The maximum number of requests from one requester in a round. */
-  readonly requestsPerRequester?: number | undefined;
   /** Replaces the secret random draws, for tests. */
   readonly draw?: () => number;
   /** Without them, no request is drawn for a shared comparison. */
@@ -61,7 +61,9 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
     const periods = new PeriodTable(database, options.now);
     const buckets = new PairBuckets(database);
     const catalogue = new Catalogue(database, cluster, () => Boolean(periods.terms ?? buckets.signed));
-    const reservoir = new Reservoir(database, observations, catalogue, periods, buckets, options.requestsPerRequester);
+    const account = new AccountTable(database, sealed, periods);
+    const discards = new Discards(database, { observations, buckets, periods, account });
+    const places = new PlaceTable(database);
     const trial = new TrialTable(database, periods, options.rankingIds);
     const features = new WorkerFeatures();
     const localSignal = new LocalSignalTable(
@@ -99,6 +101,20 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       const drawTerms = periods.settle(roundKey, outcome === 'published');
       if (drawTerms) pairDraws.learnRound(drawTerms);
     };
+    const claims = new Claims(
+      database,
+      observations,
+      discards,
+      places,
+      [localSignal, localVector],
+      features,
+      onSettled,
+    );
+    const sample = new Sample(
+      database,
+      { observations, buckets, catalogue, periods, discards, places, claims },
+      options,
+    );
     const readTicket = (id: string, model: string) => options.rankingIds?.read(id, model);
     const renameOthers = (getNewKey: (key: string) => string): void => {
       for (const table of [observations.unsampled, localSignal]) table.rename(getNewKey);
@@ -109,20 +125,22 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       localSignal,
       localVector,
       batches: new AcceptedBatches(database, sealed),
-      reservoir,
+      sample,
+      discards,
       buckets,
       trial,
       excluded,
       pairDraws,
       contributed,
-      account: new AccountTable(database, sealed, periods),
-      claims: new Claims(database, observations, reservoir, [localSignal, localVector], features, onSettled),
+      account,
+      claims,
       periods,
       catalogue,
       requests,
       features,
       shared: { database, seal: sealed, catalogue, readTicket, pairDraws },
-      renaming: (rules: AliasRules) => new Renaming(database, observations, requests, renameOthers, rules),
+      renaming: (rules: AliasRules) =>
+        new Renaming(database, { observations, requests, places, sample }, renameOthers, rules),
       transaction: <T>(work: () => T): T => database.transaction(work),
       durably: <T>(name: string, work: () => T): T => database.durably(name, work),
       checkpoint: () => database.checkpoint(),

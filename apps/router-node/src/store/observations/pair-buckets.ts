@@ -1,5 +1,6 @@
 /**
- * Stores the pairs that the policy signs. They divide the waiting rows into the buckets that share a full store.
+ * Stores the pairs that the policy signs. They divide the waiting rows into buckets, which either share a full store or
+ * have a quota each.
  *
  * The store does not evict at a pair's limit. Otherwise, a coordinator could stall the rounds until old rows had
  * displaced those of the period that it then announces. Unlisted names share one bucket, so that inventing names gains
@@ -19,8 +20,13 @@ export class PairBuckets {
   private keys: ReadonlySet<string> = new Set();
 
   constructor(private readonly database: Database) {
-    const [text] = database.get('SELECT signed_pairs FROM period_state') as [string | null];
-    if (text !== null) this.adopt(JSON.parse(text) as SignedPairs);
+    this.reload();
+  }
+
+  /** Call this after a transaction with {@link set} has been rolled back. */
+  reload(): void {
+    const [text] = this.database.get('SELECT signed_pairs FROM period_state') as [string | null];
+    this.adopt(text === null ? undefined : (JSON.parse(text) as SignedPairs));
   }
 
   set(signed: SignedPairs | undefined): void {

@@ -15,18 +15,21 @@ export interface PeriodTerms {
   readonly minMs: number;
   readonly layout: SignedLayout;
   readonly tasks?: readonly string[] | undefined;
-  /** When the node received these tasks. The store retains its earlier value unless the tasks have changed. */
+  /** When the node received these terms. The store retains its earlier value if they continue the period. */
   readonly tasksSinceMs?: number | undefined;
 }
 
 /**
+ * Returns false if the tasks have changed or quotas were switched, because a period must not span such a change.
+ *
  * Signed pairs always add the task `general`. Detecting it changes nothing if it is also the node's default task, so
  * an upgrade to signed pairs retains the period (docs/reference/privacy.md, "Limits of periods").
  */
-export function haveSameTasks(before: PeriodTerms, after: PeriodTerms): boolean {
+export function continuesPeriod(before: PeriodTerms, after: PeriodTerms): boolean {
   const implied = after.layout.pairs ? [GENERAL_TASK] : [];
   const listTasks = ({ tasks = [] }: PeriodTerms): Set<string> => new Set([...tasks, ...implied]);
-  return isDeepStrictEqual(listTasks(before), listTasks(after));
+  const hasQuota = ({ layout }: PeriodTerms): boolean => layout.pairs?.quota !== undefined;
+  return hasQuota(before) === hasQuota(after) && isDeepStrictEqual(listTasks(before), listTasks(after));
 }
 
 /**
@@ -40,7 +43,7 @@ export interface StoreAge {
   readonly createdAtMs: number;
   /** True if an earlier release created the store, at an unknown time before `createdAtMs`. */
   readonly isOlder: boolean;
-  /** When the signed tasks last changed, if they ever have. */
+  /** When the signed tasks last changed or quotas were last switched, if that has ever happened. */
   readonly tasksSinceMs?: number | undefined;
 }
 
@@ -111,8 +114,14 @@ export class PeriodTable {
 
   setTerms(received: PeriodTerms | undefined): void {
     const terms = received && { ...received, tasksSinceMs: this.findTaskChange(received) };
-    this.database.run('UPDATE period_state SET terms = ?1 WHERE terms IS NOT ?1', terms ? JSON.stringify(terms) : null);
+    const sql = 'UPDATE period_state SET terms = ?1, has_switched = 0 WHERE terms IS NOT ?1 OR has_switched';
+    this.database.run(sql, terms ? JSON.stringify(terms) : null);
     this.terms = terms;
+  }
+
+  /** Makes the next terms start a new period, even if they are the cluster's first. */
+  recordSwitch(): void {
+    this.database.run('UPDATE period_state SET has_switched = 1');
   }
 
   /** Returns the time of an arrival. A slow clock must not date new data before the start of the next period. */
@@ -201,12 +210,12 @@ export class PeriodTable {
 
   /** A cluster's first terms are no change, so that its first period can start at its last round. */
   private findTaskChange(received: PeriodTerms): number | undefined {
-    if (!this.terms) return undefined;
-    const { tasksSinceMs } = haveSameTasks(this.terms, received) ? this.terms : received;
+    const isChange = this.read('has_switched') === 1 || (this.terms && !continuesPeriod(this.terms, received));
+    const tasksSinceMs = (isChange ? received : this.terms)?.tasksSinceMs;
     return tasksSinceMs && Math.min(tasksSinceMs, this.now());
   }
 
-  private read(column: 'created_at_ms' | 'is_older' | 'claimed_ms' | 'published_ms'): number {
+  private read(column: 'created_at_ms' | 'is_older' | 'claimed_ms' | 'published_ms' | 'has_switched'): number {
     return this.database.get(`SELECT ${column} FROM period_state`)?.[0] as number;
   }
 }

@@ -3,9 +3,18 @@ import { type Database } from '@secagg/journal/sqlite';
 import { splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
 import { type ObservationTable, type PairName } from './observations';
+import { type PlaceTable } from './place-table';
 import { type ReportedRequests } from './reported-requests';
+import { type Sample } from './sample';
 
 const ALL = 1_000_000;
+
+interface Tables {
+  readonly observations: ObservationTable;
+  readonly requests: ReportedRequests;
+  readonly places: PlaceTable;
+  readonly sample: Sample;
+}
 
 /** Incrementally renames waiting observations after the aliases change. Renames by earlier rules are not undone. */
 export class Renaming {
@@ -15,8 +24,7 @@ export class Renaming {
 
   constructor(
     private readonly database: Database,
-    private readonly observations: ObservationTable,
-    private readonly requests: ReportedRequests,
+    private readonly tables: Tables,
     /** Renames the other tables in one step. */
     private readonly renameOthers: (getNewKey: (key: string) => string) => void,
     private readonly rules: AliasRules,
@@ -33,9 +41,14 @@ export class Renaming {
       const text = JSON.stringify(this.rules);
       if (this.database.get('SELECT aliases FROM state')?.[0] === text) return true;
       this.names ??= this.begin(text);
-      const isDone = this.observations.renameChunk(this.names, this.until, (old, id) => this.requests.move(old, id));
-      if (isDone) this.database.run('UPDATE state SET aliases = ?, renaming_by = NULL, renaming_until = NULL', text);
-      return isDone;
+      const { observations, requests, places, sample } = this.tables;
+      const newIds = observations.renameChunk(this.names, this.until);
+      for (const [oldId, newId] of newIds) requests.move(oldId, newId);
+      places.move(newIds);
+      if (newIds.size > 0) return false;
+      sample.sampler.reviewPairs();
+      this.database.run('UPDATE state SET aliases = ?, renaming_by = NULL, renaming_until = NULL', text);
+      return true;
     });
   }
 
@@ -44,15 +57,19 @@ export class Renaming {
    * rule.
    */
   private begin(text: string): Map<string, PairName> {
+    const { observations, requests, sample } = this.tables;
     const begun = this.database.get('SELECT renaming_until FROM state WHERE renaming_by = ?', text)?.[0];
     if (begun === undefined) {
-      this.observations.served.rename(this.aliases);
+      // New names and ids must not give a spare row, or a forgotten request, another chance.
+      sample.sampler.evictSpareRows();
+      requests.finishForgetting();
+      observations.served.rename(this.aliases);
       this.renameOthers((key) => this.getNewKey(key));
       const newest = 'SELECT coalesce(max(id), 0) FROM observation';
       this.database.run(`UPDATE state SET renaming_by = ?, renaming_until = (${newest})`, text);
     }
     this.until = this.database.get('SELECT renaming_until FROM state')?.[0] as number;
-    const waiting = this.observations.waitingByKey(ALL).map(([key]) => key);
+    const waiting = observations.waitingByKey(ALL).map(([key]) => key);
     const changed = waiting.filter((key) => this.getNewKey(key) !== key);
     return new Map(changed.map((key) => [key, splitSignalKey(this.getNewKey(key))]));
   }

@@ -2,6 +2,7 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { useTestFolder } from '../../../test/support/test-directory';
 import { RowAdder } from '../../worker/ingest/row-adder';
 import { type ObservationTables, openObservationTables } from './observation-tables';
+import { type Reservoir } from './reservoir';
 import { countRetainedRows, getSampleLimits } from './sample-limits';
 
 const directory = useTestFolder();
@@ -33,7 +34,7 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
   }
   function expectLowestDraws(): void {
     const waiting = tables.observations.waiting.listDraws();
-    const maxDraw = tables.reservoir.findMaxDraw(limits) ?? Infinity;
+    const maxDraw = (tables.sample.sampler as Reservoir).findMaxDraw() ?? Infinity;
     const usable = isSigned
       ? tables.buckets.divide(waiting, RETAINED).retained
       : waiting.filter((row) => row.draw <= maxDraw);
@@ -42,7 +43,7 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
         .sort()
         .join(),
     ).toBe(Int32Array.from(draws).sort().slice(0, RETAINED).join());
-    expect(waiting.length + tables.reservoir.omitted).toBe(draws.length);
+    expect(waiting.length + tables.discards.omitted).toBe(draws.length);
     expect(tables.observations.served.countWaiting()).toMatchObject([
       { servedKey: 'm:general', waiting: waiting.length },
     ]);
@@ -50,9 +51,9 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
 
   beforeEach(() => {
     draws = [];
-    tables = openObservationTables({ dataDir: directory(), hash: (id) => id, draw });
+    tables = openObservationTables({ dataDir: directory(), hash: (id) => id, draw, ...limits });
     const { pairs } = createSignedLayout({ pairs: { models: ['m'], maxRequests: 100 } });
-    if (isSigned) tables.reservoir.setSignedPairs(pairs, limits);
+    if (isSigned) tables.sample.setSignedPairs(pairs);
     adder = new RowAdder(tables, limits, () => 1);
     report(limits.maxObservations);
     report(1);
@@ -60,10 +61,10 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
   afterEach(() => tables.close());
 
   it('offers a round the lowest draws during and after it', () => {
-    expect(tables.reservoir.size).toBe(RETAINED + 200);
+    expect(tables.sample.size).toBe(RETAINED + 200);
     expectLowestDraws();
     report(0);
-    expect(tables.reservoir.size).toBe(RETAINED);
+    expect(tables.sample.size).toBe(RETAINED);
     report(500);
     expectLowestDraws();
   });
@@ -78,6 +79,6 @@ describe.each([true, false])('when an eviction takes several commits (signed pai
     const highest = tables.observations.waiting.listDraws().reduce((a, b) => (a.draw > b.draw ? a : b));
     tables.observations.withdraw(highest.id);
     report(0);
-    expect(tables.reservoir.size + tables.reservoir.omitted).toBe(draws.length - 1);
+    expect(tables.sample.size + tables.discards.omitted).toBe(draws.length - 1);
   });
 });

@@ -1,16 +1,15 @@
 /**
- * Derives the size of the store's sample from the node's settings. No announcement can change it.
+ * Derives the size of a sample without quotas from the node's settings. No announcement can change it.
  *
  * Draws are random, so an eviction rewrites almost every page of the sample, however few rows it removes. A full store
  * therefore evicts a third of its rows, up to 100,000, over several commits. A round ignores every row that an eviction
  * would remove, so its selection does not depend on the eviction's progress.
  */
-import { clamp } from '@secagg/schema/internal';
+import { clamp, type OwnLimits } from '@secagg/schema/internal';
 
 export interface SampleLimits {
   readonly maxObservations: number;
-  /** Without it, a round may use the whole sample. */
-  readonly maxRequestsPerRound?: number;
+  readonly maxRequestsPerRound: number;
 }
 
 /** How many rows an eviction frees: a fraction of the store's capacity, up to `maxRows`. */
@@ -19,22 +18,21 @@ interface Spare {
   readonly maxRows: number;
 }
 
+const DEFAULT_REQUESTS_PER_ROUND = 50_000;
 const MIN_DEFAULT_CAPACITY = 100_000;
 /** An eviction rewrites almost every page of the sample, however few rows it removes, so it removes many. */
 const PREFERRED_SPARE: Spare = { fraction: 1 / 3, maxRows: 100_000 };
 /** An eviction frees this much even if a round could use every row. Otherwise each report would cause one. */
 const MIN_SPARE: Spare = { fraction: 0.05, maxRows: 10_000 };
 
-export function getSampleLimits(config: {
-  readonly maxObservations?: number | undefined;
-  readonly maxRequestsPerRound: number;
-}): SampleLimits {
-  const { maxRequestsPerRound, maxObservations = Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound) } = config;
+export function getSampleLimits(config: OwnLimits): SampleLimits {
+  const { maxRequestsPerRound = DEFAULT_REQUESTS_PER_ROUND } = config;
+  const { maxObservations = Math.max(MIN_DEFAULT_CAPACITY, 2 * maxRequestsPerRound) } = config;
   return { maxObservations, maxRequestsPerRound };
 }
 
 /** Returns how many of the lowest draws the store holds, even immediately after an eviction. */
-export function countRetainedRows({ maxObservations, maxRequestsPerRound = Infinity }: SampleLimits): number {
+export function countRetainedRows({ maxObservations, maxRequestsPerRound }: SampleLimits): number {
   const preferredRows = maxObservations - countSpareRows(maxObservations, PREFERRED_SPARE);
   const maxRows = maxObservations - countSpareRows(maxObservations, MIN_SPARE);
   // Retain more than the preferred number only if a round could use them.
@@ -46,4 +44,4 @@ const countSpareRows = (capacity: number, { fraction, maxRows }: Spare): number 
 
 /** Returns the maximum number of rows that the node includes in a round. */
 export const countRoundRows = (limits: SampleLimits): number =>
-  Math.min(limits.maxRequestsPerRound ?? Infinity, countRetainedRows(limits));
+  Math.min(limits.maxRequestsPerRound, countRetainedRows(limits));

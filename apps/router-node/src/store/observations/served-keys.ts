@@ -9,6 +9,7 @@ import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type Database } from '@secagg/journal/sqlite';
 import { joinKey, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
+import { IS_UNCLAIMED, LAST_CLAIMED_ID } from './waiting-rows';
 
 const IS_WAITING = 'taken_by IS NULL AND served_key IS NOT NULL';
 
@@ -63,6 +64,12 @@ export class ServedKeys {
   }
 
   private readCounts(): ServedCount[] {
+    // The stored counts include a claim's rows until they are assigned, and few rows can have arrived since the claim.
+    if (this.database.get(`SELECT ${LAST_CLAIMED_ID}`)?.[0] !== 0)
+      return this.database.rows<ServedCount>(
+        `SELECT key, coalesce(served_key, key) AS servedKey, key_is_answer AS keyIsAnswer, count(*) AS waiting
+         FROM observation NOT INDEXED WHERE ${IS_UNCLAIMED} GROUP BY 1, 2, 3`,
+      );
     return this.database.rows<ServedCount>(
       `SELECT key, served_key AS servedKey, key_is_answer AS keyIsAnswer, waiting FROM served_count
        UNION ALL

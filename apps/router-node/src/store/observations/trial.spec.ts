@@ -20,8 +20,8 @@ let nowMs: number;
 let rounds = 0;
 
 function open(maxObservations = 1000): void {
-  tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, rankingIds });
-  adder = new RowAdder(tables, { maxObservations, maxUnlistedObservations: 10 }, () => nowMs);
+  tables = openRoutingTables({ dataDir: directory(), hash: (text) => `hash of ${text}`, rankingIds, maxObservations });
+  adder = new RowAdder(tables, { maxUnlistedObservations: 10 }, () => nowMs);
 }
 function restart(maxObservations?: number): void {
   tables.close();

@@ -1,4 +1,4 @@
-/** Lists and counts the waiting observations for sampling. It reads only indexes, and never a row's values. */
+/** Lists and counts the observations for sampling and for the account. It never reads a row's values. */
 import { type Database } from '@secagg/journal/sqlite';
 import { type DrawnRow, isWatchKey } from '@secagg/schema/internal';
 import { IS_COMPARISON, MIN_ORDINARY_DRAW } from './draws';
@@ -13,9 +13,17 @@ export type ClaimedKeys = readonly string[] | { readonly served: readonly string
 
 const ROWS_PER_READ = 2000;
 
+/**
+ * An SQL expression for the highest id of the claims that cover every key and whose rows are not all assigned yet, or 0.
+ * With quotas, reports and status requests continue during that time, and must treat such rows as claimed.
+ */
+export const LAST_CLAIMED_ID = "(SELECT coalesce(max(until_id), 0) FROM claim WHERE unmarked_keys = 'null')";
+/** An SQL condition on a row of the table `observation`. */
+export const IS_UNCLAIMED = `taken_by IS NULL AND id > ${LAST_CLAIMED_ID}`;
+
 /** An SQL query for the waiting rows that arrived before a time. It reads only an index. */
 const selectEarlier = (time: string): string =>
-  `SELECT id FROM observation INDEXED BY observation_by_age WHERE taken_by IS NULL AND received_at_ms < ${time}`;
+  `SELECT id FROM observation INDEXED BY observation_by_age WHERE ${IS_UNCLAIMED} AND received_at_ms < ${time}`;
 
 /**
  * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
@@ -93,16 +101,31 @@ export class WaitingRows {
     }
   }
 
-  /** Returns those of the rows that still wait. */
-  filter(rows: readonly DrawnRow[]): DrawnRow[] {
-    if (rows.length === 0) return [];
+  /** Lists the ids and served keys of the waiting rows from `firstId` on. */
+  listKeysFrom(firstId: number): [id: number, key: string][] {
+    const sql = `SELECT json_group_array(json_array(id, coalesce(served_key, key)))
+                 FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND id >= ?`;
+    return JSON.parse(this.database.get(sql, firstId)?.[0] as string) as [number, string][];
+  }
+
+  /** Returns those of the rows that exist and are not assigned to a round, under their served keys. */
+  listByIds(ids: readonly number[]): (ReadyObservation & { readonly key: string })[] {
+    if (ids.length === 0) return [];
     const [json] = this.database.get(
-      `SELECT json_group_array(id) FROM observation INDEXED BY observation_waiting
+      `SELECT json_group_array(json_array(id, coalesce(served_key, key), requester))
+       FROM observation INDEXED BY observation_waiting
        WHERE taken_by IS NULL AND id IN (SELECT value FROM json_each(?))`,
-      JSON.stringify(rows.map(({ id }) => id)),
+      JSON.stringify(ids),
     ) as [string];
-    const ids = new Set(JSON.parse(json) as number[]);
-    return rows.filter(({ id }) => ids.has(id));
+    const rows = JSON.parse(json) as [number, string, string | null][];
+    return rows.map(([id, key, requester]) => ({ id, key, requester }));
+  }
+
+  /** Returns the id of the waiting row that follows `afterId` and `skipped` further rows, if there is one. */
+  findLaterId(afterId: number, skipped: number): number | undefined {
+    const sql = `SELECT id FROM observation INDEXED BY observation_waiting
+                 WHERE taken_by IS NULL AND id > ? ORDER BY id LIMIT 1 OFFSET ?`;
+    return this.database.get(sql, afterId, skipped)?.[0] as number | undefined;
   }
 
   /** Lists the ids above `afterId` of the waiting rows that arrived before `startMs`. */
@@ -113,6 +136,27 @@ export class WaitingRows {
 
   countEarlier(startMs: number): number {
     return this.database.get(`SELECT count(*) FROM (${selectEarlier('?')})`, startMs)?.[0] as number;
+  }
+
+  /**
+   * Counts rows by their key and their span, which is the number of the times that they did not precede.
+   * @param roundKey selects the rows of a claim. Null selects the waiting rows that precede the last time.
+   */
+  countByArrival(
+    roundKey: string | null,
+    timesMs: readonly number[],
+    usesServedKeys: boolean,
+  ): [span: number, key: string, rows: number][] {
+    const span = ['0', ...timesMs.map((_, i) => `(received_at_ms >= ?${i + 2})`)].join(' + ');
+    const columns = `${span} AS span, ${usesServedKeys ? 'coalesce(served_key, key)' : 'key'} AS name`;
+    const rows =
+      roundKey === null
+        ? `SELECT ${columns} FROM observation INDEXED BY observation_by_age WHERE ${IS_UNCLAIMED} AND received_at_ms < ?1`
+        : `SELECT ${columns} FROM observation WHERE taken_by = ?1 UNION ALL
+           SELECT ${columns} FROM claim CROSS JOIN observation NOT INDEXED
+           WHERE round_key = ?1 AND unmarked_keys = 'null' AND id > after_id AND id <= until_id AND taken_by IS NULL`;
+    const sql = `SELECT span, name, count(*) FROM (${rows}) GROUP BY 1, 2`;
+    return this.database.all(sql, roundKey ?? timesMs.at(-1) ?? 0, ...timesMs) as [number, string, number][];
   }
 
   /** Divides the waiting rows above `afterId` into those before a period, and the period's listed and unlisted rows. */

@@ -46,8 +46,6 @@ interface AccountSources {
   readonly names: WaitingNames;
   readonly verified: VerifiedRounds;
   readonly aliases: Aliases;
-  /** The node's own limit for a round. */
-  readonly maxRequests: number;
   readonly now: () => number;
 }
 
@@ -71,7 +69,7 @@ export class Account {
     private readonly sources: AccountSources,
   ) {
     this.stored = new StoredRequests(tables, sources.names);
-    this.open = new OpenPeriods(tables, this.stored, sources.verified, sources.maxRequests);
+    this.open = new OpenPeriods(tables, this.stored, sources.verified);
   }
 
   /** Call this before the first report, once the stored rows have their final names. */
@@ -106,7 +104,8 @@ export class Account {
 
   /** Counts the requests of the current period that have no row in the store. */
   countDiscarded(): Outcomes {
-    return this.tables.account.sumCounts(this.open.findCurrentStart());
+    const startMs = this.open.findCurrentStart();
+    return { ...this.tables.account.sumCounts(startMs), unsampled: this.open.countCurrentOmitted(startMs) };
   }
 
   describe(): AccountReport {

@@ -23,12 +23,10 @@ const sum = (counts: Iterable<number>): number => [...counts].reduce((total, cou
 const listEnds = (spans: readonly Span[]): number[] => spans.map(({ untilMs }) => untilMs);
 
 export class OpenPeriods {
-  /** @param maxRequests the node's own limit for a round */
   constructor(
     private readonly tables: ObservationTables,
     private readonly stored: StoredRequests,
     private readonly verified: VerifiedRounds,
-    private readonly maxRequests: number,
   ) {}
 
   /** Returns the start of the first period that the node could contribute to, or Infinity if it is not known yet. */
@@ -50,8 +48,14 @@ export class OpenPeriods {
     return Math.max(claimedMs, terms.tasksSinceMs ?? 0, latestMissed ? getPeriodEnd(latestMissed) : 0);
   }
 
+  /** Counts the requests since `startMs` that the sample had no space for. */
+  countCurrentOmitted(startMs: number): number {
+    const { discards, periods } = this.tables;
+    return this.divideOmitted(discards.omitted, this.findPreviousClaim(Infinity), periods.terms ? [startMs] : []).own;
+  }
+
   describeCurrent(nowMs: number): PeriodGroup {
-    const { account, periods, reservoir } = this.tables;
+    const { account, periods, discards } = this.tables;
     const startMs = this.findCurrentStart();
     const spans = periods.terms ? this.listSpans(Infinity, startMs) : [];
     const arrivals = this.stored.countWaiting(listEnds(spans));
@@ -59,21 +63,22 @@ export class OpenPeriods {
     const rows = this.stored.summarise(current.rows);
     const signals = this.stored.divide(current.signals);
     const allowed = this.countWithinLimits(rows.listedKeys);
+    const countedSinceMs = this.findPreviousClaim(Infinity);
+    const omitted = this.divideOmitted(discards.omitted, countedSinceMs, listEnds(spans));
     const outcomes = addOutcomes(
       signals.listed > 0 ? { waiting: signals.listed, displaced: allowed } : { waiting: allowed },
-      { unlisted: rows.unlisted + signals.unlisted, unsampled: rows.listed - allowed + reservoir.omitted },
+      { unlisted: rows.unlisted + signals.unlisted, unsampled: rows.listed - allowed + omitted.own },
       account.sumCounts(startMs),
     );
     const span = { round: null, sinceMs: Math.max(startMs, account.state.openedAtMs), untilMs: nowMs };
-    const countedSinceMs = this.findPreviousClaim(Infinity);
     return {
-      skipped: this.describeSkipped(spans, arrivals, countedSinceMs),
-      own: this.buildPeriod(span, outcomes, current, reservoir.omitted > 0),
+      skipped: this.describeSkipped(spans, arrivals, countedSinceMs, omitted.earlier),
+      own: this.buildPeriod(span, outcomes, current, omitted.own > 0),
       countedSinceMs,
     };
   }
 
-  /** The contributed requests have the outcome `in_round`. The claim's rows must be assigned, and not yet settled. */
+  /** The contributed requests have the outcome `in_round`. The claim must not be settled yet. */
   describeClaim(claim: OpenClaim): PeriodGroup {
     const { account } = this.tables;
     const { roundKey, timeMs, period } = claim;
@@ -84,16 +89,18 @@ export class OpenPeriods {
     // Retention may have deleted earlier rows of the claim, and a claim of an earlier release has no start.
     const earlier = sum(arrivals.slice(0, -1).flatMap(({ rows, signals }) => [...rows.values(), ...signals.values()]));
     const undated = (period?.expired.missed_period ?? 0) - earlier;
+    const omitted = this.divideOmitted(claim.omitted, countedSinceMs, listEnds(spans));
     const outcomes = addOutcomes(
       this.describeContribution(claim, own),
+      { unsampled: omitted.own },
       account.state.firstPeriodMs === null ? { before_first_period: undated } : { expired: undated },
       account.sumCounts(period?.startMs ?? countedSinceMs, timeMs),
     );
     const sinceMs = period?.startMs ?? Math.max(this.findPreviousRound(timeMs), account.state.openedAtMs);
     const span = { round: ofRoundKey(roundKey).round, sinceMs: Math.min(sinceMs, timeMs), untilMs: timeMs };
     return {
-      skipped: this.describeSkipped(spans, arrivals, countedSinceMs),
-      own: this.buildPeriod(span, outcomes, own, claim.omitted > 0),
+      skipped: this.describeSkipped(spans, arrivals, countedSinceMs, omitted.earlier),
+      own: this.buildPeriod(span, outcomes, own, omitted.own > 0),
       countedSinceMs,
     };
   }
@@ -102,13 +109,22 @@ export class OpenPeriods {
     const report = this.tables.localSignal.records.getRound(claim.roundKey);
     if (!claim.period) {
       const contributed = Math.round(report?.counted ?? claim.observations - claim.comparisons);
-      const claimed = this.stored.divide(rows).listed + sum(signals.values());
-      return { in_round: contributed, unsampled: Math.max(0, claimed - contributed) + claim.omitted };
+      const { listed, unlisted } = this.stored.divide(rows);
+      return { in_round: contributed, unlisted, unsampled: listed + sum(signals.values()) - contributed };
     }
     const { unlisted = 0, displaced = 0, unsampled = 0 } = claim.period.expired;
     const offered = claim.period.requests - claim.comparisons;
     const contributed = Math.min(offered, Math.round(report?.counted ?? offered));
-    return { in_round: contributed, unlisted, displaced, unsampled: unsampled + claim.omitted + offered - contributed };
+    return { in_round: contributed, unlisted, displaced, unsampled: unsampled + offered - contributed };
+  }
+
+  /**
+   * Divides the requests that the sample had no space for among the spans with these ends, and the period that follows.
+   * @param sinceMs the time of the previous claim
+   */
+  private divideOmitted(total: number, sinceMs: number, endsMs: readonly number[]): { earlier: number[]; own: number } {
+    const sums = endsMs.map((endMs) => Math.min(total, this.tables.account.sumOmitted(sinceMs, endMs)));
+    return { earlier: sums.map((sumSoFar, i) => sumSoFar - (sums[i - 1] ?? 0)), own: total - (sums.at(-1) ?? 0) };
   }
 
   /** Omits the spans that have neither a round nor a request. */
@@ -116,6 +132,7 @@ export class OpenPeriods {
     spans: readonly SkippedSpan[],
     arrivals: readonly Arrivals[],
     countedSinceMs: number,
+    omitted: readonly number[],
   ): AccountPeriod[] {
     const skipped = spans.map(({ outcome, ...span }, index) => {
       const rows = this.stored.summarise(arrivals[index].rows);
@@ -123,9 +140,10 @@ export class OpenPeriods {
       const counts = this.tables.account.sumCounts(index === 0 ? countedSinceMs : span.sinceMs, span.untilMs);
       const outcomes = addOutcomes(
         { [outcome]: rows.listed + signals.listed, unlisted: rows.unlisted + signals.unlisted },
+        { unsampled: omitted[index] },
         outcome === 'before_first_period' ? moveOutcome(counts, 'expired', outcome) : counts,
       );
-      return this.buildPeriod(span, outcomes, arrivals[index], false);
+      return this.buildPeriod(span, outcomes, arrivals[index], omitted[index] > 0);
     });
     return skipped.filter(({ round, outcomes }) => round !== null || countOutcomes(outcomes) > 0);
   }
@@ -138,14 +156,15 @@ export class OpenPeriods {
 
   /** Ignores the limit per requester, which would need a scan of all rows. */
   private countWithinLimits(listed: Iterable<readonly [key: string, requests: number]>): number {
-    const { buckets, reservoir } = this.tables;
+    const { buckets } = this.tables;
+    const { bucketLimit, nodeLimit } = this.tables.sample.sampler;
     const byBucket = new Map<string, number>();
     for (const [key, requests] of listed) {
       const bucket = buckets.getBucket(key);
       byBucket.set(bucket, (byBucket.get(bucket) ?? 0) + requests);
     }
-    const allowed = [...byBucket.values()].map((requests) => Math.min(requests, reservoir.bucketLimit));
-    return Math.min(sum(allowed), this.maxRequests);
+    const allowed = [...byBucket.values()].map((requests) => Math.min(requests, bucketLimit));
+    return Math.min(sum(allowed), nodeLimit);
   }
 
   /** Divides the time between the node's previous round and the start of the round at `roundMs`. */

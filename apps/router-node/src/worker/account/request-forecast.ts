@@ -7,8 +7,8 @@ import { type KnownRound } from '@secagg/node-feature/core-types';
 import { isClosed, isWatchKey, selectRows } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type Account } from './account';
-import { type RowLimits } from '../rounds/sample-pairs';
 import { type WaitingNames } from '../diagnostics/waiting-names';
+import { StoredRequests } from './stored-requests';
 
 /** The numbers of requests that left no row in the store, by reason. */
 type Discarded = Record<'unlisted' | 'stale' | 'later_attempt' | 'unverified_mark', number>;
@@ -36,12 +36,17 @@ interface WaitingRequests {
 }
 
 export class RequestForecast {
+  /** Separate from the account's, because each caches its scan for its own times. */
+  private readonly stored: StoredRequests;
+
   constructor(
     private readonly tables: ObservationTables,
     private readonly account: Pick<Account, 'countDiscarded'>,
     private readonly names: WaitingNames,
-    private readonly limits: RowLimits,
-  ) {}
+    private readonly requestsPerRequester = Infinity,
+  ) {
+    this.stored = new StoredRequests(tables, names);
+  }
 
   /**
    * @param markMs the earliest start that the node accepts, if the cluster has periods
@@ -49,17 +54,16 @@ export class RequestForecast {
    * @param announcedMs when that round was announced, if the node has stored this
    */
   describe(markMs: number | undefined, latest: KnownRound | undefined, announcedMs?: number): Forecast {
-    const { reservoir } = this.tables;
     const fleetStartMs = this.findFleetPeriodStart(latest, announcedMs);
     const startMs = markMs === undefined ? undefined : Math.max(markMs, fleetStartMs ?? 0);
     const isPartial = markMs !== undefined && fleetStartMs !== undefined && markMs > fleetStartMs;
 
     const { byKey, overRequesterLimit } = this.countWaiting(startMs);
     const { byBucket, unlisted } = this.groupByBucket(byKey);
-    const { bucketLimit } = reservoir;
+    const { bucketLimit, nodeLimit } = this.tables.sample.sampler;
     const countAllowed = (bucket: string): number => Math.min(byBucket.get(bucket) ?? 0, bucketLimit);
     const allowed = sum([...byBucket.keys()].map(countAllowed));
-    const counted = Math.min(allowed, this.limits.maxRequests);
+    const counted = Math.min(allowed, nodeLimit);
     const closed = Math.min(sum(listClosedKeys(latest).map(countAllowed)), counted);
 
     const overOtherLimits = sum([...byBucket.values()]) - counted;
@@ -69,7 +73,7 @@ export class RequestForecast {
       stale: discarded.stale ?? 0,
       later_attempt: discarded.later_attempt ?? 0,
       unverified_mark: discarded.unverified_mark ?? 0,
-      unsampled: reservoir.omitted + overRequesterLimit + overOtherLimits,
+      unsampled: (discarded.unsampled ?? 0) + overRequesterLimit + overOtherLimits,
     };
     return { startMs, isPartial, counted, closed, omitted };
   }
@@ -84,18 +88,17 @@ export class RequestForecast {
   /** Counts the unclaimed rows that arrived since `startMs`, except those of shared comparisons. */
   private countWaiting(startMs: number | undefined): WaitingRequests {
     const { observations, buckets, claims } = this.tables;
-    const { requestsPerRequester } = this.limits;
+    const { requestsPerRequester } = this;
     const hasRequesterLimit = requestsPerRequester < Infinity;
     const hasSignedPairs = buckets.signed !== undefined;
     const { after: lastClaimedId } = claims.findUnclaimedRange();
-    const earlierIds = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(lastClaimedId, startMs));
     // The dashboard polls the status, so read individual rows only if the stored totals are not enough.
-    if (lastClaimedId === 0 && earlierIds.size === 0 && !hasRequesterLimit) {
-      const totals = observations.served.countWaiting().filter(({ key }) => !isWatchKey(key));
-      const byKey = totals.map(({ key, servedKey, waiting }): KeyCount => [hasSignedPairs ? servedKey : key, waiting]);
-      return { byKey, overRequesterLimit: 0 };
+    if (lastClaimedId === 0 && !hasRequesterLimit) {
+      const [, { rows }] = this.stored.countWaiting([startMs ?? 0]);
+      return { byKey: [...rows].filter(([key]) => !isWatchKey(key)), overRequesterLimit: 0 };
     }
 
+    const earlierIds = new Set(startMs === undefined ? [] : observations.waiting.listEarlier(lastClaimedId, startMs));
     const rows = observations.waiting
       .listDraws(lastClaimedId, hasRequesterLimit, hasSignedPairs)
       .filter(({ id, key }) => !earlierIds.has(id) && !isWatchKey(key));

@@ -127,7 +127,11 @@ export class StoredRequests {
   private countRows(roundKey: string | null, timesMs: readonly number[]): KeyCounts[] {
     const { observations, buckets } = this.tables;
     const spans = createSpans(timesMs);
-    for (const [span, key, rows] of observations.countByArrival(roundKey, timesMs, buckets.signed !== undefined))
+    for (const [span, key, rows] of observations.waiting.countByArrival(
+      roundKey,
+      timesMs,
+      buckets.signed !== undefined,
+    ))
       spans[span].set(key, rows);
     return spans;
   }

@@ -1,5 +1,5 @@
 /** The store's service for the node's status. */
-import { countRoundRows } from '../../store/observations/sample-limits';
+import { checkStoreLimits } from '../../conditions/store-limits';
 import { type AccountReport } from '../account/account';
 import { type Forecast, RequestForecast } from '../account/request-forecast';
 import { type StoreStatus } from '../messages';
@@ -12,12 +12,9 @@ export class StatusJobs {
   private readonly requests: RequestForecast;
 
   constructor(private readonly parts: StoreParts) {
-    const { tables, account, waitingNames, limits, options } = parts;
+    const { tables, account, waitingNames, options } = parts;
     this.ownRounds = new OwnRounds(tables);
-    this.requests = new RequestForecast(tables, account, waitingNames, {
-      maxRequests: countRoundRows(limits),
-      requestsPerRequester: options.config.requestsPerRequester ?? Infinity,
-    });
+    this.requests = new RequestForecast(tables, account, waitingNames, options.config.requestsPerRequester);
   }
 
   status(): Promise<StoreStatus> {
@@ -58,8 +55,8 @@ export class StatusJobs {
 }
 
 function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
-  const { tables, writer, sample, verified, waitingNames, expired, limits, options, aliases, now } = parts;
-  const { observations, claims, reservoir, periods } = tables;
+  const { tables, writer, sample, verified, waitingNames, expired, options, aliases, now } = parts;
+  const { observations, claims, discards, periods } = tables;
   const { counts } = writer.rows;
   const { unknownNames, misnamed, tracers } = writer.rows.diagnostics;
   const { waiting, taken } = observations.counts();
@@ -67,11 +64,12 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
   return {
     waiting,
     taken,
-    sampling: reservoir.describe(countRoundRows(limits)),
+    sampling: tables.sample.describe(),
+    isStoreFull: tables.sample.sampler.isFull,
     trial: tables.trial.describe(),
     isFullOfUnlisted: sample.isFullOfUnlisted,
-    unlistedSkipped: counts.unlistedSkipped + reservoir.unlistedDiscarded,
-    rowCounts: { ...counts },
+    unlistedSkipped: counts.unlistedSkipped + discards.unlistedSinceStart,
+    rowCounts: { ...counts, unmatchedScores: tables.requests.unmatchedScores },
     unknownNames: unknownNames.counts,
     expired: expired.all + periods.expiredSinceStart,
     unlistedExpired: expired.unlisted + periods.unlistedSinceStart,
@@ -79,7 +77,11 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
     claims: claims.all(),
     failedWrites: writer.failures.describe(),
     ...waitingNames.describe(),
-    notes: [...tracers.check(now(), tables.account.state.lastArrivalMs), ...notes],
+    notes: [
+      ...tracers.check(now(), tables.account.state.lastArrivalMs),
+      ...notes,
+      ...checkStoreLimits(tables.buckets.signed, tables.sample.sampler, options.config),
+    ],
     mixedNames: misnamed.listMixedNames(now()),
     warnings: [...warnings, ...checkAliasPatterns(tables, options.aliases, aliases), ...misnamed.check(now())],
   };

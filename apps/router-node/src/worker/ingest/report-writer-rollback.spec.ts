@@ -16,10 +16,10 @@ const createRow = (model: string, change: Partial<ReportedRow> = {}): ReportedRo
 });
 
 it('counts nothing for a transaction that is rolled back', async () => {
-  const tables = openObservationTables({ dataDir: directory(), hash: (name) => name });
+  const tables = openObservationTables({ dataDir: directory(), hash: (name) => name, ...LIMITS });
   const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 5 } });
   tables.periods.setTerms({ minMs: 60_000, layout });
-  tables.reservoir.setSignedPairs(layout.pairs, LIMITS);
+  tables.sample.setSignedPairs(layout.pairs);
   const writer = new ReportWriter(tables, new Jobs(), LIMITS, () => NOW_MS);
   const rows = [
     createRow('m', { endedAtMs: 0 }),
@@ -31,7 +31,7 @@ it('counts nothing for a transaction that is rolled back', async () => {
     { ...writer.rows.counts },
     writer.rows.diagnostics.unknownNames.counts,
     writer.rows.diagnostics.misnamed.check(NOW_MS),
-    tables.reservoir.unlistedDiscarded,
+    tables.discards.unlistedSinceStart,
     tables.periods.expiredSinceStart,
     tables.account.sumCounts(0),
     tables.account.state,

@@ -13,9 +13,12 @@ import { type WaitingLimits } from './waiting-sample';
 const directory = useTestFolder();
 let store: ObservationTables;
 let nowMs = 0;
+function openStore(maxObservations = 100): void {
+  store = openObservationTables({ dataDir: directory(), hash: (requester) => `hash of ${requester}`, maxObservations });
+}
 beforeEach(() => {
   nowMs = 1_800_000_000_000;
-  store = openObservationTables({ dataDir: directory(), hash: (requester) => `hash of ${requester}` });
+  openStore();
 });
 afterEach(() => store.close());
 
@@ -28,8 +31,13 @@ const batch = (observations: readonly unknown[], idempotencyKey?: string, atomic
   bounds: DEFAULT_BOUNDS,
   ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
 });
-const createWriter = (limits: Partial<WaitingLimits> = {}) =>
-  new ReportWriter(store, new Jobs(), { maxObservations: 100, maxUnlistedObservations: 3, ...limits }, () => nowMs);
+function createWriter(limits: Partial<WaitingLimits> & { maxObservations?: number } = {}): ReportWriter {
+  if (limits.maxObservations !== undefined) {
+    store.close();
+    openStore(limits.maxObservations);
+  }
+  return new ReportWriter(store, new Jobs(), { maxUnlistedObservations: 3, ...limits }, () => nowMs);
+}
 const enqueue = (subject: ReportWriter, raw: RawBatch) => new AtomicBatches(store, subject, () => nowMs).accept(raw);
 const accept = async (subject: ReportWriter, ...args: Parameters<typeof batch>) =>
   (await enqueue(subject, batch(...args))).answer;
@@ -61,12 +69,7 @@ describe('the group commit', () => {
       throw new Error('disk full');
     };
     const full = Object.create(store, { durably: { value: durably } }) as ObservationTables;
-    const subject = new ReportWriter(
-      full,
-      new Jobs(),
-      { maxObservations: 100, maxUnlistedObservations: 3 },
-      () => nowMs,
-    );
+    const subject = new ReportWriter(full, new Jobs(), { maxUnlistedObservations: 3 }, () => nowMs);
     await expect(accept(subject, rows(1))).rejects.toThrow('disk full');
     // The failure must not prevent the next commit from being scheduled.
     await expect(accept(subject, rows(1))).rejects.toThrow('disk full');
@@ -130,14 +133,12 @@ describe('the group commit', () => {
     expect(notifyOutcome.mock.calls).toEqual([['committed']]);
   });
 
-  it('announces a rollback even if the database then cannot be read', async () => {
+  it('announces a rollback to the features', async () => {
     const subject = createWriter();
     const notifyOutcome = jest.spyOn(store.features, 'notifyOutcome');
-    const fail = () => {
+    jest.spyOn(store.trial, 'save').mockImplementationOnce(() => {
       throw new Error('disk I/O error');
-    };
-    jest.spyOn(store.trial, 'save').mockImplementationOnce(fail);
-    jest.spyOn(store.requests, 'checkWaitingScores').mockImplementationOnce(fail);
+    });
     await expect(accept(subject, rows(1))).rejects.toThrow('disk I/O error');
     expect(notifyOutcome.mock.calls).toEqual([['rolledBack']]);
   });

@@ -54,7 +54,6 @@ export class ReportWriter {
       result = this.tables.durably('observations-accepted', work);
     } catch (error) {
       this.failures.recordFailure(error);
-      // Notify first, because restoring reads the database, which may fail again.
       features.notifyOutcome('rolledBack');
       restoreState();
       throw error;

@@ -25,9 +25,10 @@ function open(maxObservations: number, requestsPerRequester?: number) {
     hash: (text) => text.padStart(22, '_'),
     draw,
     requestsPerRequester,
+    maxObservations,
   });
   store.catalogue.learn(['m:t']);
-  adder = new RowAdder(store, { maxObservations, maxUnlistedObservations: 5 }, () => NOW_MS);
+  adder = new RowAdder(store, { maxUnlistedObservations: 5 }, () => NOW_MS);
 }
 afterEach(() => store.close());
 
@@ -101,7 +102,8 @@ describe('when more requests arrive than the store holds', () => {
 
   it('reports the sampling rate of the next round', () => {
     report(0, 3000);
-    expect(store.reservoir.describe(150)).toEqual({ reported: 3000, sampled: 150, rate: 0.05 });
+    store.sample.setRoundLimit(150);
+    expect(store.sample.describe()).toEqual({ reported: 3000, sampled: 150, rate: 0.05 });
   });
 
   it('starts a new sample as soon as a round claims the rows', () => {
@@ -110,7 +112,7 @@ describe('when more requests arrive than the store holds', () => {
     adder.sample.reset();
     report(3000, 3100);
     expect(sample()).toEqual(range(3000, 3100));
-    expect(store.reservoir.describe(150).rate).toBe(1);
+    expect(store.sample.describe().rate).toBe(1);
   });
 
   it('samples both periods uniformly after an aborted round', () => {
@@ -122,7 +124,7 @@ describe('when more requests arrive than the store holds', () => {
     adder.sample.reset();
     report(3500, 4000);
     expect(sample(190)).toEqual(lowestDraws(range(0, 4000), 190));
-    expect(store.reservoir.describe(100).reported).toBe(4000);
+    expect(store.sample.describe().reported).toBe(4000);
   });
 
   it('forgets the oldest request ids beyond maxRememberedRequests', () => {

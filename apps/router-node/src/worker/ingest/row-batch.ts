@@ -15,6 +15,8 @@ export class RowBatch {
   readonly names: KnownNames;
   /** The rows of listed keys that this batch has stored. */
   readonly sampled: StoredRow[] = [];
+  /** The id of the batch's first row. */
+  readonly firstId: number;
   private unwritten: (StoredRow | UnsampledRequest)[] = [];
   private unannounced: AddedRequest[] = [];
   private readonly callerHashes = new Map<string, string>();
@@ -27,7 +29,8 @@ export class RowBatch {
     rows: readonly IncomingRow[],
     readonly nowMs: number,
   ) {
-    this.nextId = tables.observations.nextId;
+    this.firstId = tables.observations.nextId;
+    this.nextId = this.firstId;
     tables.requests.forgetOldest(this.nextId, rows.length);
     this.names = tables.requests.reports(rows.flatMap((row) => (row.kind === 'observation' && row.ids) || []));
   }
@@ -35,7 +38,7 @@ export class RowBatch {
   /** Queues what the node retains of a new request. The features learn of every request, whatever its fate. */
   add(row: ReportedRow, key: string, fate: RequestFate): void {
     const { ids, call } = row;
-    const observation = this.joinEarlyScore(row);
+    const observation = this.joinEarlyScore(row, fate);
     const caller = this.hashCaller(call?.caller ?? observation.requester);
     this.unannounced.push({ id: ids && this.nextId, key, caller, observation, outputTokens: readAnswerLength(call) });
 
@@ -78,8 +81,8 @@ export class RowBatch {
   }
 
   /** Adds the score that arrived before its request. The report's own score takes precedence. */
-  private joinEarlyScore({ ids, observation }: ReportedRow): RewardObservation {
-    const quality = ids && this.tables.requests.takeScore(ids);
+  private joinEarlyScore({ ids, observation }: ReportedRow, fate: RequestFate): RewardObservation {
+    const quality = ids && this.tables.requests.takeScore(ids, this.names, fate.kind === 'stored');
     return quality === undefined ? observation : { quality, ...observation };
   }
 

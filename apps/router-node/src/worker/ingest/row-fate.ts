@@ -42,7 +42,7 @@ interface Stored {
 export type RequestFate = Excluded | SampledOut | Stored;
 export type Fate = Ignored | RequestFate;
 
-type FateTables = Pick<ObservationTables, 'catalogue' | 'observations' | 'periods' | 'reservoir' | 'trial'>;
+type FateTables = Pick<ObservationTables, 'catalogue' | 'observations' | 'periods' | 'sample' | 'trial'>;
 
 interface FateContext {
   readonly tables: FateTables;
@@ -71,7 +71,7 @@ export function decideFate(row: ReportedRow, key: string, { tables, sample, name
 
   const served = readServedColumns(row);
   const sampleKey = served.servedKey ?? key;
-  if (isListed && !tables.reservoir.admits(sampleKey, draw)) return { kind: 'sampled_out', sampleKey };
+  if (isListed && !tables.sample.sampler.admits(sampleKey, draw)) return { kind: 'sampled_out', sampleKey };
   return { kind: 'stored', draw, served, isListed };
 }
 

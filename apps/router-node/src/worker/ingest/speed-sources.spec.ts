@@ -60,7 +60,7 @@ function contribute(rows: unknown): number[] {
   const tables = openObservationTables({ dataDir: directory(), hash: (text) => text });
   // A routed call enters a round only if the trial has drawn it.
   jest.spyOn(tables.trial, 'admit').mockReturnValue(1);
-  const limits = { maxObservations: 10, maxRequestsPerRound: 10, maxUnlistedObservations: 10 };
+  const limits = { maxUnlistedObservations: 10 };
   const id = tables.observations.nextId;
   tables.transaction(() => new RowAdder(tables, limits, () => 1000 * START_S).add([rows].flat() as IncomingRow[]));
   const { vector } = accumulate(layout, tables.observations.read([id]));

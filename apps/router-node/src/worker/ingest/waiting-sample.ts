@@ -1,10 +1,9 @@
 /** Keeps the rows that wait for a round within their limits. It caches their numbers, because counting is slow. */
-import { type Jobs, type Urgency } from '@secagg/host';
+import { type JobOptions, type Jobs, type Urgency } from '@secagg/host';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type StoredRow } from '../../store/observations/observations';
-import { type SampleLimits } from '../../store/observations/sample-limits';
+import { type StoredBatch } from '../../store/observations/sampler';
 
-export interface WaitingLimits extends SampleLimits {
+export interface WaitingLimits {
   readonly maxUnlistedObservations: number;
 }
 
@@ -18,7 +17,7 @@ export class WaitingSample {
   private cached: WaitingCounts | undefined;
 
   constructor(
-    private readonly tables: Pick<ObservationTables, 'observations' | 'requests' | 'reservoir'>,
+    private readonly tables: Pick<ObservationTables, 'observations' | 'sample'>,
     private readonly limits: WaitingLimits,
   ) {}
 
@@ -40,17 +39,14 @@ export class WaitingSample {
     this.cached = undefined;
   }
 
-  /**
-   * Evicts the rows that exceed the sample's limits, in the caller's transaction.
-   * @param added the rows of listed keys that the batch has stored
-   */
-  trim(added: readonly StoredRow[], addedAtMs: number): void {
-    const { observations, reservoir } = this.tables;
+  /** Adds a batch to the sample, and evicts the rows that exceed its limits, in the caller's transaction. */
+  trim(batch: StoredBatch): void {
+    const { observations, sample } = this.tables;
     const expected = this.count();
     // Linking reports of one call can withdraw rows that were already counted.
     if (expected.listed + expected.unlisted !== observations.counts().waiting) this.forgetCounts();
     const counts = this.count();
-    counts.listed = reservoir.trim(counts.listed, this.limits, added, addedAtMs);
+    counts.listed -= sample.sampler.addBatch(batch, counts.listed);
   }
 
   /**
@@ -63,22 +59,22 @@ export class WaitingSample {
    */
   reset(): void {
     this.forgetCounts();
-    this.tables.reservoir.reset();
-    this.tables.requests.checkWaitingScores();
+    this.tables.sample.sampler.reset();
   }
 
   /** Runs a job that repeats `step` until it returns true, and resets the sample after each step. */
-  changeInSteps(jobs: Jobs, urgency: Urgency, step: () => boolean): Promise<void> {
-    return jobs.do(urgency, () => {
+  changeInSteps(jobs: Jobs, urgency: Urgency, step: () => boolean, options?: JobOptions): Promise<void> {
+    const runStep = (): { done: undefined } | undefined => {
       const isDone = step();
       this.reset();
       return isDone ? { done: undefined } : undefined;
-    });
+    };
+    return jobs.do(urgency, runStep, options);
   }
 
   private count(): WaitingCounts {
     if (this.cached) return this.cached;
-    const listed = this.tables.reservoir.size;
+    const listed = this.tables.sample.size;
     this.cached = { listed, unlisted: this.tables.observations.counts().waiting - listed };
     return this.cached;
   }

@@ -8,7 +8,7 @@ import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { systemRandom } from '@secagg/host';
 import { type AnnouncedRound } from '@secagg/protocol';
 import { getSampling, PPM } from '@secagg/protocol/internal';
-import { encodeObservation, encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
+import { encodeVector, getVectorShape, type RoundConfig, type VectorLayout } from '@secagg/schema';
 import {
   addExtraScores,
   addTotals,
@@ -21,13 +21,18 @@ import {
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { type ExpiredCounts } from '../../store/observations/periods';
+import { type QuotaSampler } from '../../store/observations/quota-sampler';
+import { type Reservoir } from '../../store/observations/reservoir';
 import { findMaxTrialDraw } from '../../store/observations/trial';
+import { countClaimedRows } from './count-claimed';
+import { PlaceReader, type Steps } from './read-places';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
 import { ScoreLimit } from './score-limit';
+import { RowSum } from './sum-rows';
 import { readUncountedScores } from './uncounted-scores';
 import { requesterLimitInSampledRounds } from '../../conditions/limit-conditions';
 
-interface ChosenData {
+export interface ChosenData {
   /** One integer for each coordinate, in the units of the layout. All zeros if there is no data. */
   readonly vector: Float64Array;
   /** The number of observations. In a vector round, 1 if a submitted vector is used and otherwise 0. */
@@ -40,9 +45,14 @@ interface ChosenData {
   readonly warnings?: readonly Condition[];
   /** Claims the data for the round, in the caller's transaction. */
   take(roundKey: string): void;
+  /**
+   * Present if the rows are read only after they have been claimed. The vector is then empty, and the counts are
+   * estimates. The result replaces them, and its `take` completes the claim.
+   */
+  readonly read?: (roundKey: string, estimate: ChosenData) => Steps<ChosenData>;
 }
 
-export interface SelectionLimits extends RowLimits {
+export interface SelectionLimits extends Omit<RowLimits, 'maxDraw' | 'retainedRows'> {
   /** The lowest `after` of a submitted vector that a vector round may use. */
   readonly minVectorAfter?: number | undefined;
   readonly nowMs: number;
@@ -50,7 +60,16 @@ export interface SelectionLimits extends RowLimits {
 
 type Tables = Pick<
   ObservationTables,
-  'observations' | 'localSignal' | 'localVector' | 'claims' | 'features' | 'trial' | 'periods' | 'buckets' | 'reservoir'
+  | 'observations'
+  | 'localSignal'
+  | 'localVector'
+  | 'claims'
+  | 'features'
+  | 'trial'
+  | 'periods'
+  | 'buckets'
+  | 'sample'
+  | 'discards'
 >;
 
 /**
@@ -119,19 +138,61 @@ function choosePeriod(
 }
 
 function chooseObservations(tables: Tables, config: RoundConfig, rules: SelectionLimits): ChosenData {
+  const { layout, start_ms: startMs } = config;
+  // Comparisons are not drawn at a sampled round's rate. A period counts them only if they were drawn under the
+  // published round at its start, because other nodes may have drawn under other terms.
+  const takesComparisons = !getSampling(config) && (startMs === undefined || startMs === tables.periods.publishedMs);
+  const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
+  const { sampler } = tables.sample;
+  return sampler.quota
+    ? chooseFromPlaces(tables, sampler, config, { ...rules, keys })
+    : chooseFromReservoir(tables, sampler, config, { ...rules, keys });
+}
+
+/** `keys` are those that the round counts. */
+type RowRules = SelectionLimits & { readonly keys: readonly string[] };
+
+/** Claims every row, because a row that this round cannot use can enter no later round either. */
+function chooseFromPlaces(tables: Tables, sampler: QuotaSampler, config: RoundConfig, rules: RowRules): ChosenData {
+  const { claims, features, observations, trial } = tables;
+  const { earlier, listed, unlisted, allowed } = countClaimedRows(tables, sampler, config, rules.keys);
+  return {
+    vector: new Float64Array(),
+    observations: allowed,
+    expired: { missed_period: earlier, unlisted, unsampled: listed - allowed },
+    take: (roundKey) => {
+      claims.put({ roundKey, observations: allowed }, { ...claims.findUnclaimedRange(), keys: null });
+      trial.claim(roundKey, rules.nowMs);
+    },
+    *read(roundKey, estimate) {
+      const reader = new PlaceReader(observations, sampler, config, { ...rules, roundKey });
+      const { sum, selected, warnings } = yield* reader.read();
+      return {
+        vector: sum.vector,
+        observations: sum.rows,
+        warnings,
+        expired: { ...estimate.expired, unsampled: listed - selected },
+        take: () => {
+          claims.setCounts({ roundKey, observations: sum.rows }, sum.comparisons);
+          features.notify({ kind: 'contributed', roundKey, vector: sum.vector.slice(), nowMs: rules.nowMs });
+        },
+      };
+    },
+  };
+}
+
+function chooseFromReservoir(tables: Tables, reservoir: Reservoir, config: RoundConfig, rules: RowRules): ChosenData {
   const { layout, privacy, start_ms: startMs } = config;
+  const { retainedRows } = reservoir;
   const range = tables.claims.findUnclaimedRange();
   const announced = getSampling(config);
   // The node checks a round against the rate that it declares, which a high `scoredShare` would exceed.
   const rate = announced && Math.min(announced.rate, TRIAL_SAMPLING_PPM / PPM);
-  const capacity = Math.min(rules.maxRequests, rules.retainedRows ?? Infinity);
-  const maxDraw = rate === undefined ? rules.maxDraw : findMaxTrialDraw(rate, tables.trial.countEligible(), capacity);
-  // Comparisons are not drawn at a sampled round's rate. A period counts them only if they were drawn under the
-  // published round at its start, because other nodes may have drawn under other terms.
-  const takesComparisons = rate === undefined && (startMs === undefined || startMs === tables.periods.publishedMs);
-  const keys = takesComparisons ? layout.keys : layout.keys.filter((key) => !isWatchKey(key));
+  const capacity = Math.min(rules.maxRequests, retainedRows);
+  const maxDraw =
+    rate === undefined ? reservoir.findMaxDraw() : findMaxTrialDraw(rate, tables.trial.countEligible(), capacity);
   const sample = layout.max_requests_per_pair === undefined ? sampleUniformly : samplePairs;
-  const selected = sample(tables, config, keys, range.after, { ...rules, maxDraw });
+  const selected = sample(tables, config, rules.keys, range.after, { ...rules, maxDraw, retainedRows });
   const { ids, counts, warning, claimed = layout.keys, leftovers = [], uncounted } = selected;
   const { vector, warnings, rows, comparisons } = sumObservations(tables, config, selected);
   if (uncounted)
@@ -152,7 +213,7 @@ function chooseObservations(tables: Tables, config: RoundConfig, rules: Selectio
       unsampled: counts.listed - ids.length,
     },
     take: (roundKey) => {
-      tables.reservoir.evict(leftovers);
+      tables.discards.evict(leftovers);
       tables.claims.put(
         { roundKey, observations: rows },
         { ...range, keys: startMs === undefined ? claimed : null, comparisons },
@@ -227,27 +288,12 @@ function sumObservations(
   config: RoundConfig,
   { ids, names }: Sample,
 ): { vector: Float64Array; warnings: Condition[]; rows: number; comparisons: number } {
-  const { layout, privacy } = config;
   const scores = new ScoreLimit(config, ids);
-  const width = layout.fields.length;
-  const vector = new Float64Array(layout.keys.length * width);
-  const encoded = new Float64Array(width);
-  const counts = { rows: 0, comparisons: 0 };
-  for (const observation of observations.read(ids, names)) {
-    const index = encodeObservation(layout, observation, encoded);
-    const isComparison = isWatchKey(layout.keys[index]);
-    // A comparison without a verdict only occupies its place.
-    if (isComparison && observation.quality === undefined) encoded.fill(0);
-    else {
-      counts.rows += 1;
-      counts.comparisons += Number(isComparison);
-    }
-    if (privacy.unit === 'request') clipToL2Ball(encoded, privacy.clip_norm);
-    for (let field = 0; field < width; field++) vector[index * width + field] += encoded[field];
-    scores.note(index, encoded);
-  }
-  limitPresence(layout, vector);
+  const sum = new RowSum(config);
+  sum.add(observations.read(ids, names), scores);
+  const { vector, rows } = sum;
+  limitPresence(config.layout, vector);
   // Verdicts have the lowest draws, so only other verdicts can displace them.
-  counts.comparisons = Math.min(counts.comparisons, config.verified_inputs?.max_scored_per_router ?? Infinity);
-  return { ...counts, vector, warnings: scores.removeExcess(vector) };
+  const comparisons = Math.min(sum.comparisons, config.verified_inputs?.max_scored_per_router ?? Infinity);
+  return { vector, rows, comparisons, warnings: scores.removeExcess(vector) };
 }

@@ -1,49 +1,100 @@
-/** Selects a round's data, claims it and builds the contribution, in one transaction. */
+/**
+ * Selects a round's data, claims it and builds the contribution. That is one transaction, except for observations with
+ * quotas. There are too many of those, so the round claims them first, and then reads them in steps.
+ */
 import { systemRandom } from '@secagg/host';
 import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
-import { type AnnouncedRound, deriveEpoch, prepareContribution, readAnnouncement, roundKey } from '@secagg/protocol';
+import { type AnnouncedRound, deriveEpoch, ensure, prepareContribution, readAnnouncement } from '@secagg/protocol';
+import { type RoundConfig } from '@secagg/schema';
+import { coversExchange } from '@secagg/schema/internal';
 import { listUsedPairs } from '../../store/observations/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { countRetainedRows, getSampleLimits } from '../../store/observations/sample-limits';
-import { chooseData } from './choose-data';
+import { chooseData, type ChosenData, type SelectionLimits } from './choose-data';
 import { getRequestLimit, type ObservationStoreOptions, type Preparation, type Prepared } from '../messages';
 import { readRequestCounts } from '../account/request-counts';
+import { type Steps } from './read-places';
 
 export const readRound = ({ open }: Preparation): AnnouncedRound =>
   readAnnouncement(deriveEpoch(open.epoch_certificate), open.announcement);
 
-export function prepareRound(
-  tables: ObservationTables,
-  { identity, config }: ObservationStoreOptions,
-  preparation: Preparation,
-  now: () => number,
-): Prepared {
-  const round = readRound(preparation);
-  const limits = getSampleLimits(config);
-  const signer = { id: identity.id, secretKey: preparation.secretKey };
-  return tables.durably('observations-taken', () => {
-    const maxRequests = getRequestLimit(round.config, config);
-    if (!round.config.layout.vector) tables.reservoir.setRoundLimit(maxRequests);
-    const data = chooseData(tables, round, {
-      requestsPerRequester: config.requestsPerRequester ?? Number.MAX_SAFE_INTEGER,
-      maxRequests,
-      maxDraw: tables.reservoir.findMaxDraw(limits),
-      retainedRows: countRetainedRows(limits),
-      scoresPerPair: config.scoresPerPair,
-      minVectorAfter: preparation.minVectorAfter,
-      nowMs: now(),
+export class RoundPreparation {
+  /** True while the store has a claim for the round, but no contribution. */
+  isIncomplete = false;
+  readonly round: AnnouncedRound;
+
+  constructor(
+    private readonly tables: ObservationTables,
+    private readonly options: ObservationStoreOptions,
+    private readonly preparation: Preparation,
+    private readonly now: () => number,
+  ) {
+    this.round = readRound(preparation);
+  }
+
+  /** @throws SecaggError `policy` if the store has sampled under other terms, or `stale_round` for a second attempt */
+  *run(): Steps<Prepared> {
+    const { tables, round } = this;
+    checkSampling(tables, round.config);
+    const wasStoreFull = tables.sample.sampler.isFull;
+    const begun = tables.durably('observations-taken', () => {
+      const data = chooseData(tables, round, this.findLimits());
+      data.take(round.key);
+      this.recordPeriod(data);
+      return data.read ? { data, read: data.read } : this.contribute(data);
     });
-    const counts = readRequestCounts(round.config.layout, data.vector);
-    // With the unit `router`, noise hides a router's whole contribution, which is also clipped later.
-    if (round.config.privacy.unit === 'request' && !round.config.layout.vector)
-      tables.contributed.put(round.key, listUsedPairs(round.config.layout, data.vector), now());
-    const contribution = prepareContribution(round, signer, data.vector, systemRandom, preparation.seenAtMs);
-    data.take(roundKey(round.config.cluster, round.config.round));
-    const drawTerms = describeRound(round.config, data.signalRequests !== undefined, now());
-    const requests = data.signalRequests ?? data.observations;
-    tables.periods.claim(round.key, round.config, { requests, expired: data.expired ?? {}, drawTerms });
+    if (!('read' in begun)) return { ...begun, wasStoreFull };
+
+    this.isIncomplete = true;
+    yield;
+    const data = yield* begun.read(round.key, begun.data);
+    const prepared = tables.transaction(() => {
+      data.take(round.key);
+      this.recordPeriod(data);
+      return this.contribute(data);
+    });
+    this.isIncomplete = false;
+    return { ...prepared, wasStoreFull };
+  }
+
+  private findLimits(): SelectionLimits {
+    const { config } = this.options;
+    return {
+      requestsPerRequester: config.requestsPerRequester ?? Number.MAX_SAFE_INTEGER,
+      maxRequests: getRequestLimit(this.round.config, config),
+      scoresPerPair: config.scoresPerPair,
+      minVectorAfter: this.preparation.minVectorAfter,
+      nowMs: this.now(),
+    };
+  }
+
+  private recordPeriod({ signalRequests, observations, expired = {} }: ChosenData): void {
+    const { tables, round } = this;
+    const drawTerms = describeRound(round.config, signalRequests !== undefined, this.now());
+    tables.periods.claim(round.key, round.config, { requests: signalRequests ?? observations, expired, drawTerms });
     // With periods, an announcement that only some nodes see must not change what they draw.
     if (round.config.start_ms === undefined) tables.pairDraws.learnRound(drawTerms);
-    return { ...contribution, counts, observations: data.observations, warnings: data.warnings ?? [] };
-  });
+  }
+
+  private contribute({ vector, observations, warnings = [] }: ChosenData): Omit<Prepared, 'wasStoreFull'> {
+    const { tables, round, preparation } = this;
+    const { layout, privacy } = round.config;
+    if (!layout.vector) tables.sample.setRoundLimit(getRequestLimit(round.config, this.options.config));
+    const counts = readRequestCounts(layout, vector);
+    // With the unit `router`, noise hides a router's whole contribution, which is also clipped later.
+    if (privacy.unit === 'request' && !layout.vector)
+      tables.contributed.put(round.key, listUsedPairs(layout, vector), this.now());
+    const signer = { id: this.options.identity.id, secretKey: preparation.secretKey };
+    const contribution = prepareContribution(round, signer, vector, systemRandom, preparation.seenAtMs);
+    return { ...contribution, counts, observations, warnings };
+  }
+}
+
+/** The noise of a round with quotas covers only a store with the same pairs, and the other noise no such store. */
+function checkSampling({ sample, buckets }: ObservationTables, { layout, round }: RoundConfig): void {
+  const expectsQuota = layout.max_requests_per_pair !== undefined && coversExchange(layout.fields);
+  const hasSamePairs =
+    buckets.matchesLike(layout.keys) && buckets.signed?.max_requests === layout.max_requests_per_pair;
+  const matches = sample.sampler.quota ? expectsQuota && hasSamePairs : !expectsQuota;
+  const problem = `round ${round} has other pairs or quotas than this node's store, which follows the latest policy`;
+  ensure('fleet.newest', matches, 'policy', problem, { round });
 }

@@ -4,7 +4,7 @@ import { type ClaimOutcome } from '../../store/observations/claims';
 import { type PeriodTerms, type StoreAge } from '../../store/observations/periods';
 import { type Preparation, type Prepared } from '../messages';
 import { type StoreParts } from '../store-parts';
-import { prepareRound, readRound } from './prepare-round';
+import { RoundPreparation } from './prepare-round';
 
 interface Settlement {
   readonly roundKey: string;
@@ -13,7 +13,13 @@ interface Settlement {
 
 const ignore = (): void => undefined;
 
+/** With quotas, a claim has too many rows to block the reports, and it covers every key, so it does not need to. */
+const hasLongClaims = ({ tables }: StoreParts): boolean => tables.sample.sampler.quota !== undefined;
+
 export class RoundJobs {
+  /** The rounds whose preparation failed after it had claimed the rows. */
+  private readonly failedRounds = new Set<string>();
+
   constructor(private readonly parts: StoreParts) {}
 
   /** Applies the policy's terms to later reports, and returns how far back the store's data reaches. */
@@ -26,11 +32,12 @@ export class RoundJobs {
     });
   }
 
+  /** Waits for the jobs of earlier claims, so that no policy changes the rows that a round is reading. */
   setSignedPairs(pairs: SignedPairs | undefined): Promise<void> {
-    const { jobs, tables, sample, limits } = this.parts;
-    return jobs.once('round', () => {
+    const { jobs, tables, sample } = this.parts;
+    return jobs.once('claim', () => {
       sample.reset();
-      tables.reservoir.setSignedPairs(pairs, limits);
+      tables.sample.setSignedPairs(pairs);
     });
   }
 
@@ -39,26 +46,49 @@ export class RoundJobs {
     return Promise.resolve(this.parts.tables.trial.addEligible());
   }
 
-  /** Atomically claims the data for a round and builds the contribution. */
+  /** Claims the data for a round and builds the contribution. If that fails, the data waits for the next round. */
   async prepare(preparation: Preparation): Promise<Prepared> {
     const { jobs, tables, sample, options, now } = this.parts;
-    const prepared = await jobs.once('round', () => prepareRound(tables, options, preparation, now));
-    // The contribution must not wait for these jobs. They reset the sample before the next commit of reports, because
-    // the priority `claim` precedes `routine`. Otherwise, that commit would discard reports as if the store were full.
-    void sample.changeInSteps(jobs, 'claim', () => tables.claims.assignNextChunk()).catch(ignore);
-    void jobs.once('claim', () => learnCatalogue(this.parts, readRound(preparation).config.layout.keys)).catch(ignore);
+    const cancelFailedRounds = async (): Promise<void> => {
+      for (const roundKey of this.failedRounds) {
+        await this.settleClaim({ roundKey, outcome: 'unused' });
+        this.failedRounds.delete(roundKey);
+      }
+    };
+    if (this.failedRounds.size > 0) await cancelFailedRounds();
+    const job = new RoundPreparation(tables, options, preparation, now);
+    const steps = job.run();
+    const step = (): { done: Prepared } | undefined => {
+      const { done, value } = steps.next();
+      sample.reset();
+      return done ? { done: value } : undefined;
+    };
+    // A round that reads in steps follows any settlement in progress, which returns its places only at the end.
+    const sharesTime = hasLongClaims(this.parts);
+    const prepared = await jobs
+      .do(sharesTime ? 'claim' : 'round', step, { sharesTime })
+      .catch(async (error: unknown) => {
+        if (job.isIncomplete) this.failedRounds.add(job.round.key);
+        await cancelFailedRounds().catch(ignore);
+        throw error;
+      });
+    // The contribution must not wait for these jobs.
+    void sample.changeInSteps(jobs, 'claim', () => tables.claims.assignNextChunk(), { sharesTime }).catch(ignore);
+    void jobs.once('claim', () => learnCatalogue(this.parts, job.round.config.layout.keys)).catch(ignore);
     return prepared;
   }
 
   /** Deletes the data of a round, or returns it to the waiting state. The call is idempotent. */
   settleClaim({ roundKey, outcome }: Settlement): Promise<void> {
     const { jobs, tables, sample, account } = this.parts;
-    return sample.changeInSteps(jobs, 'claim', () => {
+    const step = (): boolean => {
       const isDone = tables.claims.settleNextChunk(roundKey, outcome, () => account.settle(roundKey, outcome));
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
       if (isDone && outcome !== 'unused') tables.checkpoint();
       return isDone;
-    });
+    };
+    // Reports wait for returning rows, because the end of a chunk must not decide which rows a score can reach.
+    return sample.changeInSteps(jobs, 'claim', step, { sharesTime: hasLongClaims(this.parts) && outcome !== 'unused' });
   }
 
   /** Cancels the claims of all other rounds, which the node never answered, so that their data can be used again. */

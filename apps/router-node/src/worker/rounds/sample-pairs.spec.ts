@@ -29,7 +29,7 @@ function selectAsReleased({ tables: { observations, buckets }, config }: PairSto
   const names = new Map(selected.map(({ id, key }) => [id, splitSignalKey(key)]));
   if (startMs === undefined) {
     const claimed = { served: [...new Set(waiting.filter(isUsable).map(({ key }) => key))] };
-    const leftovers = spare.filter((row) => !isUsable(row)).map(({ id, key, draw }) => ({ id, key, draw }));
+    const leftovers = spare.filter((row) => !isUsable(row)).map(({ id }) => id);
     return { ids, names, claimed, counts: undefined, leftovers };
   }
   const listed = usable.length + spare.filter(isUsable).length;
@@ -65,7 +65,7 @@ describe.each<[string, Partial<PairLimits> & { maxDraw?: number; bucketModels?: 
     const terms = { pair: 1000, node: 60, capacity: 90, tasks: ['chat', 'general'], ...given };
     store = new PairStore(directory(), terms);
     const { tables, config, sample } = store;
-    if (bucketModels) tables.reservoir.setSignedPairs({ ...tables.buckets.signed!, models: bucketModels }, sample);
+    if (bucketModels) tables.sample.setSignedPairs({ ...tables.buckets.signed!, models: bucketModels });
     const limits = {
       requestsPerRequester: terms.requester ?? Number.MAX_SAFE_INTEGER,
       maxRequests: terms.node,

@@ -1,4 +1,4 @@
-/** Selects a round's rows from the store if the policy signs a limit per pair. */
+/** Selects a round's rows from the store if the policy signs a limit per pair, but no quota. */
 import { type Condition } from '@secagg/conditions';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
@@ -29,8 +29,8 @@ export interface Sample {
   /** The waiting rows before the round's period, and the period's listed and unlisted rows. */
   readonly counts: Record<'earlier' | 'listed' | 'unlisted', number> | undefined;
   readonly warning?: Condition | undefined;
-  /** The rows to evict with the claim. They would otherwise carry the timing of evictions into the next round. */
-  readonly leftovers?: readonly DrawnRow[];
+  /** The ids to evict with the claim. Their rows would otherwise carry the timing of evictions into the next round. */
+  readonly leftovers?: readonly number[];
   /** With `scoresPerPair`, the requests that only the pair's or the node's limit excluded. The round claims them. */
   readonly uncounted?: readonly DrawnRow[] | undefined;
 }
@@ -86,9 +86,7 @@ export function samplePairs(
     return { ids, names, uncounted, warning, counts: { earlier: earlier.size, listed: usable.length, unlisted } };
   }
   const retainedUnusable = new Set(retained.filter((row) => !isUsable(row)));
-  const leftovers = waiting
-    .filter((row) => !isUsable(row) && !retainedUnusable.has(row))
-    .map(({ id, servedKey, draw }) => ({ id, key: servedKey, draw }));
+  const leftovers = waiting.filter((row) => !isUsable(row) && !retainedUnusable.has(row)).map(({ id }) => id);
   const claimed = { served: [...new Set(usable.map(({ servedKey }) => servedKey))] };
   return { ids, names, uncounted, claimed, warning, counts: undefined, leftovers };
 }

@@ -1,0 +1,235 @@
+/**
+ * Replays a history through the node's intake, store, retention and selection, with the draws and times that it names.
+ * Each replay is one transaction that is rolled back, because durability has no effect on the selection.
+ */
+import { hash } from 'node:crypto';
+import { type AliasRules } from '@secagg/gateway-formats/aliases';
+import { type IncomingRow } from '@secagg/gateway-formats/rows';
+import { Database } from '@secagg/journal/sqlite';
+import { requestNorm, type RoundConfig } from '@secagg/schema';
+import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
+import { type ClaimOutcome } from '../../src/store/observations/claims';
+import { deleteExpiredChunk, releaseExpiredRows } from '../../src/store/observations/expiry';
+import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
+import { RowAdder } from '../../src/worker/ingest/row-adder';
+import { chooseData, type ChosenData } from '../../src/worker/rounds/choose-data';
+import { RowSum } from '../../src/worker/rounds/sum-rows';
+
+export interface Report {
+  /** Identifies the request. A neighbouring history lacks all reports of one request. */
+  readonly tag: number;
+  readonly row: IncomingRow;
+  /** Absent if the report cannot describe a new request. */
+  readonly draw?: number;
+}
+
+export type StoreEvent =
+  | { readonly kind: 'reports'; readonly reports: readonly Report[] }
+  | { readonly kind: 'expire'; readonly beforeMs: number }
+  | { readonly kind: 'policy'; readonly models: readonly string[] }
+  | { readonly kind: 'restart'; readonly aliases?: Readonly<Record<string, string>>; readonly maxObservations?: number }
+  | { readonly kind: 'claim'; readonly startMs?: number }
+  | { readonly kind: 'settle'; readonly outcome: ClaimOutcome };
+
+export interface History {
+  readonly models: readonly string[];
+  readonly requestsPerPair: number;
+  readonly settings: {
+    readonly maxObservations: number;
+    readonly maxRequestsPerRound?: number;
+    readonly maxRememberedRequests?: number;
+    readonly scoresPerPair?: number;
+    readonly requestsPerRequester?: number;
+  };
+  /** The index of an event is its time. */
+  readonly events: readonly StoreEvent[];
+}
+
+export interface PublishedRound {
+  readonly vector: Float64Array;
+  /** The `tokens` of the counted rows, by which a test identifies them. */
+  readonly rows: readonly number[];
+  readonly config: RoundConfig;
+  readonly warnings: readonly string[];
+}
+
+/** The parts of the design that a control leaves out. */
+export interface Variant {
+  readonly hasSharedStore?: boolean;
+  readonly hasOldNoise?: boolean;
+}
+
+const ROLLBACK = new Error('the replay is complete');
+const hashName = (text: string): string => hash('sha256', text, 'base64url');
+
+export class ReplayedStore {
+  private readonly database: Database;
+  private readonly spies: jest.SpyInstance[] = [];
+  private tables!: ObservationTables;
+  private adder!: RowAdder;
+  private history!: History;
+  private variant: Variant = {};
+  private models: readonly string[] = [];
+  private draws: number[] = [];
+  private counted: number[] = [];
+  private nowMs = 0;
+  private claimed: PublishedRound | undefined;
+  private published: PublishedRound[] = [];
+
+  constructor(private readonly dataDir: string) {
+    this.database = openObservationTables({ dataDir, hash: hashName }).shared.database;
+    const { add } = RowSum.prototype as { add: (this: RowSum, ...args: Parameters<RowSum['add']>) => void };
+    const record = (tokens: number | undefined): number => this.counted.push(tokens ?? NaN);
+    this.spies.push(
+      // A restart discards all state in memory, but stays in the replay's transaction.
+      jest.spyOn(Database, 'open').mockReturnValue(this.database),
+      jest.spyOn(RowSum.prototype, 'add').mockImplementation(function (this: RowSum, observations, scores) {
+        const rows = [...observations];
+        for (const { tokens } of rows) record(tokens);
+        add.call(this, rows, scores);
+      }),
+    );
+  }
+
+  close(): void {
+    for (const spy of this.spies) spy.mockRestore();
+    this.database.close();
+  }
+
+  /** @param absent the tag of the request to leave out */
+  replay(history: History, absent?: number, variant: Variant = {}): PublishedRound[] {
+    Object.assign(this, { history, variant, claimed: undefined, published: [], nowMs: 0 });
+    for (const spy of this.spies) spy.mockClear();
+    try {
+      this.database.transaction(() => {
+        this.open();
+        this.sign(history.models);
+        for (const event of history.events) {
+          this.apply(event, absent);
+          this.nowMs += 1;
+        }
+        throw ROLLBACK;
+      });
+    } catch (error) {
+      if (error !== ROLLBACK) throw error;
+    }
+    return this.published;
+  }
+
+  private apply(event: StoreEvent, absent: number | undefined): void {
+    if (event.kind === 'reports') {
+      const reports = event.reports.filter(({ tag }) => tag !== absent);
+      this.draws = reports.flatMap(({ draw }) => draw ?? []);
+      if (reports.length > 0) this.adder.add(reports.map(({ row }) => row));
+      return;
+    }
+    if (event.kind === 'expire') this.expire(event.beforeMs);
+    if (event.kind === 'policy') this.sign(event.models);
+    if (event.kind === 'restart') this.open(event.maxObservations, event.aliases);
+    if (event.kind === 'claim') this.claim(event.startMs);
+    if (event.kind === 'settle') this.settle(event.outcome);
+    this.adder.sample.reset();
+  }
+
+  private open(maxObservations = this.history.settings.maxObservations, models?: AliasRules['models']): void {
+    const now = (): number => this.nowMs;
+    const draw = (): number => this.draws.shift() ?? NaN;
+    const { dataDir } = this;
+    this.tables = openObservationTables({
+      ...this.history.settings,
+      maxObservations,
+      dataDir,
+      hash: hashName,
+      draw,
+      now,
+    });
+    this.adder = new RowAdder(this.tables, { maxUnlistedObservations: 0 }, now);
+    const renaming = models && this.tables.renaming({ models, tasks: {} });
+    while (renaming && !renaming.step());
+  }
+
+  private createLayout(quotas: boolean) {
+    const maxRequests = this.history.requestsPerPair;
+    const pairs = { models: this.models, maxRequests, minimum: { routers: 3, requests: maxRequests }, quotas };
+    return createSignedLayout({ measures: ['success', 'quality', 'latency', 'cost', 'speed'], pairs });
+  }
+
+  private sign(models: readonly string[]): void {
+    this.models = models;
+    this.tables.sample.setSignedPairs(this.createLayout(!this.variant.hasSharedStore).pairs);
+  }
+
+  private expire(beforeMs: number): void {
+    const { maxRememberedRequests = Infinity } = this.history.settings;
+    const retention = { observationRetentionHours: 0, requestWindowHours: 24, maxRememberedRequests };
+    releaseExpiredRows(this.tables, retention, beforeMs);
+    while (!deleteExpiredChunk(this.tables, retention, beforeMs).isDone);
+  }
+
+  private claim(startMs: number | undefined): void {
+    this.settle('unused');
+    const { requestsPerPair, settings } = this.history;
+    const signed = this.createLayout(!this.variant.hasOldNoise);
+    const keys = listSignedKeys(signed.pairs!);
+    const layout = {
+      keys,
+      input: 'requests',
+      fields: buildSignedFields(signed),
+      pair_minimum: signed.pairs!.minimum,
+      max_requests_per_pair: requestsPerPair,
+      max_requests_per_router: sumPairLimits(keys, requestsPerPair),
+    };
+    const privacy = { unit: 'request', clip_norm: requestNorm(layout) };
+    const config = { layout, start_ms: startMs, privacy } as RoundConfig;
+    const { maxRequestsPerRound = Infinity, requestsPerRequester = Number.MAX_SAFE_INTEGER, scoresPerPair } = settings;
+    const rules = { maxRequests: maxRequestsPerRound, requestsPerRequester, scoresPerPair, nowMs: this.nowMs };
+    this.counted = [];
+    const { vector, warnings = [] } = takeAndRead(chooseData(this.tables, { config }, rules));
+    while (!this.tables.claims.assignNextChunk());
+    this.claimed = { vector, rows: this.counted, config, warnings: warnings.map(({ reason }) => reason) };
+  }
+
+  private settle(outcome: ClaimOutcome): void {
+    if (!this.claimed) return;
+    while (!this.tables.claims.settleNextChunk('c/1', outcome));
+    if (outcome !== 'unused') this.published.push(this.claimed);
+    this.claimed = undefined;
+  }
+}
+
+function takeAndRead(data: ChosenData): ChosenData {
+  data.take('c/1');
+  const steps = data.read?.('c/1', data);
+  if (!steps) return data;
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+  }
+}
+
+export interface Difference {
+  /** The number of pairs that differ, in all rounds together. */
+  readonly pairs: number;
+  /** The most counted rows that one side has and the other lacks. */
+  readonly rows: number;
+  /** The true rho, divided by the rho that the ledger charges for one round. */
+  readonly factor: number;
+}
+
+export function compareRounds(first: readonly PublishedRound[], second: readonly PublishedRound[]): Difference {
+  const pairs = new Set<string>();
+  let factor = 0;
+  first.forEach(({ vector, config: { layout, privacy } }, round) => {
+    vector.forEach((units, i) => {
+      const distance = units - second[round].vector[i];
+      if (distance !== 0) pairs.add(`${round} ${Math.floor(i / layout.fields.length)}`);
+      factor += (distance / privacy.clip_norm) ** 2;
+    });
+  });
+  const [a, b] = [first, second].map((rounds) => new Set(rounds.flatMap(({ rows }) => rows)));
+  const countMissing = (from: Set<number>, other: Set<number>): number =>
+    [...from].filter((row) => !other.has(row)).length;
+  return { pairs: pairs.size, rows: Math.max(countMissing(a, b), countMissing(b, a)), factor };
+}
+
+export const isOneExchange = ({ pairs, rows, factor }: Difference): boolean => pairs <= 1 && rows <= 1 && factor <= 1;

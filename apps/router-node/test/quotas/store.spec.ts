@@ -1,0 +1,309 @@
+/** Runs rounds with quotas through the store's services, with their queue, transactions and account. */
+import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import { roundKey } from '@secagg/protocol';
+import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
+import { PairBuckets } from '../../src/store/observations/pair-buckets';
+import { QuotaSampler } from '../../src/store/observations/quota-sampler';
+import { type ObservationSettings } from '../../src/worker/messages';
+import { RowSum } from '../../src/worker/rounds/sum-rows';
+import { SharingStore } from '../support/sharing-store';
+import { createLayout, sumRound } from '../support/summed-rounds';
+import { useTestFolder } from '../support/test-directory';
+
+const PERIOD_MS = 60_000;
+const LIMIT = 100;
+/** The policy's quota is 800. */
+const PLACES = 1000;
+const CLUSTER = { cluster: 'ab'.repeat(8) as never };
+const sign = (quotas: boolean, models = ['a', 'b']): SignedLayout =>
+  createSignedLayout({ pairs: { models, maxRequests: LIMIT, quotas, proofs: false } });
+
+const directory = useTestFolder();
+let store: SharingStore;
+let startMs: number | undefined;
+let sequence: number;
+
+/** @param layout the layout of the rounds, and of the store unless the test signs another */
+async function open(
+  layout: SignedLayout,
+  settings: Partial<ObservationSettings> = {},
+  hasPeriods = true,
+): Promise<void> {
+  const periods = hasPeriods ? { min_ms: PERIOD_MS } : undefined;
+  store = new SharingStore(directory(), { layout, privacy_units: ['request'], ...(periods && { periods }) });
+  startMs = periods && store.nowMs;
+  sequence = 0;
+  await store.open({ ...CLUSTER, ...settings });
+  await adopt(layout, hasPeriods);
+}
+
+async function adopt(layout: SignedLayout, hasPeriods = true): Promise<number | undefined> {
+  await store.service.setSignedPairs(layout.pairs);
+  const terms = hasPeriods ? { minMs: PERIOD_MS, layout, tasksSinceMs: store.nowMs } : undefined;
+  return (await store.service.setPeriodTerms(terms)).tasksSinceMs;
+}
+
+afterEach(async () => {
+  jest.restoreAllMocks();
+  await store.service.close();
+});
+
+const encode = (rows: readonly object[]): Uint8Array => new Uint8Array(Buffer.from(JSON.stringify(rows)));
+
+/** The requests' ids continue those of earlier calls, from 0. */
+async function report(model: string, length: number, values: object = {}): Promise<void> {
+  const rows = Array.from({ length }, () => ({
+    id: `r${sequence++}`,
+    model,
+    task: 'general',
+    success: true,
+    latency_s: 1,
+    ...values,
+  }));
+  await store.service.accept({ contentType: 'application/json', body: encode(rows), bounds: DEFAULT_BOUNDS });
+}
+
+async function score(from: number, length: number) {
+  const body = Array.from({ length }, (_, i) => ({ id: `r${from + i}`, quality: 1 }));
+  return (await store.report(body, 'scores')).answer;
+}
+
+async function runRound(outcome: Parameters<SharingStore['runRound']>[1] = 'published') {
+  store.nowMs += PERIOD_MS;
+  const sums = await store.runRound({ startMs, keys: ['a:general'], minParticipantsPerGroup: 3 }, outcome);
+  if (outcome !== 'unused') startMs &&= store.nowMs;
+  return sums;
+}
+
+/** Returns the current period first. */
+async function listOutcomes(): Promise<object[]> {
+  const { current, finished } = await store.service.describeAccount();
+  return [current, ...finished].map(({ outcomes }) => outcomes);
+}
+
+const listNotes = async (): Promise<string[]> => (await store.service.status()).notes.map(({ reason }) => reason);
+
+describe('with a busy pair', () => {
+  beforeEach(async () => {
+    await open(sign(true), { scoresPerPair: 50 });
+    await report('b', 60, { quality: 0 });
+    for (let batch = 0; batch < 10; batch++) await report('a', 500);
+    await report('private', 2000);
+  });
+
+  it('stores at most half as many rows again as there are places', async () => {
+    expect((await store.service.status()).waiting).toBeLessThanOrEqual(1.5 * (2 * PLACES + 60));
+  });
+
+  it('accounts for every request, and leaves no row after the round', async () => {
+    const sums = await runRound();
+    expect(sums).toMatchObject({ 'a:general': { samples: LIMIT }, 'b:general': { samples: 60, quality_samples: 60 } });
+    expect(await listOutcomes()).toEqual([{}, { published: LIMIT + 60, unsampled: 5000 - LIMIT, unlisted: 2000 }]);
+    expect(await store.service.status()).toMatchObject({ waiting: 0, taken: 0 });
+  });
+
+  it('offers the same rows again after an abort and a restart', async () => {
+    await score(60, 1000);
+    const first = await runRound('unused');
+    await store.restart({ ...CLUSTER, scoresPerPair: 50 });
+    expect(first['a:general'].quality_samples).toBe(50);
+    expect(await runRound()).toEqual(first);
+  });
+
+  it('returns the rows if the preparation fails after the claim', async () => {
+    jest.spyOn(QuotaSampler.prototype, 'select').mockImplementationOnce(() => {
+      throw new Error('disk I/O error');
+    });
+    await expect(runRound()).rejects.toThrow('disk I/O error');
+    expect(await runRound()).toMatchObject({ 'a:general': { samples: LIMIT } });
+  });
+});
+
+describe('while a round reads its rows', () => {
+  /** Starts the calls when the round reads its first rows, and returns whether they finished before it had read all. */
+  async function interrupt(call: () => Promise<unknown>) {
+    let [isAnswered, wasAnswered, clockMs] = [false, false, 0];
+    let answer: Promise<unknown> | undefined;
+    const { add } = RowSum.prototype as { add: (this: RowSum, ...args: Parameters<RowSum['add']>) => void };
+    // Only the round's steps take time, so its share lets all other jobs finish.
+    jest.spyOn(performance, 'now').mockImplementation(() => clockMs);
+    jest.spyOn(RowSum.prototype, 'add').mockImplementation(function (this: RowSum, rows) {
+      clockMs += 1;
+      wasAnswered = isAnswered;
+      answer ??= call().finally(() => (isAnswered = true));
+      add.call(this, rows);
+    });
+    const sums = await runRound();
+    return { sums, wasAnswered, answer: await answer };
+  }
+
+  beforeEach(async () => {
+    await open(sign(true));
+    await report('a', 10);
+    await report('b', 20);
+  });
+
+  it('accepts reports for the next round', async () => {
+    const { sums, wasAnswered } = await interrupt(() => report('b', 5));
+    expect([wasAnswered, sums['b:general'].samples]).toEqual([true, 20]);
+    expect(await runRound()).toMatchObject({ 'b:general': { samples: 5 } });
+  });
+
+  it('lets no score change a claimed row', async () => {
+    const { sums, answer } = await interrupt(() => score(10, 20));
+    expect(answer).toMatchObject({ accepted: 0, skipped: { request_taken: 20 } });
+    expect(sums['b:general'].quality_samples).toBe(0);
+  });
+
+  it('lets no ranking id withdraw a claimed row', async () => {
+    sequence = 10;
+    const { sums } = await interrupt(() => report('b', 20, { ranking_id: 'private' }));
+    expect(sums['b:general'].samples).toBe(20);
+  });
+
+  it('shows each request once in the account', async () => {
+    const { wasAnswered, answer } = await interrupt(listOutcomes);
+    expect([wasAnswered, answer]).toEqual([true, [{}, { in_round: 30 }]]);
+  });
+
+  it.each<[string, () => Promise<unknown>]>([
+    ['retention', () => store.service.deleteExpired(Number.MAX_SAFE_INTEGER)],
+    ['a policy', () => store.service.setSignedPairs(sign(false).pairs)],
+  ])('defers %s', async (_, call) => {
+    const { sums, wasAnswered } = await interrupt(call);
+    expect([wasAnswered, sums['b:general'].samples]).toEqual([false, 20]);
+  });
+});
+
+describe.each([true, false])('when a policy switches quotas to %s', (quotas) => {
+  beforeEach(async () => {
+    await open(sign(quotas));
+    await adopt(sign(!quotas));
+    await report('a', 10);
+    store.nowMs += PERIOD_MS;
+  });
+
+  it('discards the waiting rows, and starts a new period', async () => {
+    startMs = await adopt(sign(quotas));
+    expect(startMs).toBe(store.nowMs);
+    await report('a', 3);
+    expect(await runRound()).toMatchObject({ 'a:general': { samples: 3 } });
+    expect(await listOutcomes()).toEqual([{}, { published: 3 }, { period_restarted: 10 }]);
+  });
+
+  it('skips a round until the store has switched', async () => {
+    await expect(runRound()).rejects.toMatchObject({ code: 'policy' });
+    expect(await store.service.status()).toMatchObject({ waiting: 10, claims: [] });
+  });
+
+  it('switches at the next attempt if the first one fails', async () => {
+    const { set } = PairBuckets.prototype as {
+      set: (this: PairBuckets, ...args: Parameters<PairBuckets['set']>) => void;
+    };
+    jest.spyOn(PairBuckets.prototype, 'set').mockImplementationOnce(function (this: PairBuckets, signed) {
+      set.call(this, signed);
+      throw new Error('disk full');
+    });
+    await expect(adopt(sign(quotas))).rejects.toThrow('disk full');
+    await adopt(sign(quotas));
+    expect((await store.service.status()).waiting).toBe(0);
+  });
+});
+
+it('returns nothing from a claim that preceded a switch', async () => {
+  await open(sign(true));
+  await report('a', 10);
+  const settle = jest.spyOn(store.service, 'settleClaim').mockResolvedValueOnce();
+  await runRound('unused');
+  await adopt(sign(false));
+  await store.service.settleClaim(settle.mock.calls[0][0]);
+  expect(await store.service.status()).toMatchObject({ waiting: 0, taken: 0 });
+  expect(await listOutcomes()).toEqual([{ expired: 10 }]);
+});
+
+it('starts a new period if quotas and periods begin together', async () => {
+  await open(sign(false), {}, false);
+  store.nowMs += PERIOD_MS;
+  expect(await adopt(sign(true))).toBe(store.nowMs);
+});
+
+it('skips a round whose pairs differ from those of the store', async () => {
+  await open(sign(true));
+  await adopt(sign(true, ['a', 'c']));
+  await expect(runRound()).rejects.toMatchObject({ code: 'policy' });
+});
+
+it('counts the reports that precede the first policy of a new node', async () => {
+  store = new SharingStore(directory(), {
+    layout: sign(true),
+    privacy_units: ['request'],
+    periods: { min_ms: PERIOD_MS },
+  });
+  [startMs, sequence] = [store.nowMs, 0];
+  await store.open(CLUSTER);
+  await report('a', 10);
+  expect(await adopt(sign(true))).toBeUndefined();
+  expect(await runRound()).toMatchObject({ 'a:general': { samples: 10 } });
+});
+
+it('accounts for the unlisted rows that a round without a period deletes', async () => {
+  await open(sign(true), {}, false);
+  await report('a', 10);
+  await report('private', 4);
+  await runRound();
+  expect(await listOutcomes()).toEqual([{}, { published: 10, unlisted: 4 }]);
+});
+
+describe.each([true, false])('with quotas %s and a small store', (quotas) => {
+  beforeEach(() => open(sign(quotas), { maxObservations: 450, maxRememberedRequests: 1000 }));
+
+  it('assigns the evicted requests of a missed round to its period', async () => {
+    await runRound();
+    await report('a', 2000);
+    const period = { startMs: store.nowMs, endMs: (store.nowMs += PERIOD_MS) };
+    const missed: KnownRound = { ...sumRound(createLayout(), [], 7), isOurs: false, timeMs: store.nowMs, period };
+    await store.service.learnRounds({ added: [missed], kept: [roundKey(missed.cluster, 7)] });
+    startMs = store.nowMs;
+    await report('a', 3000);
+    const listTotals = async (): Promise<number[]> =>
+      (await listOutcomes()).map((outcomes) => (Object.values(outcomes) as number[]).reduce((a, b) => a + b, 0));
+    expect(await listTotals()).toEqual([3000, 2000, 0]);
+    const { counted, omitted } = await store.service.forecast({ markMs: startMs });
+    expect(counted + omitted.unsampled).toBe(3000);
+    await runRound();
+    expect(await listTotals()).toEqual([0, 3000, 2000, 0]);
+  });
+
+  it('counts the scores that find no stored row as unmatched', async () => {
+    await report('b', 20);
+    await report('a', 3000);
+    const { waiting } = await store.service.status();
+    await score(0, 3020);
+    await score(3020, 7);
+    expect((await store.service.status()).rowCounts).toMatchObject({ scores: 3027, unmatchedScores: 3027 - waiting });
+  });
+
+  it('counts an early score as matched once its request is stored', async () => {
+    await score(0, 7);
+    await report('a', 5);
+    expect((await store.service.status()).rowCounts.unmatchedScores).toBe(2);
+  });
+
+  it('has a note on the limit that applies', async () => {
+    expect(await listNotes()).toEqual(quotas ? ['quota_limited'] : []);
+    await report('a', 451);
+    expect(await listNotes()).toEqual([quotas ? 'quota_limited' : 'store_full']);
+  });
+});
+
+it('divides maxRequestsPerRound equally among the pairs, and reports the effect', async () => {
+  await open(sign(true), { maxRequestsPerRound: 60 });
+  const prepare = jest.spyOn(store.service, 'prepare');
+  await report('a', 500);
+  expect(await runRound()).toMatchObject({ 'a:general': { samples: 30 } });
+  const { warnings } = await (prepare.mock.results[0].value as ReturnType<typeof store.service.prepare>);
+  expect(warnings).toMatchObject([
+    { reason: 'node_limit_reached', detail: expect.stringContaining('left out 70') as string },
+  ]);
+});
