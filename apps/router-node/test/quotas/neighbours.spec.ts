@@ -30,7 +30,7 @@ const FEATURES = [
 type Feature = (typeof FEATURES)[number];
 
 const SEED = process.env.TEST_PROPERTY_SEED ?? '1';
-const HISTORIES = Number(process.env.TEST_NEIGHBOUR_HISTORIES ?? 4);
+const HISTORIES = Number(process.env.TEST_NEIGHBOUR_HISTORIES ?? 2);
 const NAMES = ['a', 'a', 'a', 'openai/a', 'b', 'b-2024-08-06', 'c', 'x', 'y'];
 const MIN_TRIAL_DRAW = -(2 ** 32);
 

@@ -10,19 +10,19 @@ import { KnownNames } from './known-names';
 import { type NameEntry, NameLog } from './name-log';
 import { type RequesterHash } from './requester-hash';
 
-/** Determines the size of the index, and is not a limit. */
-const EXPECTED_REQUESTS = 250_000;
 const CHUNK = 5000;
 
 /** All methods that write run in the caller's transaction. */
 export class RetainedNames {
   private readonly log: NameLog;
 
+  /** @param expectedRequests determines the size of the index, and is not a limit */
   constructor(
     private readonly database: Database,
     private readonly hash: RequesterHash,
+    expectedRequests: number,
   ) {
-    this.log = new NameLog(database, EXPECTED_REQUESTS, 0, 'retained_names');
+    this.log = new NameLog(database, expectedRequests, 0, 'retained_names');
   }
 
   /**
