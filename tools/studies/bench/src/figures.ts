@@ -16,6 +16,7 @@ import {
   routerFloor,
   settleFloor,
 } from './floors';
+import { gatewayBenchmarks } from './gateway/benchmarks';
 import { historyBenchmarks } from './history';
 import { longestBlockMs } from './http/large-store';
 import { rankCpuRatio } from './http/paced-ranking';
@@ -135,6 +136,7 @@ export const figures: readonly Benchmark[] = [
   isolated('litellm_batch_cpu_ms', batchTargets, (bench) => bench.onNode(batchCpuMs)),
   isolated('signal_backlog_cpu_ratio', { target: 1.5, stretch: 1.1 }, measureSignalBacklog),
   ...ingestionBenchmarks,
+  ...gatewayBenchmarks,
   ...historyBenchmarks,
   ...verifiedInputBenchmarks,
   ...ownersProofBenchmarks,

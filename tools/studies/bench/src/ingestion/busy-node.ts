@@ -14,7 +14,7 @@ import { PAIRS, type Workload } from './workloads';
 /** Divides the node's limits and the number of reports, for a quick run. */
 export const SCALE = Number(process.env.BENCH_STORE_DIVISOR ?? 1);
 /** The defaults of `maxRememberedRequests` and `maxRequestsPerRound`. */
-const DEFAULT_LIMITS = { ids: 500_000, rows: 50_000 };
+export const DEFAULT_LIMITS = { ids: 500_000, rows: 50_000 };
 const FILL_BATCH = 10_000;
 const FILL_SETTINGS = { limits: { requestTimeoutMs: 600_000 } };
 const PERIOD_MS = 6 * HOUR_MS;

@@ -1,0 +1,115 @@
+/** The benchmarks of a busy gateway's node in a recommended fleet with quotas. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { extractArchive } from '@secagg/testbed/release-archive';
+import { type Bench } from '../bench';
+import { type Benchmark, shareRun, timesFloor } from '../benchmark';
+import { jsonFloor } from '../floors';
+import { SCALE } from '../ingestion/busy-node';
+import { readMemoryMb } from '../memory';
+import { type Gateway, useGateway } from './gateway';
+import { type GatewayRound, measureRound } from './round';
+import { GatewayTraffic } from './traffic';
+
+/** Release 0.12.0, the last without quotas. */
+const RELEASE = 'e66573f6';
+const PREFIX = SCALE === 1 ? 'gateway' : 'gateway_trial';
+const REPORTS = 1_000_000 / SCALE;
+/** The two nodes alternate after this many reports, so that changes in the machine's speed affect both. */
+const REPORTS_PER_BURST = 5000 / SCALE;
+const BATCH_SIZE = 100;
+const FILL_BATCH_SIZE = 1000;
+/** By Zipf's law, the busiest model has a quarter of the requests, and the quietest has 0.8%. */
+const UNEVEN_WEIGHTS = Array.from({ length: 30 }, (_, i) => 1 / (i + 1));
+/** Each pair receives about 11,900 reports for its 7,440 places. */
+const EVEN_WEIGHTS = Array.from({ length: 84 }, () => 1);
+const MEMORY_TARGETS = { target: 320, stretch: 280 };
+
+/** Returns each node's CPU time per report, including scores and cleanups. */
+async function sendAlternately(gateways: readonly Gateway[], batchSize: number): Promise<number[]> {
+  const before = gateways.map((gateway) => gateway.readCpuMs());
+  for (let sent = 0; sent < REPORTS; sent += REPORTS_PER_BURST)
+    for (const gateway of gateways) await gateway.send(Math.ceil(REPORTS_PER_BURST), batchSize);
+  for (const gateway of gateways) await gateway.finish();
+  return gateways.map((gateway, i) => (gateway.readCpuMs() - before[i]) / gateway.traffic.reports);
+}
+
+function recordRound({ note }: Bench, name: string, round: GatewayRound): void {
+  note(`${name}_preparation_s`, round.preparationMs / 1000);
+  note(`${name}_slot_s`, round.slotMs / 1000);
+  note(`${name}_round_cpu_s`, round.cpuMs / 1000);
+  note(`${name}_scores`, round.scores);
+}
+
+/** Returns the CPU time per report relative to the release, which has its own recommended fleet. */
+async function compareWithRelease(bench: Bench, current: Gateway): Promise<number> {
+  const { scripts, note } = bench;
+  const routerNode = extractArchive(RELEASE, join(scripts.bench, '../../../..'))('router-node');
+  const options = { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: false };
+  try {
+    return await useGateway({ ...scripts, routerNode }, options, async (release) => {
+      const [cpuMs, releaseCpuMs] = await sendAlternately([current, release], BATCH_SIZE);
+      note(`${PREFIX}_p30_report_cpu_ms`, cpuMs);
+      note(`${PREFIX}_p30_release_report_cpu_ms`, releaseCpuMs);
+      note(`${PREFIX}_p30_intake_peak_mb`, readMemoryMb(current.node, 'VmHWM'));
+      note(`${PREFIX}_p30_release_intake_peak_mb`, readMemoryMb(release.node, 'VmHWM'));
+      return cpuMs / releaseCpuMs;
+    });
+  } finally {
+    rmSync(join(routerNode, '../..'), { recursive: true, force: true });
+  }
+}
+
+const uneven = shareRun((bench) =>
+  useGateway(bench.scripts, { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: true }, async (gateway) => {
+    const cpuRatio = await compareWithRelease(bench, gateway);
+    const round = await measureRound(gateway);
+    recordRound(bench, `${PREFIX}_p30`, round);
+    return { cpuRatio, ...round };
+  }),
+);
+
+const full = shareRun((bench) =>
+  useGateway(bench.scripts, { traffic: new GatewayTraffic(EVEN_WEIGHTS), quotas: true }, async (gateway) => {
+    await sendAlternately([gateway], FILL_BATCH_SIZE);
+    const round = await bench.sampleSpeed(() => measureRound(gateway));
+    recordRound(bench, `${PREFIX}_p84`, round);
+    return { ...round, verifyMs: bench.verifyMs };
+  }),
+);
+
+export const gatewayBenchmarks: readonly Benchmark[] = [
+  {
+    name: `${PREFIX}_p30_cpu_ratio`,
+    target: 1.15,
+    stretch: 1,
+    measure: async (bench) => (await uneven(bench)).cpuRatio,
+  },
+  { name: `${PREFIX}_p30_peak_mb`, ...MEMORY_TARGETS, measure: async (bench) => (await uneven(bench)).peakMemoryMb },
+  { name: `${PREFIX}_p84_peak_mb`, ...MEMORY_TARGETS, measure: async (bench) => (await full(bench)).peakMemoryMb },
+  {
+    // The documentation promises that 0.6 cores suffice.
+    name: `${PREFIX}_p84_slot_ratio`,
+    target: 0.6,
+    stretch: 0.2,
+    async measure(bench: Bench): Promise<number> {
+      const { preparationMs, slotMs } = await full(bench);
+      return preparationMs / slotMs;
+    },
+  },
+  {
+    name: `${PREFIX}_p84_slowest_request_ms`,
+    ...timesFloor(500, 100, jsonFloor(1e6)),
+    async measure(bench: Bench): Promise<number> {
+      const { slowestMs, verifyMs } = await full(bench);
+      bench.verifyMs = verifyMs;
+      return slowestMs;
+    },
+  },
+  {
+    name: `${PREFIX}_p84_failed_requests`,
+    target: 0,
+    stretch: 0,
+    measure: async (bench) => (await full(bench)).failures,
+  },
+];

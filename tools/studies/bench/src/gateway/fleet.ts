@@ -1,0 +1,54 @@
+/** The fleet of a busy gateway: `--owners several` with six routers, of which this process simulates five. */
+import { epsilonToRho } from '@secagg/dp-noise';
+import { addRecommendedMinimum } from '@secagg/fixtures/recommended';
+import { recommendTerms } from '@secagg/protocol/internal';
+import { createSignedLayout, GENERAL_TASK, type SignedLayout } from '@secagg/schema/internal';
+import { type BenchFleet, listIds, PATIENT_TIMINGS } from '../fleet';
+
+export const GATEWAY_NODE = 'gateway';
+export const SIMULATED_ROUTERS = 5;
+const NODES = SIMULATED_ROUTERS + 1;
+const DELTA = 1e-6;
+/** A round can start as soon as the gateway has sent its reports. */
+const PERIOD_MS = 1;
+
+/**
+ * Starts the coordinator and every committee member except the gateway's node. The round has the default deadline.
+ * @returns the signed layout
+ */
+export async function startGatewayFleet(fleet: BenchFleet, models: string[], quotas: boolean): Promise<SignedLayout> {
+  const terms = recommendTerms({ owners: 'several', nodes: NODES, quotas });
+  const { committee, minParticipants, colluders, epsilon } = terms;
+  const members = listIds('member', committee.size - 1);
+  for (const id of members) fleet.enrolNode(id, ['committee']);
+  const candidates = [fleet.enrolNode(GATEWAY_NODE, ['router', 'committee']).id, ...members];
+
+  const withoutMinimum = createSignedLayout({ measures: terms.measures, pairs: { models, ...terms.pairs } });
+  const rho = epsilonToRho(epsilon, DELTA);
+  const choices = { nodes: NODES, threshold: committee.threshold, minParticipants, colluders, rho };
+  const layout = addRecommendedMinimum(withoutMinimum, choices)?.layout ?? withoutMinimum;
+  fleet.writePolicy(
+    {
+      privacy_units: ['request'],
+      layout,
+      periods: { min_ms: PERIOD_MS },
+      min_participants_per_group: minParticipants,
+      min_assumed_colluders: colluders,
+    },
+    { ...terms.policy, committee: { candidates, ...committee } },
+  );
+
+  const plan = {
+    cluster: fleet.cluster,
+    models,
+    tasks: [GENERAL_TASK],
+    minParticipantsPerGroup: minParticipants,
+    privacy: { epsilon },
+  };
+  // Profile only the gateway's node.
+  for (const name of ['coordinator', ...members]) fleet.processOptions.set(name, {});
+  await fleet.startCoordinator({ clusters: [plan], timings: PATIENT_TIMINGS });
+  await fleet.signReadsAs(fleet.operator);
+  await fleet.startNodes(members);
+  return layout;
+}

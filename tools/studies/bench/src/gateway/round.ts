@@ -1,0 +1,112 @@
+/** Runs a round with the gateway's node, measures how it responds meanwhile, and checks what it contributed. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
+import { findPairQuota, GENERAL_TASK, type PairQuota, SCORES_PER_PAIR } from '@secagg/schema/internal';
+import { prepareContributions } from '../http/contributions';
+import { readMemoryMb } from '../memory';
+import { connectRouters } from '../owners/fleet';
+import { GATEWAY_NODE } from './fleet';
+import { type Gateway } from './gateway';
+import { GatewayTraffic, REQUESTS_PER_SECOND, SUCCESS_RATE } from './traffic';
+
+const BATCH_SIZE = 100;
+const PROBE_INTERVAL_MS = (1000 * BATCH_SIZE) / REQUESTS_PER_SECOND;
+/** With this traffic, the simulated routers alone open every pair. */
+const SIMULATED_REQUESTS_PER_PAIR = 400;
+const DEVIATIONS = 6;
+
+interface Responsiveness {
+  /** The longest time for a batch of reports or a status request while the node prepares its contribution. */
+  readonly slowestMs: number;
+  readonly failures: number;
+}
+
+export interface GatewayRound extends Responsiveness {
+  readonly preparationMs: number;
+  /** The time from the announcement until the coordinator has acknowledged the contribution. */
+  readonly slotMs: number;
+  /** The node's CPU time for the whole round, including its work as a member and the concurrent reports. */
+  readonly cpuMs: number;
+  readonly peakMemoryMb: number;
+  /** The scores in the node's contribution, with its noise. */
+  readonly scores: number;
+}
+
+/** Throws if the node misses its slot, or if its part of the published sum does not match the gateway's traffic. */
+export async function measureRound(gateway: Gateway): Promise<GatewayRound> {
+  const { fleet, loggedAtMs } = gateway;
+  await connectRouters(fleet, await gateway.readMarkMs());
+  const cpuBeforeMs = gateway.readCpuMs();
+  const { round, ...open } = await fleet.startRound({ force: true });
+  const announcedAtMs = performance.now();
+  const config = roundConfigMessage.decode(open.announcement.body);
+  const responsiveness = await probe(gateway, config);
+
+  const requests = SIMULATED_REQUESTS_PER_PAIR * config.layout.keys.length;
+  const { bodies, sum } = prepareContributions(fleet.view, open, fleet.routers, { requests });
+  for (const body of bodies) await fleet.api.contribute(fleet.cluster, round, body);
+  await fleet.untilPublished(round);
+  const readResult = async () => (await fleet.router(GATEWAY_NODE).status()).signal_round ?? undefined;
+  await fleet.waitFor('the result', GATEWAY_NODE, 120_000, readResult);
+  const audited = await fleet.audit(round);
+  if (audited.kind !== 'opened' || audited.sums[0].size !== bodies.length + 1 || !audited.round.proofs())
+    throw new Error(`expected the round to include the gateway's node, with proofs\n${gateway.node.readLogTail()}`);
+  const contribution = audited.sums[0].values.map((value, i) => value - sum[i]);
+
+  const getElapsedMs = (message: string): number => (loggedAtMs.get(message) as number) - announcedAtMs;
+  return {
+    ...responsiveness,
+    preparationMs: getElapsedMs('contribution prepared'),
+    slotMs: getElapsedMs('contribution acknowledged'),
+    cpuMs: gateway.readCpuMs() - cpuBeforeMs,
+    peakMemoryMb: readMemoryMb(gateway.node, 'VmHWM'),
+    scores: checkContribution(gateway, config, contribution),
+  };
+}
+
+/** Continues the gateway's traffic, and requests the status as often, until the node has prepared its contribution. */
+async function probe(gateway: Gateway, { deadline_ms: deadlineMs }: RoundConfig): Promise<Responsiveness> {
+  // These reports belong to the next period, so they are not added to the expected counts.
+  const traffic = new GatewayTraffic(gateway.traffic.models.map(({ requests }) => requests));
+  let slowestMs = 0;
+  let failures = 0;
+  const time = async (path: string, body?: readonly object[]): Promise<void> => {
+    const startedMs = performance.now();
+    await gateway.call(path, body).catch(() => failures++);
+    slowestMs = Math.max(slowestMs, performance.now() - startedMs);
+  };
+  const calls: Promise<void>[] = [];
+  while (!gateway.loggedAtMs.has('contribution prepared') && Date.now() < deadlineMs) {
+    await pause(PROBE_INTERVAL_MS);
+    calls.push(time('/v1/observations', traffic.createBatch(BATCH_SIZE)), time('/v1/status'));
+  }
+  await Promise.all(calls);
+  if (!gateway.loggedAtMs.has('contribution prepared'))
+    throw new Error(`the node did not prepare its contribution\n${gateway.node.readLogTail()}`);
+  return { slowestMs, failures };
+}
+
+/** Compares each pair's requests, successes and scores with the traffic, and returns the number of scores. */
+function checkContribution({ layout, traffic }: Gateway, config: RoundConfig, contribution: Float64Array): number {
+  const { keys, fields } = config.layout;
+  const limits = findPairQuota(layout.pairs) as PairQuota;
+  const noiseVariance = config.privacy.noise_variance_numerator / config.privacy.noise_variance_denominator;
+  let total = 0;
+  for (const { model, requests, scores } of traffic.models) {
+    const offset = keys.indexOf(`${model}:${GENERAL_TASK}`) * fields.length;
+    const check = (name: string, expected: number, samplingVariance: number, count = 0): number => {
+      const f = fields.findIndex((field) => field.name === name);
+      const { scale, centre_units: centre } = fields[f];
+      const actual = (contribution[offset + f] + centre * count) / scale;
+      if (Math.abs(actual - expected) <= DEVIATIONS * Math.sqrt(samplingVariance + noiseVariance / scale ** 2))
+        return actual;
+      throw new Error(`expected about ${Math.round(expected)} ${name} for ${model}, got ${Math.round(actual)}`);
+    };
+    const counted = Math.min(requests, limits.requests);
+    const retainedScores = scores * Math.min(1, limits.quota / requests);
+    check('samples', counted, 0);
+    check('successes', SUCCESS_RATE * counted, SUCCESS_RATE * (1 - SUCCESS_RATE) * counted, counted);
+    total += check('quality_samples', Math.min(retainedScores, SCORES_PER_PAIR), retainedScores);
+  }
+  return total;
+}
