@@ -38,18 +38,25 @@ function getSquaredExchange(fields: readonly FieldSpec[]): number {
   return square(Math.ceil(Math.sqrt(exact)) + ROUNDING_UNITS);
 }
 
+/** Returns the lowest scale of `samples` and `presence` at which an added request is as far as an exchange. */
+function getRequestScale(fields: readonly FieldSpec[]): number {
+  const spare = getSquaredExchange(fields) - sumSquares(fields.filter((field) => !countsAllRequests(field)));
+  return Math.ceil(Math.sqrt(spare / fields.filter(countsAllRequests).length));
+}
+
 /** @param fields the fields of signed pairs, with one field for each histogram */
 export function raiseCounts(fields: readonly FieldSpec[]): FieldSpec[] {
   const raised = fields.map((field) =>
     countsOptionalValues(field) ? rescale(field, Math.round(OPTIONAL_COUNT_FACTOR * field.scale)) : field,
   );
-  const spare = getSquaredExchange(raised) - sumSquares(raised.filter((field) => !countsAllRequests(field)));
-  const scale = Math.ceil(Math.sqrt(spare / raised.filter(countsAllRequests).length));
+  const scale = getRequestScale(raised);
   return raised.map((field) => (countsAllRequests(field) ? rescale(field, scale) : field));
 }
 
-/** Recognises the fields of {@link raiseCounts} in a round, which does not state whether its policy has a quota. */
+/**
+ * Recognises the fields of {@link raiseCounts} in a round, which does not state whether its policy has a quota. The
+ * scale must match exactly, because an unsigned layout can give `samples` any higher weight.
+ */
 export function coversExchange(fields: readonly FieldSpec[]): boolean {
-  const { request } = listRowKinds(fields);
-  return sumSquares(request) >= getSquaredExchange(request);
+  return fields[0].scale === getRequestScale(listRowKinds(fields).request);
 }

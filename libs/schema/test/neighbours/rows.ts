@@ -1,0 +1,56 @@
+/** Neighbours that consist of observations, through the node's selection and its scores beyond the limit. */
+import { accumulate, type RewardObservation } from '../../src';
+import { addExtraScores, type DrawnRow, selectRows } from '../../src/internal';
+import { type Choices, createRound, getFactor, KEY, PAIR, type Terms } from './search';
+
+type Row = RewardObservation & DrawnRow;
+
+const COMMON_ROWS = 3;
+/** Each limit per pair, with its cap on presence. */
+const LIMITS = [
+  [1, 1],
+  [2, 1],
+  [3, 3],
+  [9, 9],
+];
+
+function chooseRow(choices: Choices, id: number): Row[] {
+  const cost = choices.optionalShare();
+  const row = {
+    ...PAIR,
+    id,
+    key: KEY,
+    draw: choices.fraction(),
+    success: choices.flag(),
+    quality: choices.optionalShare(),
+    latency_s: choices.pick([0, 1, 2, 1e5, 9 * choices.fraction()]),
+    tokens: 1e6,
+    cost_usd: cost && 1000 * cost,
+    output_tokens: choices.pick([undefined, 128, 512, 1e6]),
+  };
+  return choices.pick([[row], [row], []]);
+}
+
+/**
+ * Scores two stores that each have at most one row that the other lacks. That covers an added request, a changed
+ * request, and a request that displaces another from the store.
+ * @param change only neighbours of this kind score, because an added request is a local maximum that hides exchanges
+ */
+export function createRowScorer(terms: Terms, change: 'added' | 'exchanged'): (choices: Choices) => number {
+  const rounds = LIMITS.map(([limit, cap]) => createRound(terms, limit, cap));
+  return (choices) => {
+    const round = choices.pick(rounds);
+    const scoresPerPair = choices.pick([0, 1, 2, 3]);
+    const common = Array.from({ length: COMMON_ROWS }, (_, id) => chooseRow(choices, id)).flat();
+    const [a, b] = [COMMON_ROWS, COMMON_ROWS + 1].map((id) => {
+      const rows = [...common, ...chooseRow(choices, id)];
+      const { selected } = selectRows(round.layout, rows, { maxRequests: Infinity });
+      const { vector } = accumulate(round.layout, selected);
+      const uncounted = rows.filter((row) => !selected.includes(row));
+      const scored = uncounted.flatMap(({ quality, ...row }) => (quality === undefined ? [] : { ...row, quality }));
+      addExtraScores(round.layout, vector, scored, scoresPerPair);
+      return vector;
+    });
+    return (a[0] === b[0]) === (change === 'exchanged') ? getFactor(round, a, b) : 0;
+  };
+}
