@@ -72,6 +72,25 @@ describe('without maxParticipants', () => {
   });
 });
 
+describe('with signed pairs', () => {
+  /** The slots are those of docs/design/protocol.md, "The slot", for a new member's settings. */
+  it.each([
+    { pairs: 12, quotas: false, slotMs: 26_000 },
+    { pairs: 12, quotas: true, slotMs: 24_200 },
+    { pairs: 84, quotas: true, slotMs: 95_700 },
+    { pairs: 512, quotas: true, slotMs: 389_600 },
+  ])('sets the deadline shortly after the slot for %j', async ({ pairs, quotas, slotMs }) => {
+    const models = Array.from({ length: pairs }, (_, i) => `m${i}`);
+    const signed = { models, maxRequests: 2500, proofs: false, quotas };
+    const layout = createSignedLayout({ measures: ['success'], pairs: signed });
+    await grow(4, { durationMs: 30_000, privacy: { epsilon: 0.5 } }, { layout, privacy_units: ['request'] });
+    const round = await announce();
+    const marginMs = round.deadline_ms - round.round_time_ms - slotMs;
+    expect(marginMs).toBeGreaterThan(15_000);
+    expect(marginMs).toBeLessThan(30_000);
+  });
+});
+
 it('honours and reports a configured limit below the roster', async () => {
   await grow(6, { maxParticipants: 4 });
   expect((await announce()).max_participants).toBe(4);

@@ -3,7 +3,7 @@
 import { decodeCbor } from './cbor.mjs';
 import { check, createCheck } from './errors.mjs';
 import * as f from './fields.mjs';
-import { hasReservedTask, listSignedKeys } from './signed-pairs.mjs';
+import { checkPairLimits, hasReservedTask, listSignedKeys } from './signed-pairs.mjs';
 
 const KIB = 1024;
 const MIB = 1024 * 1024;
@@ -54,10 +54,10 @@ function signedPairs(value, path) {
     max_requests: f.uint(1, MILLION),
     proofs: f.bool,
     minimum: f.optional(pairMinimum),
+    quota: f.optional(f.uint(800, 1_280_000)),
   })(value, path);
+  checkPairLimits(value, path);
   const checkValid = createCheck('invalid', path);
-  checkValid(!value.minimum || value.proofs, 'a minimum requires proofs');
-  checkValid((value.minimum?.requests ?? 0) <= value.max_requests, 'minimum.requests must not exceed max_requests');
   checkValid(value.tasks.includes('general'), 'tasks must include general');
   checkValid(value.models.length * value.tasks.length <= 65_536, 'expected at most 65536 pairs');
   for (const key of listSignedKeys(value)) {

@@ -1,5 +1,6 @@
 // Derives and decodes the layout that a policy signs (docs/design/protocol.md, "Signed layouts").
 import { createCheck } from './errors.mjs';
+import { ceilDivide, ceilSqrt } from './integers.mjs';
 import { checkSignedPairs, hasReservedTask } from './signed-pairs.mjs';
 
 function doubleFrom(first, length) {
@@ -30,6 +31,24 @@ const WEIGHTS = [
   ['speed_knot', 'speed', 0.75, 0, 0],
 ];
 
+// Returns the scale of each count under a quota (docs/design/protocol.md, "Quotas"). `specs` has each name once.
+function deriveQuotaScales(specs) {
+  const scales = {};
+  let [added, exchanged] = [0, 0];
+  for (const { name, bound_units: bound, centre_units: centre, successes_only: isOfSuccesses } of specs) {
+    if (name === 'presence' || name.endsWith('samples')) continue;
+    const count = specs.find((spec) => spec.name === `${name}_samples`);
+    if (count) scales[count.name] = Math.floor((16 * count.scale + 5) / 10);
+    const own = (bound - centre) ** 2 + (scales[count?.name] ?? 0) ** 2;
+    added += own;
+    exchanged += KNOTS[name] && !isOfSuccesses ? 2 * own : Math.max(own, bound ** 2);
+  }
+  const shared = specs.some(({ name }) => name === 'presence') ? 2n : 1n;
+  const distance = ceilSqrt(BigInt(exchanged)) + 5n;
+  const scale = Number(ceilSqrt(ceilDivide(distance ** 2n - BigInt(added), shared)));
+  return { ...scales, samples: scale, presence: scale };
+}
+
 export function deriveFields(signed, isSampled) {
   const column = isSampled ? 2 : Number(signed.input === 'signals');
   const cost = signed.max_cost_nano_usd_per_token;
@@ -39,8 +58,7 @@ export function deriveFields(signed, isSampled) {
     latency: (signed.max_latency_ms ?? 60_000) / 1000,
     cost: (cost ?? 100_000) / 1e9,
   };
-  const fields = [];
-  let squares = 0;
+  const specs = [];
   for (const [name, measure, ...weights] of WEIGHTS) {
     const range = Math.round((signed.units_per_request ?? 12_800) * weights[column]);
     if (range === 0 || !signed.measures.includes(measure) || (isSampled && measure === 'cost' && !cost)) continue;
@@ -48,11 +66,14 @@ export function deriveFields(signed, isSampled) {
     const scale = bounds[name] ? Math.max(1, Math.round((2 * range) / bounds[name])) : range;
     const bound = Math.round((bounds[name] ?? 1) * scale);
     const centre = bounds[name] ? Math.floor(bound / 2) : 0;
-    squares += (bound - centre) * (bound - centre);
     const spec = { name, scale, bound_units: bound, centre_units: centre };
     if (signed.pairs && ['latency_knot', 'speed_knot'].includes(name)) spec.successes_only = true;
-    fields.push(...Array(KNOTS[name]?.length ?? 1).fill(spec));
+    specs.push(spec);
   }
+  const raised = signed.pairs?.quota ? deriveQuotaScales(specs) : {};
+  for (const spec of specs) if (raised[spec.name]) spec.scale = spec.bound_units = raised[spec.name];
+  const squares = specs.reduce((sum, spec) => sum + (spec.bound_units - spec.centre_units) ** 2, 0);
+  const fields = specs.flatMap((spec) => Array(KNOTS[spec.name]?.length ?? 1).fill(spec));
   const step = Math.floor(Math.sqrt(squares / 29));
   const scales = isSampled ? {} : { quality: 10 * step, quality_samples: 2 * step };
   return fields.map((spec) => (scales[spec.name] ? { ...spec, comparison_scale: scales[spec.name] } : spec));

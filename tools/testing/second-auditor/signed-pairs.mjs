@@ -13,6 +13,16 @@ export function getKeyLimit(layout, key) {
   return hasReservedTask(key) ? RESERVED_KEY_LIMIT : layout.max_requests_per_pair;
 }
 
+// Checks a policy's minimum and quota against the other members of its `pairs`.
+export function checkPairLimits({ models, tasks, max_requests: limit, proofs, minimum, quota }, path) {
+  const checkValid = createCheck('invalid', path);
+  checkValid(!minimum || proofs, 'a minimum requires proofs');
+  checkValid((minimum?.requests ?? 0) <= limit, 'minimum.requests must not exceed max_requests');
+  if (quota === undefined) return;
+  checkValid(quota >= limit, 'quota must not be below max_requests');
+  checkValid(models.length * tasks.length * quota <= 1_280_000, 'quota times the pairs must not exceed 1280000');
+}
+
 export function checkSignedPairs(pairs, { layout, privacy, groups }) {
   const checkPolicy = createCheck('policy', 'announcement');
   checkPolicy(

@@ -19,6 +19,7 @@ const settings = fc.record({
   costBoundUsdPerToken: fc.constantFrom(1e-9, 1e-4, 0.777, 1),
   limit: fc.constantFrom(1, 2500, 100_000, 1_000_000),
   noise: fc.constantFrom(0, 0, 5, 200),
+  quotas: fc.boolean(),
 });
 
 /** Checks the vector with the most adverse noise for each range, and that one of these opens exactly. */

@@ -9,13 +9,15 @@ export type PairOptions = NonNullable<Parameters<typeof createSignedLayout>[0]> 
   readonly keys?: string[];
   readonly limit?: number;
   readonly minimum?: PairMinimum;
+  readonly quotas?: boolean;
   /** One router's noise, as a multiple of the sensitivity. */
   readonly noise?: number;
 };
 
 export function createPairTerms(options: PairOptions = {}): InputTerms & { layout: RoundLayout } {
-  const { keys = [`${WATCHED.model}:${WATCHED.task}`, 'm:general'], limit = 2500, noise = 1, minimum } = options;
-  const signed = createSignedLayout({ ...options, pairs: { models: ['m'], maxRequests: limit, minimum } });
+  const { keys = [`${WATCHED.model}:${WATCHED.task}`, 'm:general'], limit = 2500, noise = 1 } = options;
+  const { minimum, quotas } = options;
+  const signed = createSignedLayout({ ...options, pairs: { models: ['m'], maxRequests: limit, minimum, quotas } });
   const total = sumPairLimits(keys, limit);
   const limits = { max_requests_per_router: total, max_requests_per_pair: limit, max_participants: 1000 };
   const version2 = signed.version && { version: signed.version, ...(minimum && { pair_minimum: minimum }) };

@@ -18,6 +18,16 @@ const INEQUALITIES: Record<string, Record<string, bigint>[]> = {
     { quality_samples: 5n, quality: 2n },
   ],
   requests: [...SHARED, { successes: 3n, samples: 3n, latency_knot: -4n }, { samples: 3n, cost_knot: -4n }],
+  // With quotas, `samples` has 28,979 units and `quality_samples` 15,360, so most ratios are rounded up.
+  quotas: [
+    { samples: 57n, successes: -128n },
+    { samples: 57n, successes: 128n },
+    { quality_samples: 107n, quality: -128n },
+    { quality_samples: 107n, quality: 128n },
+    { samples: 17n, quality_samples: -32n },
+    { successes: 192n, samples: 85n, latency_knot: -256n },
+    { samples: 85n, cost_knot: -256n },
+  ],
   speed: [...SHARED, { successes: 3n, samples: 3n, speed_knot: -8n }],
   signals: [
     ...SHARED.slice(0, 2),

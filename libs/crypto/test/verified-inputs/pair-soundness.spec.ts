@@ -6,21 +6,26 @@ import { buildPairStatement } from '../../src/verified-inputs/pair-statement';
 import { assignValues, buildWitness, toDigits } from '../../src/verified-inputs/witness';
 import { committee, context, seededRandom, seeds } from './fixture';
 import { listViolations, Oracle, readValues, readWords } from './oracle';
-import { createPairTerms } from './pair-fixture';
+import { createPairTerms, type PairOptions } from './pair-fixture';
 import { abs, applyForm, type Form, listForms, listViolated } from './pair-oracle';
 
 const random = seededRandom('pairs');
 const MINIMUM = { routers: 3, requests: 400 };
+const VARIANTS: Record<string, PairOptions> = {
+  requests: {},
+  signals: { input: 'signals' },
+  speed: { measures: ['success', 'quality', 'speed'] },
+  quotas: { quotas: true },
+};
 
 describe.each([
   ['requests', 1],
   ['requests', 0],
   ['signals', 1],
   ['speed', 1],
+  ['quotas', 1],
 ] as const)('with %s and %i times the sensitivity as noise', (input, noise) => {
-  const terms = createPairTerms(
-    input === 'speed' ? { measures: ['success', 'quality', 'speed'], noise } : { input, noise },
-  );
+  const terms = createPairTerms({ ...VARIANTS[input], noise });
   const statement = buildPairStatement(terms);
   const proofs = InputProofs.create(terms, committee, 47);
   const forms = listForms(terms, input);
@@ -135,6 +140,11 @@ describe('at the limits of the terms', () => {
       expect(constraints.length + 2).toBeLessThan(2 ** 13);
       expect(valueCount * 2 * Math.exp(-50)).toBeLessThan(getPairTruncationProbability(terms.layout));
     }
+  });
+
+  it.each(['requests', 'signals'] as const)('can prove the highest limit with quotas and %s', (input) => {
+    for (const minimum of [undefined, MINIMUM])
+      expect(findTermsProblem(createPairTerms({ input, minimum, quotas: true, limit: 1_000_000 }))).toBeUndefined();
   });
 
   it('rejects too many watched pairs', () => {

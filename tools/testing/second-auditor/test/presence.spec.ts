@@ -26,9 +26,9 @@ import { auditTwice, runRound } from './verified-rounds';
 const USAGE = { lone: [0, 100, 0, 0], shared: [40, 0, 100, 40], two: [100, 100, 0, 0] };
 const both = (verdict: string) => ({ first: verdict, second: verdict });
 
-function run(input: 'requests' | 'signals', measures?: string[], hasMinimum = true) {
+function run(input: 'requests' | 'signals', measures?: string[], hasMinimum = true, quotas = false) {
   const minimum = hasMinimum ? { routers: 3, requests: 40 } : undefined;
-  const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum };
+  const pairs = { models: Object.keys(USAGE), maxRequests: 100, minimum, quotas };
   const listRows = (r: number) =>
     Object.entries(USAGE).flatMap(([model, counts]) =>
       Array.from({ length: counts[r] }, () => ({
@@ -65,6 +65,12 @@ it('accepts a round in which only the shared pair is open', () => {
 
 it('accepts such a round with signals', () => {
   expect(run('signals').audit()).toEqual(both('accepted'));
+});
+
+it.each(['requests', 'signals'] as const)('accepts such a round with quotas and %s', (input) => {
+  const withQuotas = run(input, undefined, true, true);
+  expect(withQuotas.audit()).toEqual(both('accepted'));
+  expect(Object.keys(withQuotas.result.signal.reward_signals)).toEqual(['shared:general']);
 });
 
 it.each([true, false])('accepts a round with speed (minimum: %s)', (hasMinimum) => {

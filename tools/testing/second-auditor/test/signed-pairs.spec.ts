@@ -24,6 +24,7 @@ import {
   getPairLimit,
   sumPairLimits,
 } from '@secagg/schema/internal';
+import { deriveFields } from '../signed-layout.mjs';
 import { checkPairProofs } from '../verified-inputs/ranges.mjs';
 import { auditTwice, now, random, type RoundOptions, runRound } from './verified-rounds';
 
@@ -32,6 +33,7 @@ interface Options extends RoundOptions {
   readonly layout?: Parameters<typeof createSignedLayout>[0];
   readonly limit?: number;
   readonly proofs?: boolean;
+  readonly quotas?: boolean;
 }
 
 const MODELS = ['a', 'b'];
@@ -53,8 +55,8 @@ function fillKeys(layout: RoundLayout): Float64Array {
   return accumulate(layout, rows).vector.map((units, i) => (units * getLimit(i)) / 10);
 }
 
-function run({ layout, limit = 50, proofs, ...options }: Options = {}): Round {
-  const signed = createSignedLayout({ ...layout, pairs: { models: MODELS, maxRequests: limit, proofs } });
+function run({ layout, limit = 50, proofs, quotas, ...options }: Options = {}): Round {
+  const signed = createSignedLayout({ ...layout, pairs: { models: MODELS, maxRequests: limit, proofs, quotas } });
   return runRound({
     ...options,
     policy: { protocol_versions: [1, 2, 3, 4], ...options.policy },
@@ -92,6 +94,8 @@ describe.each(['requests', 'signals'] as const)('a round with %s at every limit'
     ['periods', { cluster: { periods: { min_ms: 1000 } }, plan: { startMs: now - 1000 } }],
     ['no noise', { rho: 'unsafe-none' }],
     ['no proofs and restricted readers', { proofs: false, rho: 'unsafe-none', policy: { readers: 'members' } }],
+    ['quotas', { quotas: true, rho: 'unsafe-none' }],
+    ['quotas but no proofs', { quotas: true, proofs: false, rho: 'unsafe-none' }],
     ['no quality', { layout: { measures: ['success', 'latency'] } }],
     ['extreme limits and noise', { limit: 1_000_000, rho: 1e-6, layout: { latencyBoundSeconds: 10_853 } }],
   ])('passes both auditors with %s', (_, options) => {
@@ -124,6 +128,37 @@ describe('a router that exceeds a limit', () => {
   ])('makes %s implausible without proofs', (key, field) => {
     const { implausible } = expectAccepted(run({ rho, proofs: false, forge: exceed(key, field) }));
     expect(implausible).toMatchObject([{ reason: 'out_of_range', key, field }]);
+  });
+});
+
+describe('a policy with quotas', () => {
+  const rho = 'unsafe-none';
+
+  it('rejects a round with the fields of a policy without them', () => {
+    const round = run({ quotas: true, proofs: false });
+    const fields = buildSignedFields(createSignedLayout({ pairs: { models: MODELS, maxRequests: 50 } }));
+    expect(auditChanged(round, { layout: { ...round.round.config.layout, fields } })).toEqual(both('policy'));
+  });
+
+  it.each(['samples', 'quality_samples'])('rejects a proof that exceeds the limit of %s', (field) => {
+    const round = run({ quotas: true, rho, forge: exceed('a:general', field, 'invalid-proof') });
+    expect(auditChanged(round, {})).toEqual(both('bad_proof'));
+  });
+
+  it('has the same fields in both implementations, for all measures', () => {
+    const sets = ['latency', 'quality', 'cost', 'speed'].reduce(
+      (all, measure) => all.flatMap((set) => [set, [...set, measure]]),
+      [['success']],
+    );
+    for (const measures of sets)
+      for (const input of measures.includes('speed') ? (['requests'] as const) : (['requests', 'signals'] as const))
+        for (const minimum of [undefined, { routers: 3, requests: 50 }])
+          for (const units of [100, 333, 400, 12_800]) {
+            const pairs = { models: MODELS, maxRequests: 50, minimum, quotas: true };
+            const options = { input, measures, latencyBoundSeconds: 7.777, pairs };
+            const signed = { ...createSignedLayout(options), units_per_request: units };
+            expect(deriveFields(signed, false)).toEqual(buildSignedFields(signed));
+          }
   });
 });
 

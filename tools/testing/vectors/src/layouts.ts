@@ -11,6 +11,7 @@ import {
 } from '@secagg/schema/internal';
 
 const VALUES = { success: true, latency_s: 5.3, quality: 1, cost_usd: 0.003, tokens: 1000 };
+const QUOTAS = { models: ['a'], tasks: ['chat'], maxRequests: 2500, quotas: true };
 
 function describeLayout(signed: SignedLayout, sampled = false) {
   const keys = [...buildWatchKeys(['a', 'b']), 'a:chat'];
@@ -48,6 +49,9 @@ export const generateLayoutVectors = () => ({
     describeLayout(createSignedLayout({ input: 'signals' })),
     describeLayout(createSignedLayout({ input: 'signals', measures: ['success', 'latency'], latencyBoundSeconds: 7 })),
     describeLayout(createSignedLayout({ costBoundUsdPerToken: 3e-5, suites: ['rlwe-2048'] }), true),
+    describeLayout(createSignedLayout({ pairs: { ...QUOTAS, minimum: { routers: 3, requests: 400 } } })),
+    describeLayout(createSignedLayout({ input: 'signals', pairs: QUOTAS })),
+    describeLayout(createSignedLayout({ measures: ['success', 'speed'], suites: ['rlwe-2048'], pairs: QUOTAS })),
   ],
   histograms: [
     describeHistogram([3, -20, 41, 700, 2100, 900, 60, 39, 80, -5, 0, 12, 150, 45, -31, 7, 99, 2], 20),

@@ -39,8 +39,14 @@ interface StatementCase {
   readonly cases: readonly ProofCase[];
 }
 
-function buildStatement(input: 'requests' | 'signals', minimum?: PairMinimum, measures?: string[]): StatementCase {
-  const signed = createSignedLayout({ input, measures, pairs: { models: ['m'], maxRequests: LIMIT, minimum } });
+interface StatementOptions {
+  readonly minimum?: PairMinimum;
+  readonly measures?: readonly string[];
+  readonly quotas?: boolean;
+}
+
+function buildStatement(input: SignedLayout['input'], { minimum, measures, quotas }: StatementOptions = {}): StatementCase {
+  const signed = createSignedLayout({ input, measures, pairs: { models: ['m'], maxRequests: LIMIT, minimum, quotas } });
   const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
   const total = sumPairLimits(keys, LIMIT);
   const limits = { max_requests_per_router: total, max_requests_per_pair: LIMIT, max_participants: 8 };
@@ -87,7 +93,8 @@ export const generateSignedPairVectors = (): SignedPairVectors => ({
   statements: [
     buildStatement('requests'),
     buildStatement('signals'),
-    buildStatement('requests', { routers: 3, requests: 1 }),
-    buildStatement('requests', undefined, ['success', 'speed']),
+    buildStatement('requests', { minimum: { routers: 3, requests: 1 } }),
+    buildStatement('requests', { measures: ['success', 'speed'] }),
+    buildStatement('signals', { minimum: { routers: 3, requests: 1 }, quotas: true }),
   ],
 });
