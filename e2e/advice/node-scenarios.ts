@@ -165,4 +165,26 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
       },
     ],
   },
+  {
+    name: 'a busy member of a fleet without quotas',
+    createFleet: () => new Fleet([NODE, ...OTHERS]),
+    async start(fleet) {
+      await fleet.initialise({ options: '--owners several --models busy --quotas off' });
+      await fleet.startCoordinator();
+      await fleet.enrol();
+      await restartNode(fleet, { SECAGG_MAX_OBSERVATIONS: '100' });
+    },
+    cases: [
+      {
+        reason: 'store_full',
+        node: NODE,
+        commands: ['fleet policy', 'fleet publish'],
+        cause: (fleet) =>
+          fleet
+            .node(NODE)
+            .client.postObservations(Array.from({ length: 101 }, () => ({ model: 'busy', task: 'general', success: true, latency_s: 1 }))),
+        isFix: true,
+      },
+    ],
+  },
 ];
