@@ -176,9 +176,10 @@ describe('with several owners', () => {
     for (const directory of ['first', 'second']) {
       const { privacy } = await fleet.json(`join ${fleet.url} @${locateFile('f')}`, directory);
       expect(String(privacy)).toMatch(
-        /2500 requests per pair.*displaces another, and has an epsilon of up to 0\.7.*task.* 1\.05\./,
+        /2500 requests per pair.*hold at any traffic.*task has an epsilon of up to 0\.73/,
       );
-      expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', maxRequestsPerRound: 100_000 });
+      expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', scoresPerPair: 250 });
+      expect(readNodeSettings(fleet.at(directory))).not.toHaveProperty('maxRequestsPerRound');
       expect(await maintain(fleet)).toContain('approved f');
       await fleet.json('routers revoke f');
       await fleet.json('routers invite f --preapprove');

@@ -41,7 +41,7 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   for (const text of [out, whole]) expect(text.replace(/\s+/g, ' ')).toMatch(/dominate quality.* its volume/);
   for (const text of [out, whole])
     expect(text.replace(/\s+/g, ' ')).toMatch(
-      /up to 0\.73 per round and 12\.1 in any 30 days\. Rarer cases.* higher still/,
+      /has quotas, so these values hold at any traffic\..* Rarer cases.* higher/,
     );
   const result = await json(...line.split(' '));
   expect(whole).toContain((result.privacy as string[]).join('\n\n'));
@@ -50,8 +50,8 @@ it('summarises the guarantee, and names the file with all of it', async () => {
   expect(out.split('\n').length).toBeLessThanOrEqual(22);
 });
 
-it("includes the node's own limit in the guarantee", () =>
-  expect(readFileSync(fleet.at('a/privacy.txt'), 'utf8')).toContain('at most 100000 observations'));
+it('includes what the node counts in the guarantee', () =>
+  expect(readFileSync(fleet.at('a/privacy.txt'), 'utf8')).toContain('counts at most 2500 of them'));
 
 it("saves the gateway's lines with the node's current port", async () => {
   const out = await show(`join ${fleet.url} @${fleet.directory.at('invitations', 'a.txt')} --dir ${fleet.at('a')}`);

@@ -1,10 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { createTermsRecord, getTerms, locateTermsRecord } from '@secagg/host';
+import { recommendTerms } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { compareWithAcceptedTerms } from './guarantee';
+import { type NodeSettings } from '../node/node-directory';
+import { compareWithAcceptedTerms, type Guarantee, recordGuarantee } from './guarantee';
+import { type JoinPlan } from './join-plan';
 
 const directory = mkdtempSync(join(tmpdir(), 'secagg-guarantee-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -23,4 +27,53 @@ it.each([
   const record = createTermsRecord(getTerms(createPolicy(recorded).layout), 1, 0);
   writeFileSync(locateTermsRecord(directory), JSON.stringify(record));
   expect(compareWithAcceptedTerms(directory, createPolicy(routers))).toHaveLength(warnings);
+});
+
+describe('with the guarantee of a recommended policy', () => {
+  const record = (quotas: boolean, settings: NodeSettings = {}): Guarantee =>
+    recordGuarantee(createPlan(quotas), { scoresPerPair: 250, ...settings });
+
+  function createPlan(quotas: boolean): JoinPlan & { readonly policy: ClusterPolicy } {
+    const terms = recommendTerms({ owners: 'several', nodes: 6, quotas });
+    const pairs = { models: ['a', 'b'], minimum: { routers: 3, requests: 400 }, ...terms.pairs };
+    const policy = {
+      layout: createSignedLayout({ measures: terms.measures, pairs }),
+      max_round_rho_units: rhoToBudgetUnits(epsilonToRho(0.5, 1e-6)),
+      budget_rho_units: rhoToBudgetUnits(epsilonToRho(8, 1e-6)),
+      budget_window_days: 30,
+      periods: { min_ms: 3_600_000 },
+    };
+    const view = { policy: { version: 1, committee: { threshold: 2 }, protocol_versions: [1], clusters: [policy] } };
+    return { directory, view, policy } as unknown as JoinPlan & { readonly policy: ClusterPolicy };
+  }
+
+  it('states no second figure for busy routers with quotas', () => {
+    const { privacy, privacySummary } = record(true);
+    expect(String(privacySummary)).toMatch(/at most 0\.5 per round and 8 in any 30 days.*hold at any traffic/);
+    expect(String(privacy)).toMatch(/up to 15625 reported requests, and counts at most 2500.*task has .* 0\.73/);
+    expect(String([privacy, privacySummary])).not.toMatch(/busy|12\.1|at a limit/);
+  });
+
+  it('states the higher figures without quotas', () => {
+    const { privacy, privacySummary } = record(false, { maxRequestsPerRound: 100_000 });
+    for (const text of [privacy, privacySummary]) expect(String(text)).toContain('0.73 per round and 12.1 in any 30');
+    expect(String(privacy)).toContain('at most 100000 observations');
+  });
+
+  it.each([
+    [true, false, 1],
+    [true, true, 0],
+    [false, true, 0],
+  ])('compares recorded quotas (%s) with the policy (%s)', (recorded, quotas, warnings) => {
+    record(recorded);
+    expect(compareWithAcceptedTerms(directory, createPlan(quotas).policy)).toHaveLength(warnings);
+  });
+
+  it('warns about dropped quotas even if the record is lost', () => {
+    record(true);
+    rmSync(locateTermsRecord(directory));
+    expect(compareWithAcceptedTerms(directory, createPlan(false).policy)).toEqual([
+      expect.stringContaining('had quotas'),
+    ]);
+  });
 });

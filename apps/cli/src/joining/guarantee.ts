@@ -22,12 +22,17 @@ export interface Guarantee {
 /** Call this before {@link recordGuarantee}, because the node compares its policy only with the latest record. */
 export function compareWithAcceptedTerms(directory: string, { layout }: ClusterPolicy): string[] {
   const { terms: accepted, problem } = readAcceptedTerms(directory);
-  const { routers } = getTerms(layout);
+  const { routers, hasQuotas } = getTerms(layout);
   const warnings = problem ? [`${problem}; this command has replaced the file, so read the guarantee again`] : [];
   if (accepted && routers < accepted.routers)
     warnings.push(
       `the fleet's minimum of routers per pair is now ${routers}, but was ${accepted.routers} when you last ran secagg join; ` +
         'stop the node if you do not accept this',
+    );
+  if (accepted?.hasQuotas && !hasQuotas)
+    warnings.push(
+      'the fleet had quotas when you last ran secagg join, but has none now, so a request at a limit has a higher ' +
+        'epsilon; stop the node if you do not accept this',
     );
   return warnings;
 }

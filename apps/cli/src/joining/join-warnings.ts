@@ -5,6 +5,7 @@ import { isNodeRunning, type NodeSettings, readLocalSetUp } from '../node/node-d
 import { type EnrolledNode } from './enrol';
 import { compareWithAcceptedTerms } from './guarantee';
 import { type JoinPlan } from './join-plan';
+import { warnAboutOwnLimits } from './own-limits';
 import { warnAboutSignals } from './signal-declarations';
 
 /** @param sharingWarnings the warnings of `--watch` */
@@ -19,6 +20,7 @@ export function listWarnings(
     ? [
         ...listRequiredConsent(policy, settings),
         ...warnAboutSignals(policy, settings),
+        ...warnAboutOwnLimits(policy, settings),
         ...compareWithAcceptedTerms(directory, policy),
       ]
     : [];

@@ -4,10 +4,9 @@ import { clusterBudget, type FleetView, protectionStatement } from '@secagg/prot
 import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import {
+  getLimitFactor,
+  MAX_CHANGED_FACTOR,
   type PrivacyUnit,
-  buildSignedFields,
-  listSignedKeys,
-  ROWS_PER_NODE,
   SCORES_PER_PAIR,
   SPEED_STATEMENT,
 } from '@secagg/schema/internal';
@@ -16,8 +15,8 @@ import { positive } from '../parse';
 import { describeExposure, hasSpeed } from '../authority/policy/signed-terms/describe';
 import { type NodeSettings } from '../node/node-directory';
 import { pluralise } from '../output';
-import { boundChangedRequest, MAX_CHANGED_FACTOR } from '../privacy/changed-request';
 import { roundUpCost } from '../privacy/round-up';
+import { describeOwnLimits } from './own-limits';
 
 const DEFAULT_DELTA = 1e-6;
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
@@ -63,10 +62,6 @@ export function recordConsent(view: FleetView, policy: ClusterPolicy, settings: 
   return { ...settings, ...Object.fromEntries(missing) };
 }
 
-/** Signed pairs have no limit per router, so the node's own limit decides how many requests count. */
-export const chooseRowLimit = (policy: ClusterPolicy | undefined, settings: NodeSettings | undefined): NodeSettings =>
-  policy?.layout?.pairs && settings?.maxRequestsPerRound === undefined ? { maxRequestsPerRound: ROWS_PER_NODE } : {};
-
 /** Only a new member receives this setting, because an existing member accepted terms without these scores. */
 export const chooseScoreTarget = (
   policy: ClusterPolicy | undefined,
@@ -79,21 +74,17 @@ export const chooseScoreTarget = (
 const hasScoredPairs = ({ layout }: ClusterPolicy): boolean =>
   layout?.pairs !== undefined && layout.measures.includes('quality');
 
+const hasQuotas = ({ layout }: ClusterPolicy): boolean => layout?.pairs?.quota !== undefined;
+
 function describeExtraScores(policy: ClusterPolicy, settings: NodeSettings): string[] {
   const target = Number(process.env.SECAGG_SCORES_PER_PAIR || settings.scoresPerPair);
   if (!hasScoredPairs(policy) || !(target > 0)) return [];
   return [
     `Your node also counts scores from requests beyond the limits, until a pair has ${target} (scoresPerPair). A large ` +
-      'router can therefore dominate quality, and its number of scores reveals its volume above the limit. A request at ' +
-      'a limit also has a slightly higher epsilon.',
+      'router can therefore dominate quality, and its number of scores reveals its volume above the limit.' +
+      (hasQuotas(policy) ? '' : ' A request at a limit also has a slightly higher epsilon.'),
   ];
 }
-
-/** Returns how many times the charged rho a request can cost at one limit. Only signed pairs have a tighter bound. */
-const getLimitFactor = ({ layout }: ClusterPolicy): number =>
-  layout?.pairs
-    ? boundChangedRequest(layout.input, buildSignedFields(layout), listSignedKeys(layout.pairs).length)
-    : MAX_CHANGED_FACTOR;
 
 function describeSpan(policy: ClusterPolicy): string {
   const { window, protects } = clusterBudget(policy);
@@ -102,39 +93,54 @@ function describeSpan(policy: ClusterPolicy): string {
 
 /** States the epsilons of requests at one limit, in a round and if the node spends the policy's whole budget. */
 function describeLimitCost(policy: ClusterPolicy, delta: number): string {
-  const toEpsilon = (units: number): number => rhoToEpsilon(getLimitFactor(policy) * unitsToRho(units), delta);
+  const toEpsilon = (units: number): number => rhoToEpsilon(getLimitFactor(policy.layout) * unitsToRho(units), delta);
   const round = roundUp(toEpsilon(policy.max_round_rho_units));
   const total = roundUpCost(toEpsilon(clusterBudget(policy).units), 3);
   return `up to ${round} per round and ${total} ${describeSpan(policy)}`;
 }
 
-const describeBusyRouter = (policy: ClusterPolicy, delta: number): string =>
-  'A busy router usually reaches a limit on its requests, and the ledger does not charge the higher cost. In ordinary ' +
-  `rounds, its requests then have an epsilon of ${describeLimitCost(policy, delta)}. Rarer cases, such as a ` +
-  'full store or a request that counts twice, are higher still.';
+type Terms = ReturnType<typeof readTerms>;
 
-function describePairLimit(
-  policy: ClusterPolicy,
-  { maxRequestsPerRound: ownLimit }: NodeSettings,
-  toEpsilon: (units: number) => number,
-): string[] {
-  const { layout, max_round_rho_units: round } = policy;
-  if (!layout?.pairs) return [];
-  const displacedUnits = Math.ceil(getLimitFactor(policy) * round);
+function describeLimitsWithQuotas({ max_round_rho_units: round }: ClusterPolicy, { toEpsilon }: Terms): string[] {
   return [
-    `The policy signs the ${describePairs(layout.pairs)}.`,
-    ...(typeof ownLimit === 'number'
-      ? [`This node also counts at most ${ownLimit} observations in a round, across all pairs (maxRequestsPerRound).`]
-      : []),
-    `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
-      `has an epsilon of up to ${toEpsilon(displacedUnits)}. A request that changes its model or task can displace ` +
-      `another in both pairs, and has an epsilon of up to ${toEpsilon(2 * displacedUnits)}. Both values can be higher ` +
-      'with a limit per requester or a full store; see docs/reference/privacy.md.',
+    // `readAcceptedTerms` recognises the first clause.
+    'The policy has quotas, so these values hold at any traffic. They compare a request with its absence, or with ' +
+      `another outcome, latency, cost or score. Its model or task has an epsilon of up to ${toEpsilon(2 * round)} per round.`,
+    'Rarer cases are higher, such as a request that counts twice, a shared comparison or a limit per requester; see ' +
+      'docs/guide/privacy.md.',
   ];
 }
 
+function describeLimitsWithoutQuotas(policy: ClusterPolicy, { delta, unit, toEpsilon }: Terms): string[] {
+  const { layout, max_round_rho_units: round } = policy;
+  const displacedUnits = Math.ceil(getLimitFactor(layout) * round);
+  const changed =
+    `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
+    `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`;
+  const pairLimit =
+    `These values of epsilon apply below the limits. A request that is added at a pair's limit displaces another, and ` +
+    `has an epsilon of up to ${toEpsilon(displacedUnits)}. A request that changes its model or task can displace ` +
+    `another in both pairs, and has an epsilon of up to ${toEpsilon(2 * displacedUnits)}. Both values can be higher ` +
+    'with a limit per requester or a full store; see docs/reference/privacy.md.';
+  const busyRouter =
+    'The fleet has no quotas. A busy router usually reaches a limit on its requests, and the ledger does not charge ' +
+    `the higher cost. In ordinary rounds, its requests then have an epsilon of ${describeLimitCost(policy, delta)}. ` +
+    'Rarer cases, such as a full store or a request that counts twice, are higher still.';
+  return [changed, ...(layout?.pairs ? [pairLimit] : []), ...(unit === 'request' ? [busyRouter] : [])];
+}
+
+function summariseLimits(policy: ClusterPolicy, { delta, unit }: Terms): string {
+  if (unit !== 'request')
+    return 'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.';
+  return hasQuotas(policy)
+    ? 'The fleet has quotas, so these values hold at any traffic. Rarer cases, such as a request that counts twice, are higher.'
+    : `For a known request's outcome, or at a limit that busy routers usually reach, ordinary rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`;
+}
+
 export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
-  const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  const terms = readTerms(view, policy, settings);
+  const { delta, unit, drawn, toEpsilon } = terms;
+  const pairs = policy.layout?.pairs;
   const budget = clusterBudget(policy);
   const round = policy.max_round_rho_units;
   const lines = [
@@ -142,10 +148,8 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
     `The policy allows epsilon ${toEpsilon(round)} per round and a budget of epsilon ${toEpsilon(budget.units)}, at ` +
       `delta ${delta}. A later policy cannot exceed your settings maxRoundRho, budgetRho and budgetWindowDays, ` +
       'in which a new node records these limits unless its defaults are stricter.',
-    `Epsilon compares one ${unit}'s data with its absence. Between two different values of that data, an ordinary ` +
-      `round has an epsilon of at most ${toEpsilon(MAX_CHANGED_FACTOR * round)}.`,
-    ...describePairLimit(policy, settings, toEpsilon),
-    ...(unit === 'request' ? [describeBusyRouter(policy, delta)] : []),
+    ...(pairs ? [`The policy signs the ${describePairs(pairs)}.`, ...describeOwnLimits(policy, settings)] : []),
+    ...(hasQuotas(policy) ? describeLimitsWithQuotas : describeLimitsWithoutQuotas)(policy, terms),
     ...describeExtraScores(policy, settings),
     ...describeSpeed(policy),
   ];
@@ -161,16 +165,15 @@ export function describeGuarantee(view: FleetView, policy: ClusterPolicy, settin
 
 /** Shortens {@link describeGuarantee} for a terminal. */
 export function summariseGuarantee(view: FleetView, policy: ClusterPolicy, settings: NodeSettings): string[] {
-  const { delta, unit, drawn, toEpsilon } = readTerms(view, policy, settings);
+  const terms = readTerms(view, policy, settings);
+  const { delta, unit, drawn, toEpsilon } = terms;
   const { units } = clusterBudget(policy);
   const round = policy.max_round_rho_units;
   const lines = [
     `Noise protects each ${unit}${unit === 'example' ? ' that your trainer clips' : ''} with an epsilon of at most ` +
       `${toEpsilon(round)} per round and ${toEpsilon(units)} ${describeSpan(policy)}, at delta ${delta}.`,
     `This assumes that fewer than ${view.policy.committee.threshold} committee members collude, and that enough routers add their noise.`,
-    unit === 'request'
-      ? `For a known request's outcome, or at a limit that busy routers usually reach, ordinary rounds have ${describeLimitCost(policy, delta)}. Rarer cases are higher still.`
-      : 'Epsilon compares data with its absence. It is higher if the data changes, or displaces other data at a limit.',
+    summariseLimits(policy, terms),
     `${view.policy.readers === 'members' ? 'Only members and logins' : 'Anyone who reaches the coordinator'} can read the results and the roster.`,
     ...(describeExtraScores(policy, settings).length > 0 ? [EXTRA_SCORES_NOTE] : []),
     ...describeSpeed(policy),

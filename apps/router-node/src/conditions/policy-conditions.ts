@@ -26,3 +26,18 @@ export const minimumLowered = defineCondition<{ readonly earlier: number; readon
     { actor: 'authority', text: `restore --min-routers-per-pair ${earlier}` },
   ],
 });
+
+export const quotasRemoved = defineCondition({
+  reason: 'quotas_removed',
+  summary:
+    'The policy no longer has the quotas that `join` or an earlier policy stated, so [a busy router has a higher ' +
+    'epsilon](privacy.md#fleets-without-quotas).',
+  severity: 'note',
+  detail: () =>
+    "the fleet's policy no longer has quotas, so a request at one of this node's limits has a higher epsilon than the " +
+    'ledger charges',
+  remedies: () => [
+    { actor: 'node_owner', text: 'stop the node if you do not accept this' },
+    { actor: 'authority', text: 'restore --quotas on' },
+  ],
+});

@@ -11,7 +11,7 @@ const SETTINGS = { cluster: 'c' };
 const onDay = (day: number) => ({ nowMs: day * DAY_MS, createdAtMs: 0 });
 
 /** Builds the views of policies that were accepted on consecutive days. */
-const acceptLayouts = (layouts: object[]): FleetView =>
+const acceptLayouts = (layouts: (object | undefined)[]): FleetView =>
   layouts.reduce<unknown>(
     (previous, layout, day) => ({
       policy: { clusters: [{ cluster: 'c', layout }] },
@@ -53,6 +53,18 @@ it.each<[number[], number, string[], number]>([
   );
 });
 
+const [ON, OFF] = [{ quota: 800 }, {}].map((pairs) => ({ measures: [], pairs }));
+
+it.each<[string, (object | undefined)[], string[]]>([
+  ['drops quotas', [ON, OFF], ['quotas_removed']],
+  ['drops quotas that it added after the node joined', [OFF, ON, OFF], ['quotas_removed']],
+  ['drops the whole layout', [ON, undefined], ['quotas_removed']],
+  ['adds quotas', [OFF, ON], []],
+  ['restores quotas', [ON, OFF, ON], []],
+])('compares a policy that %s', (_, layouts, reasons) => {
+  expect(checkWeakerPolicy(acceptLayouts(layouts), SETTINGS, onDay(3)).map(({ reason }) => reason)).toEqual(reasons);
+});
+
 describe("with a node's first policy and only privacy.txt", () => {
   const directory = useTestFolder();
   const MINIMUM_OF_3 = describePairMinimum({ routers: 3, requests: 400 });
@@ -88,7 +100,7 @@ describe("with a node's first policy and only privacy.txt", () => {
 
 describe('with a record of the accepted terms', () => {
   const directory = useTestFolder();
-  const RECORD = JSON.stringify(createTermsRecord({ hasSpeed: false, routers: 3 }, 1, 10 * DAY_MS));
+  const RECORD = JSON.stringify(createTermsRecord({ hasSpeed: false, routers: 3, hasQuotas: true }, 1, 10 * DAY_MS));
 
   function saveRecord(text: string): { cluster: string; authorityKeyFile: string } {
     writeFileSync(locateTermsRecord(directory()), text);
@@ -96,7 +108,7 @@ describe('with a record of the accepted terms', () => {
   }
 
   it.each([
-    [39, ['speed_added', 'minimum_lowered']],
+    [39, ['speed_added', 'minimum_lowered', 'quotas_removed']],
     [40, []],
   ])('shows the notes for a month after the recorded time (day %i)', (day, reasons) => {
     const notes = checkWeakerPolicy(accept(['speed']), saveRecord(RECORD), onDay(day));

@@ -8,7 +8,7 @@ import { getTerms, readAcceptedTerms, type Terms } from '@secagg/host';
 import { type FleetView } from '@secagg/protocol';
 import { DAY_MS } from '@secagg/schema/internal';
 import { type Logger } from 'pino';
-import { minimumLowered, speedAdded } from './policy-conditions';
+import { minimumLowered, quotasRemoved, speedAdded } from './policy-conditions';
 import { NODE_READER } from './reader';
 
 const NOTICE_MS = 30 * DAY_MS;
@@ -20,10 +20,10 @@ interface Settings {
 
 const WITHOUT_LAYOUT = getTerms(undefined);
 
-/** Returns undefined if the policy signs no layout for the cluster. */
+/** Returns undefined if the policy does not list the cluster. */
 function findTerms({ policy }: FleetView, cluster: string): Terms | undefined {
-  const layout = policy.clusters.find((entry) => entry.cluster === cluster)?.layout;
-  return layout && getTerms(layout);
+  const listed = policy.clusters.find((entry) => entry.cluster === cluster);
+  return listed && getTerms(listed.layout);
 }
 
 /** Reads the terms that `secagg join` saved next to the authority's key. */
@@ -46,6 +46,7 @@ function compareTerms(stated: readonly Terms[], active: Terms | undefined): Cond
   return [
     ...(active.hasSpeed && stated.some(({ hasSpeed }) => !hasSpeed) ? [speedAdded()] : []),
     ...(active.routers < earlier ? [minimumLowered({ earlier, routers: active.routers })] : []),
+    ...(!active.hasQuotas && stated.some(({ hasQuotas }) => hasQuotas) ? [quotasRemoved()] : []),
   ];
 }
 

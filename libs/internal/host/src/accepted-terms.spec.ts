@@ -11,7 +11,13 @@ const RECORD = `{
   "min_routers_per_pair": 4
 }
 `;
-const RECORDED = { hasSpeed: true, routers: 4, policyVersion: 12, acceptedAtMs: Date.UTC(2026, 0, 1) };
+const RECORDED = {
+  hasSpeed: true,
+  routers: 4,
+  hasQuotas: false,
+  policyVersion: 12,
+  acceptedAtMs: Date.UTC(2026, 0, 1),
+};
 
 /** The text contradicts the record, so that a result shows which file was used. */
 const formatGuarantee = (version: number): string =>

@@ -15,6 +15,7 @@ export interface Terms {
   readonly hasSpeed: boolean;
   /** The minimum of routers per pair, which is 1 if there is none. */
   readonly routers: number;
+  readonly hasQuotas: boolean;
 }
 
 interface AcceptedTerms extends Terms {
@@ -35,13 +36,19 @@ const recordSchema = z.object({
   accepted_at: z.iso.datetime(),
   measures_speed: z.boolean(),
   min_routers_per_pair: z.int().positive(),
+  /** Absent in the records of 0.12.0, which had no quotas. */
+  has_quotas: z.boolean().default(false),
 });
 
-/** The wording of releases 0.7.0 to 0.11.0, which wrote no record. It must not follow changes to today's text. */
+/**
+ * The wording of releases 0.7.0 to 0.11.0, which wrote no record, and that of 0.13.0 for quotas. It must not follow
+ * changes to today's text.
+ */
 const RELEASED_WORDING = {
   title: /The privacy guarantee under version (\d+) of/,
   speed: 'The fleet measures speed, so the output tokens per second of your requests enter its sums.',
   minimum: /a pair is decrypted only if about (\d+) routers/,
+  quotas: 'The policy has quotas,',
 };
 
 export const locateTermsRecord = (directory: string): string => join(directory, 'accepted-terms.json');
@@ -50,6 +57,7 @@ export const locateGuarantee = (directory: string): string => join(directory, 'p
 export const getTerms = (layout: ClusterPolicy['layout']): Terms => ({
   hasSpeed: layout?.measures.includes('speed') ?? false,
   routers: layout?.pairs?.minimum?.routers ?? 1,
+  hasQuotas: layout?.pairs?.quota !== undefined,
 });
 
 export const createTermsRecord = (
@@ -61,6 +69,7 @@ export const createTermsRecord = (
   accepted_at: new Date(nowMs).toISOString(),
   measures_speed: terms.hasSpeed,
   min_routers_per_pair: terms.routers,
+  has_quotas: terms.hasQuotas,
 });
 
 /** Reads the record, or else the guarantee. Never throws, because the terms only decide whether the owner is warned. */
@@ -90,6 +99,7 @@ function readRecord(file: string): AcceptedTerms {
   return {
     hasSpeed: record.measures_speed,
     routers: record.min_routers_per_pair,
+    hasQuotas: record.has_quotas,
     policyVersion: record.policy_version,
     acceptedAtMs: Date.parse(record.accepted_at),
   };
@@ -101,6 +111,7 @@ function readGuarantee(file: string): AcceptedTerms {
   return {
     hasSpeed: text.includes(RELEASED_WORDING.speed),
     routers: Number(RELEASED_WORDING.minimum.exec(text)?.[1] ?? 1),
+    hasQuotas: text.includes(RELEASED_WORDING.quotas),
     policyVersion: title ? Number(title[1]) : undefined,
     acceptedAtMs: statSync(file).mtimeMs,
   };
