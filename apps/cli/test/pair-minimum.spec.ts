@@ -82,7 +82,7 @@ describe('a default fleet of several owners', () => {
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
-  it.each(['--owners several', '--input requests --min-routers-per-pair 3'])(
+  it.each(['--owners several', '--input requests --min-routers-per-pair 3 --quotas on'])(
     'agrees with privacy plan %s',
     async (terms) => {
       const options = `--epsilon 0.5 --routers 6 ${terms} --json`;
@@ -126,11 +126,11 @@ it('is suggested by a privacy plan that lacks it', async () => {
 
 it.each([
   ['one --routers 6', '--input requests --routers 6 --measures success,latency,quality,cost,speed'],
-  ['several --routers 6 --min-routers-per-pair 1', '--owners one --routers 6'],
-  ['several --routers 6 --input signals', '--input signals --routers 6 --min-routers-per-pair 3'],
+  ['several --routers 6 --min-routers-per-pair 1 --quotas off', '--owners one --routers 6'],
+  ['several --routers 6 --input signals', '--input signals --routers 6 --min-routers-per-pair 3 --quotas on'],
   [
     'several --routers 40',
-    '--input requests --routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4',
+    '--input requests --routers 40 --threshold 3 --min-participants 30 --min-routers-per-pair 4 --quotas on',
   ],
 ])('plans the terms of --owners %s', async (owners, explicit) => {
   const plan = (options: string) => json(...`privacy plan --epsilon 0.5 ${options}`.split(' '));

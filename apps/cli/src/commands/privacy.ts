@@ -92,7 +92,7 @@ const planOptions = () =>
     .option('--delta <d>', 'delta at which epsilon is measured', delta, 1e-6)
     .option(
       '--owners <kind>',
-      'with --routers, use the measures, quorum and minimum per pair of `fleet init --owners`: one or several',
+      'with --routers, use the measures, quorum, quotas and minimum per pair of `fleet init --owners`: one or several',
       oneOf('one', 'several'),
     )
     .option('--routers <n>', 'expected number of contributions per group (default: the minimum)', positiveCount)
@@ -143,5 +143,11 @@ const planOptions = () =>
       '--min-routers-per-pair <n>',
       'with --input, decrypt a pair only if this many routers used it (default: 1)',
       parseRoutersPerPair,
+    )
+    .option(
+      '--quotas <state>',
+      'with --owners or --input, whether the fleet has quotas, with which epsilon holds at any traffic: on or off ' +
+        '(default: on with --owners several, if its pairs allow quotas)',
+      oneOf('on', 'off'),
     )
     .option('--scores <n>', 'scored requests per model–task pair in a round (default: all requests)', positiveCount);

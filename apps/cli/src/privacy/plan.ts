@@ -19,16 +19,20 @@ import {
   MEASURES,
   type MeasureSpec,
   toRecord,
+  boundChangedRequest,
   buildSignedFields,
   createSignedLayout,
+  fitsQuotas,
+  MAX_CHANGED_FACTOR,
   MAX_REQUESTS_PER_PAIR,
+  MAX_STORED_REQUESTS,
+  MIN_QUOTA,
+  REQUESTS_PER_PAIR,
   type SignedLayout,
   type SignedPairs,
 } from '@secagg/schema/internal';
-import { DEFAULT_BUDGET_EPSILON } from '../authority/policy/policy-terms';
 import { UsageError, pluralise } from '../output';
-import { boundChangedRequest, MAX_CHANGED_FACTOR } from './changed-request';
-import { roundUpCost } from './round-up';
+import { summariseLimit, type WindowCost } from './limit-cost';
 
 /** The options of `privacy plan`, whose help describes them. */
 interface PlanOptions {
@@ -56,6 +60,7 @@ interface PlanOptions {
   readonly input?: 'requests' | 'signals';
   readonly measures?: readonly string[];
   readonly minRoutersPerPair?: number;
+  readonly quotas?: 'on' | 'off';
   readonly scores?: number;
 }
 
@@ -77,6 +82,7 @@ function applyOwners(options: PlanOptions): PlanOptions {
     assumedColluders: terms.otherColluders,
     minParticipants: terms.minParticipants,
     minRoutersPerPair: options.minRoutersPerPair ?? terms.routersPerPair,
+    quotas: options.quotas ?? (terms.pairs.quotas && fitsQuotas(options.keys, terms.pairs.maxRequests) ? 'on' : 'off'),
   };
 }
 
@@ -86,13 +92,25 @@ function createLayout({
   measures: given,
   latencyBound,
   minRoutersPerPair: routers = 1,
+  quotas,
 }: PlanOptions): SignedLayout {
   // Only a fleet with --owners has a minimum, so the plan then has the measures of such a fleet.
   const measures =
     given ?? (routers > 1 ? recommendTerms({ owners: 'several', nodes: routers, input }).measures : undefined);
   const minimum = routers > 1 ? { routers, requests: 1 } : undefined;
-  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum };
+  const pairs = { models: ['model'], maxRequests: MAX_REQUESTS_PER_PAIR, minimum, quotas: quotas === 'on' };
   return createSignedLayout({ input, measures, latencyBoundSeconds: latencyBound, pairs });
+}
+
+/** Warns if `fleet init` would reject quotas with the default limit per pair. */
+function checkQuotas({ quotas, keys, input, owners = 'several' }: PlanOptions): string[] {
+  if (quotas !== 'on') return [];
+  if (!input) throw new UsageError('--quotas on requires --owners or --input');
+  if (!fitsQuotas(keys, 1))
+    throw new UsageError(`quotas allow at most ${MAX_STORED_REQUESTS / MIN_QUOTA} pairs, but --keys is ${keys}`);
+  if (fitsQuotas(keys, REQUESTS_PER_PAIR[owners])) return [];
+  const limit = Math.floor(MAX_STORED_REQUESTS / keys);
+  return [`a fleet with ${keys} pairs can have quotas only with a --requests-per-pair of at most ${limit}`];
 }
 
 interface PairTraffic {
@@ -153,6 +171,7 @@ export function planPrivacy(given: PlanOptions) {
     );
   const { scores = requests } = options;
   if (scores > requests) throw new UsageError(`--scores (${scores}) must not exceed --requests (${requests})`);
+  const quotaWarnings = checkQuotas(options);
   const fields = chooseFields(options);
   const sensitivity = requestNorm({ fields });
   const dimension = keys * fields.length;
@@ -173,15 +192,17 @@ export function planPrivacy(given: PlanOptions) {
   const charged = unitsToRho(worstCase.units);
   const spent = unitsToRho(actual.units);
   const variance = shareVariance.numerator / shareVariance.denominator;
-  const changedFactor = boundChangedRequest(options.input, fields, keys);
+  const changedFactor = boundChangedRequest({
+    input: options.input,
+    fields,
+    pairs: keys,
+    hasQuotas: options.quotas === 'on',
+  });
   const window = planWindow(options, rounds, charged);
+  const budget = summariseBudget(options, rounds, { chargeUnits: worstCase.units, costUnits: actual.units });
   return {
     epsilon: epsilon(charged),
     changed_request_epsilon: epsilon(changedFactor * charged),
-    compares:
-      '`epsilon` and the budget compare a request with its absence; `changed_request_epsilon` compares any two ' +
-      'values of a request, such as a good and a bad answer, and also applies to a request that displaces another ' +
-      'at a limit; a request that changes its model or task at a limit costs up to twice the rho of that change',
     // A fleet without a signed layout also accepts signals.
     ...summariseLimit(options, window, options.input ? changedFactor : MAX_CHANGED_FACTOR),
     rho: charged,
@@ -198,7 +219,8 @@ export function planPrivacy(given: PlanOptions) {
     epsilon_per_requester: epsilon(requestsPerRequester ** 2 * charged),
     epsilon_per_requester_in_window: epsilon(requestsPerRequester ** 2 * window.rho),
     rounds_in_window: window.rounds,
-    ...summariseBudget(options, rounds, { chargeUnits: worstCase.units, costUnits: actual.units }),
+    ...budget,
+    warnings: [...budget.warnings, ...quotaWarnings],
     noise_per_router: Math.sqrt(variance),
     sensitivity,
     dimension,
@@ -265,11 +287,6 @@ function countRounds(options: PlanOptions): PlannedCount | undefined {
   return { count: countWindowRounds(perDay, budgetDays), everyMs: DAY_MS / perDay };
 }
 
-interface WindowCost {
-  readonly rounds: number;
-  readonly rho: number;
-}
-
 /** Returns the cost for one request in every round of the budget's window. */
 function planWindow(options: PlanOptions, rounds: PlannedCount | undefined, roundRho: number): WindowCost {
   const { budgetEpsilon, budgetDays, budgetProtects, delta: atDelta } = options;
@@ -278,33 +295,6 @@ function planWindow(options: PlanOptions, rounds: PlannedCount | undefined, roun
   const isLimited = budgetEpsilon !== undefined && budgetProtects === 'window';
   const rho = Math.min(count * roundRho, isLimited ? epsilonToRho(budgetEpsilon, atDelta) : Infinity);
   return { rounds: count, rho };
-}
-
-interface LimitCost {
-  readonly at_limit_epsilon_in_window: number;
-  /** Absent in the budget mode `event`, which does not limit the total. */
-  readonly at_limit_epsilon_of_budget?: number;
-  readonly at_limit: string;
-}
-
-/**
- * Returns the cost of requests at a limit, which is `factor` times what the ledger charges
- * (docs/design/privacy-analysis.md, "One request in every round of the window").
- */
-function summariseLimit(options: PlanOptions, window: WindowCost, factor: number): LimitCost {
-  const { budgetEpsilon = DEFAULT_BUDGET_EPSILON, budgetProtects, delta: atDelta } = options;
-  const inWindow = rhoToEpsilon(factor * window.rho, atDelta);
-  const ofBudget = rhoToEpsilon(factor * epsilonToRho(budgetEpsilon, atDelta), atDelta);
-  const hasTotal = budgetProtects === 'window';
-  return {
-    at_limit_epsilon_in_window: inWindow,
-    ...(hasTotal && { at_limit_epsilon_of_budget: ofBudget }),
-    at_limit:
-      'a busy router usually reaches a limit, at which a request costs more than the ledger charges; one such ' +
-      `request per round has an epsilon of up to ${roundUpCost(inWindow, 3)} over ${pluralise(window.rounds, 'round')}` +
-      (hasTotal ? `, and a budget of ${budgetEpsilon} stops the rounds at ${roundUpCost(ofBudget, 3)}` : '') +
-      '; rarer cases are higher still, such as a second limit from a full store or requestsPerRequester (docs/reference/privacy.md)',
-  };
 }
 
 interface RoundUnits {

@@ -33,6 +33,7 @@ export function predictErrors(
     ...{ epsilon, owners, routers, input: 'signals', measures: signedLayout.measures, latencyBound: bounds.latency },
     ...{ keys: roundLayout.keys.length, requests: 1, minRoutersPerPair: signedLayout.pairs?.minimum?.routers ?? 1 },
     ...{ delta: DELTA, groups: 1, requestsPerRequester: 1, cost: true, budgetDays: 30, budgetProtects: 'window' },
+    quotas: signedLayout.pairs?.quota === undefined ? 'off' : 'on',
   });
   const { closed_below_requests: closedBelow = -1, counted_requests_per_router: cap = Infinity } = plan;
   const predictions = Object.entries(totals.pairs).map(([key, sums]): PairPrediction => {
