@@ -1,12 +1,12 @@
 /** Reports the budget and spending in the ledger of a node or a coordinator, as rho and as epsilon. */
-import { type CoordinatorClient, type RouterNodeClient } from '@secagg/client';
+import { type CoordinatorClient, type RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { rhoToEpsilon } from '@secagg/dp-noise';
 import { sampledWindowEpsilon } from '@secagg/dp-noise/internal';
 import { SecaggError } from '@secagg/schema';
 import { clusterName } from '../authority/directory/fleet-lookup';
 import { CommandError, UsageError } from '../output';
 import { withCoordinator, withRouterNode } from '../services';
-import { type Spending, summariseSpending } from './budget-summary';
+import { type Bound, type Spending, summariseSpending } from './budget-summary';
 
 const COORDINATOR_NOTE =
   "This is the coordinator's ledger of all rounds. Each node enforces the budget with its own ledger, which can differ.";
@@ -15,6 +15,8 @@ interface Ledger {
   readonly id: string;
   readonly cluster: string | null;
   readonly privacy: Spending;
+  /** A coordinator and a node before 0.13.0 report no bound. */
+  readonly bound?: RouterNodeStatus['privacy_bound'];
   readonly isCoordinator?: true;
 }
 
@@ -56,10 +58,10 @@ export function fetchBudgetHistory(
 }
 
 async function fetchNodeLedger(node: RouterNodeClient): Promise<Ledger> {
-  const { id, cluster, cluster_name: name, privacy } = await node.status();
+  const { id, cluster, cluster_name: name, privacy, privacy_bound: bound } = await node.status();
   if (privacy === null)
     throw new CommandError(`${id} cannot report its budget until it has received the fleet's policy`);
-  return { id, cluster: name ?? cluster, privacy };
+  return { id, cluster: name ?? cluster, privacy, bound };
 }
 
 async function fetchCoordinatorLedger(client: CoordinatorClient, selected: string | undefined): Promise<Ledger> {
@@ -82,7 +84,7 @@ async function fetchCoordinatorLedger(client: CoordinatorClient, selected: strin
   return { id, cluster: clusterName(hash), privacy, isCoordinator: true };
 }
 
-function describeLedger({ id, cluster, privacy, isCoordinator }: Ledger, atDelta: number) {
+function describeLedger({ id, cluster, privacy, bound: reported, isCoordinator }: Ledger, atDelta: number) {
   const rho = {
     budget: privacy.budget_rho,
     spent: privacy.spent_rho,
@@ -94,22 +96,32 @@ function describeLedger({ id, cluster, privacy, isCoordinator }: Ledger, atDelta
   // The charge of a sampled round converts as usual only for one request, and only at the ledger's own delta.
   const isRestricted = (of: string): boolean =>
     sampling !== undefined && (of === 'request' ? atDelta !== privacy.delta : of !== 'remaining');
-  const epsilons = Object.entries(rho).map(([of, value]) => [
-    of,
-    value === null ? null : (isRestricted(of) ? sampledWindowEpsilon : rhoToEpsilon)(value, atDelta),
-  ]);
-  const epsilon = { delta: atDelta, ...(Object.fromEntries(epsilons) as typeof rho) };
+  const convert = <Amounts extends Readonly<Record<string, number | null>>>(amounts: Amounts, factor = 1): Amounts =>
+    Object.fromEntries(
+      Object.entries(amounts).map(([of, value]) => [
+        of,
+        value === null ? null : (isRestricted(of) ? sampledWindowEpsilon : rhoToEpsilon)(factor * value, atDelta),
+      ]),
+    ) as Amounts;
+  const epsilon = { delta: atDelta, ...convert(rho) };
+  const bound: Bound | undefined = reported && {
+    quotas: reported.quotas,
+    factor: reported.factor,
+    reason: reported.reason,
+    epsilon: convert({ ...rho, round: reported.round_rho }, reported.factor),
+  };
   return {
     id,
     cluster,
     ...(isCoordinator && { ledger: 'coordinator' }),
-    summary: [...(isCoordinator ? [COORDINATOR_NOTE] : []), ...summariseSpending(privacy, epsilon)],
+    summary: [...(isCoordinator ? [COORDINATOR_NOTE] : []), ...summariseSpending(privacy, epsilon, bound)],
     // Older nodes omit this field and only enforce the window.
     protects: privacy.protects ?? 'window',
     protected: privacy.protected ?? null,
     window_days: privacy.window_days ?? null,
     rho,
     epsilon,
+    ...(bound && { bound }),
     ...(sampling && { sampling: { ...sampling, delta: privacy.delta } }),
   };
 }

@@ -24,7 +24,7 @@ export function FleetPanels({ status, signal, now }: Props) {
   return (
     <>
       <ContributionsPanel status={status} />
-      <LedgerPanel privacy={status.privacy} history={ledger} now={now} />
+      <LedgerPanel privacy={status.privacy} bound={status.privacy_bound} history={ledger} now={now} />
       <Aggregate signal={signal} isEmpty={typeof status.signal_round !== 'number'} />
       <CertificatePanel status={status} now={now} />
     </>

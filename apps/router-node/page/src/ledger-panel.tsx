@@ -1,5 +1,5 @@
 /** Shows the router's spent and remaining privacy budget. */
-import { type BudgetHistoryPage, type RouterPrivacy } from '@secagg/client';
+import { type BudgetHistoryPage, type RouterNodeStatus, type RouterPrivacy } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatNumber, formatPercent, formatRelativeTime } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
@@ -7,6 +7,7 @@ import { Table } from '@secagg/dashboard/parts/table';
 
 interface Props {
   readonly privacy: RouterPrivacy | null;
+  readonly bound: RouterNodeStatus['privacy_bound'];
   readonly history: Polled<BudgetHistoryPage>;
   readonly now: number;
 }
@@ -14,7 +15,13 @@ interface Props {
 const getRemainingShare = ({ budget_rho: budget, remaining_rho: remaining }: RouterPrivacy): number =>
   budget > 0 ? remaining / budget : 0;
 
-export const LedgerPanel = ({ privacy, history, now }: Props) => (
+/** Rounds up to two decimal places, or to one from 10, as `secagg budget show` does. */
+function formatEpsilon(epsilon: number): string {
+  const scale = epsilon < 10 ? 100 : 10;
+  return String(Math.ceil(scale * epsilon - 1e-6) / scale);
+}
+
+export const LedgerPanel = ({ privacy, bound, history, now }: Props) => (
   <Panel id="ledger" title="Privacy ledger">
     {privacy ? (
       <>
@@ -25,10 +32,11 @@ export const LedgerPanel = ({ privacy, history, now }: Props) => (
             <>
               <strong>{formatPercent(getRemainingShare(privacy))}</strong> remaining. Spent
               {privacy.window_days ? ` in the last ${privacy.window_days} days` : ''}: epsilon{' '}
-              {formatNumber(privacy.spent_epsilon)}.
+              {formatNumber((bound ?? privacy).spent_epsilon)}.
             </>
           )}
         </p>
+        {bound && typeof privacy.without_noise !== 'number' ? <Bound bound={bound} privacy={privacy} /> : null}
         <Loaded from={history}>
           {({ entries }) => <Entries entries={entries} budget={privacy.budget_rho} now={now} />}
         </Loaded>
@@ -38,6 +46,14 @@ export const LedgerPanel = ({ privacy, history, now }: Props) => (
       <Empty title="No ledger yet">The ledger starts once the node has the fleet's policy and roster.</Empty>
     )}
   </Panel>
+);
+
+const Bound = ({ bound, privacy }: { bound: NonNullable<Props['bound']>; privacy: RouterPrivacy }) => (
+  <p class="note">
+    Epsilon is at most {formatEpsilon(bound.round_epsilon)} in a round
+    {privacy.protects === 'event' ? '' : `, and ${formatEpsilon(bound.budget_epsilon)} for the whole budget`}.{' '}
+    {bound.reason ?? (bound.quotas ? 'The fleet has quotas, so this holds at any traffic.' : '')}
+  </p>
 );
 
 const kinds = { charged: 'Charged', corrected: 'Corrected to', released: 'Refunded' } as const;

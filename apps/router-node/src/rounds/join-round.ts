@@ -8,6 +8,7 @@ import { checkRound, ownKey, recordContribution, roundKey, type VerifiedRound } 
 import { type OpenRound, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { type Prepared } from '../worker/messages';
 import { updateBudgetGauges } from './budget';
+import { findChargedLimits } from './privacy-bound';
 import { type RouterParts, getRouterState } from './router-parts';
 import { chooseSlot, readyBySlot, type Slot } from './slot';
 import { findMinVectorAfter, waitForEarlierRounds } from './vector-rounds';
@@ -124,9 +125,10 @@ function chargeAndRecord(router: RouterParts, accepted: AcceptedRound, built: Pr
   // the current time, a coordinator could backdate the round so that only a node with little data passes.
   const round = verifyRound(router, accepted.open, accepted.checkedAtMs);
   const { events } = recordContribution(getRouterState(router), router.context, round, built, seenAtMs);
-  const { observations } = built;
+  const { observations, wasStoreFull } = built;
   router.store.journal.append(
     events.map((event) => (event.type === 'contribution-prepared' ? { ...event, observations } : event)),
+    () => router.store.budgetHistory.recordLimits(round.config, findChargedLimits(round, router.config, wasStoreFull)),
   );
 }
 

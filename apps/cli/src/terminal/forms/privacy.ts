@@ -70,20 +70,25 @@ export const PRIVACY_FORMS = {
         'dimension',
         'protects',
       ),
+      // With quotas, these values only repeat the ledger's.
+      ...(result.quotas && hide<PrivacyPlan>('at_limit_epsilon_in_window', 'at_limit_epsilon_of_budget')),
     },
     verbatim: options.owners ? undefined : OWNERS_HINT,
     next: ['vary --routers and --requests to match your fleet, or add --json for the parameters of the noise'],
   }),
   'budget show': (result: BudgetReport, invocation) => {
     const epsilon: Readonly<Record<string, number | null>> = result.epsilon;
+    const raised: typeof epsilon | undefined = result.bound?.reason ? result.bound.epsilon : undefined;
     const amounts = Object.entries(result.rho).map(([amount, rho]) => ({
       amount,
       rho,
-      epsilon: epsilon[amount],
+      ...(raised
+        ? { charged_epsilon: epsilon[amount], epsilon_with_limits: raised[amount] }
+        : { epsilon: epsilon[amount] }),
     }));
     return {
       fields: {
-        ...hide<BudgetReport>('ledger', 'rho', 'epsilon', 'protects', 'window_days'),
+        ...hide<BudgetReport>('ledger', 'rho', 'epsilon', 'bound', 'protects', 'window_days'),
         delta: result.epsilon.delta,
         amounts,
       },

@@ -5,6 +5,7 @@ import { getForgottenChargeDate } from '@secagg/protocol/internal';
 import { roundConfigMessage } from '@secagg/schema';
 import { type Database } from '@secagg/journal/sqlite';
 import { DAY_MS } from '../retention-limits';
+import { type RoundLimits, selectWeaker, UNRECORDED_LIMITS } from './round-limits';
 
 export interface LedgerEntry {
   readonly id: number;
@@ -16,6 +17,16 @@ export interface LedgerEntry {
   readonly atMs: number;
   /** The number of rounds that this entry sums. If it exceeds 1, `round` is the highest of them. */
   readonly rounds: number;
+}
+
+/** The final or pending cost of a round, or of several merged rounds. */
+interface RoundCost extends Omit<LedgerEntry, 'kind'> {
+  readonly units: number;
+  readonly limits: RoundLimits;
+  /** True if the round still awaits its outcome. */
+  readonly isOpen: boolean;
+  /** True if the round's entries precede the budget's window. */
+  readonly isOver: boolean;
 }
 
 /** The number of most recent entries that are never merged. */
@@ -37,6 +48,19 @@ export class BudgetHistory {
       const units = change.kind === 'released' ? null : change.units;
       this.database.insert('ledger_entry', { cluster, round, kind, units, at_ms: atMs });
     }
+  }
+
+  /** Adds the limits of a round to its charge, in the same transaction. */
+  recordLimits({ cluster, round }: Pick<LedgerEntry, 'cluster' | 'round'>, limits: RoundLimits): void {
+    const sql = "UPDATE ledger_entry SET limits = ? WHERE cluster = ? AND round = ? AND kind = 'charged'";
+    this.database.run(sql, JSON.stringify(limits), cluster, round);
+  }
+
+  /** Returns the limits of the rounds that count towards the budget. */
+  listLimits(ledger: Pick<LedgerState, 'open'>, budget: Budget, nowMs: number): RoundLimits[] {
+    return this.listCosts(ledger, budget, nowMs)
+      .filter(({ units, isOpen, isOver }) => units > 0 && (isOpen || !isOver))
+      .map(({ limits }) => limits);
   }
 
   private recordForgottenRound(event: Parameters<typeof getForgottenChargeDate>[0]): void {
@@ -61,24 +85,17 @@ export class BudgetHistory {
   }
 
   /** Deletes entries that have left the budget window, and merges the oldest remaining ones if there are too many. */
-  compact({ open }: Pick<LedgerState, 'open'>, { window }: Budget, nowMs: number): void {
-    const today = Math.floor(nowMs / DAY_MS);
-    const fromDay = window === 'lifetime' ? -Infinity : today - window.days;
-    // An unsettled charge counts from the end of its round, but the history entry does not record that time.
-    const untilDay = window === 'lifetime' ? today : fromDay;
-    const waiting = [...open.values()].filter(({ endDay = Infinity, day }) => Math.max(day, endDay) >= untilDay);
-    const isOpen = new Set(waiting.map(({ cluster, round }) => roundKey(cluster, round)));
+  compact(ledger: Pick<LedgerState, 'open'>, budget: Budget, nowMs: number): void {
     this.database.transaction(() => {
       const lastExcessEntry = this.database.get(
         'SELECT id FROM ledger_entry ORDER BY id DESC LIMIT 1 OFFSET ?',
         this.kept,
       );
-      const sums = new Map<string, Omit<LedgerEntry, 'kind'> & { readonly units: number }>();
-      for (const round of this.costs()) {
-        const { cluster, id, atMs } = round;
-        const isOver = Math.floor(atMs / DAY_MS) < fromDay;
+      const sums = new Map<string, Omit<RoundCost, 'isOpen' | 'isOver'>>();
+      for (const round of this.listCosts(ledger, budget, nowMs)) {
+        const { cluster, id, atMs, isOpen, isOver } = round;
         const isOld = id <= ((lastExcessEntry?.[0] ?? 0) as number);
-        if (isOpen.has(roundKey(cluster, round.round)) || !(isOver || isOld)) continue;
+        if (isOpen || !(isOver || isOld)) continue;
         this.database.run('DELETE FROM ledger_entry WHERE cluster = ? AND round = ?', cluster, round.round);
         if (isOver || round.units === 0) continue;
         const sum = sums.get(cluster);
@@ -89,20 +106,38 @@ export class BudgetHistory {
           units: Math.min(Number.MAX_SAFE_INTEGER, round.units + (sum?.units ?? 0)),
           atMs: Math.max(atMs, sum?.atMs ?? 0),
           rounds: round.rounds + (sum?.rounds ?? 0),
+          limits: sum ? selectWeaker(sum.limits, round.limits) : round.limits,
         });
       }
-      for (const { atMs, ...sum } of sums.values())
-        this.database.insert('ledger_entry', { ...sum, kind: 'corrected', at_ms: atMs });
+      for (const { atMs, limits, ...sum } of sums.values())
+        this.database.insert('ledger_entry', {
+          ...sum,
+          kind: 'corrected',
+          at_ms: atMs,
+          limits: JSON.stringify(limits),
+        });
     });
   }
 
-  private costs(): (Omit<LedgerEntry, 'kind'> & { readonly units: number })[] {
-    return this.database.rows(
-      `SELECT max(id) AS id, cluster, round, max(at_ms) AS atMs, max(rounds) AS rounds,
+  private listCosts({ open }: Pick<LedgerState, 'open'>, { window }: Budget, nowMs: number): RoundCost[] {
+    const today = Math.floor(nowMs / DAY_MS);
+    const fromDay = window === 'lifetime' ? -Infinity : today - window.days;
+    // An unsettled charge counts from the end of its round, but the history entry does not record that time.
+    const untilDay = window === 'lifetime' ? today : fromDay;
+    const waiting = [...open.values()].filter(({ endDay = Infinity, day }) => Math.max(day, endDay) >= untilDay);
+    const openKeys = new Set(waiting.map(({ cluster, round }) => roundKey(cluster, round)));
+    const rows = this.database.rows<Omit<RoundCost, 'limits' | 'isOpen' | 'isOver'> & { limits: string | null }>(
+      `SELECT max(id) AS id, cluster, round, max(at_ms) AS atMs, max(rounds) AS rounds, max(limits) AS limits,
          CASE WHEN sum(kind = 'released') > 0 THEN 0
               ELSE coalesce(max(CASE kind WHEN 'corrected' THEN units END), max(units)) END AS units
        FROM ledger_entry GROUP BY cluster, round`,
     );
+    return rows.map((row) => ({
+      ...row,
+      limits: row.limits === null ? UNRECORDED_LIMITS : (JSON.parse(row.limits) as RoundLimits),
+      isOpen: openKeys.has(roundKey(row.cluster, row.round)),
+      isOver: Math.floor(row.atMs / DAY_MS) < fromDay,
+    }));
   }
 }
 

@@ -198,4 +198,8 @@ export const routerMigrations: readonly Migration[] = [
       -- The public keys that the node has had, and the digests of its sealed key files.
       CREATE TABLE key_fingerprint (fingerprint BLOB NOT NULL PRIMARY KEY);
     `,
+  `
+      -- The limits that applied to a charged round, as JSON. NULL in other entries, and if the node did not record them.
+      ALTER TABLE ledger_entry ADD COLUMN limits TEXT;
+    `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -14,9 +14,11 @@ const PRIVACY_LINES: Readonly<Partial<Record<string, string>>> = {
   no_login: 'this page has no login',
   no_noise: 'a round had no noise',
   no_periods: 'a round can expose one router',
+  quotas_removed: 'traffic can now raise epsilon',
   signal_routing_not_covered: 'routed requests are not covered',
   small_committee: 'few routers can decrypt totals',
   speed_added: 'the fleet now collects speed',
+  store_full: 'a full store raises epsilon',
 };
 
 interface Props {

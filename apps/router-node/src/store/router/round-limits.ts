@@ -1,0 +1,45 @@
+/**
+ * Describes the limits at which one request could displace others in a round. The ledger does not charge for them
+ * (docs/design/privacy-analysis.md, "A limit per pair").
+ */
+import { getLimitFactor, type SignedLayout } from '@secagg/schema/internal';
+
+/** `router.db` stores this as JSON, so its names must not change. */
+export interface RoundLimits {
+  /** How many times the charged rho a request can cost. */
+  readonly factor: number;
+  /** Absent with quotas. Without them, the round's own limit is always assumed to apply. */
+  readonly store?: StoreState;
+  readonly hasRequesterLimit?: true;
+}
+
+type StoreState = 'spare' | 'full' | 'unknown';
+
+/** Without quotas, each limit can double the number of changed rows, and rho grows with the square of that number. */
+const FACTOR_PER_LIMIT = 4;
+/**
+ * With quotas, an added request x evicts a request y of its own pair. The requester's limit then excludes one more request
+ * for x, and admits one for y. At worst, x's pair changes by twice the sensitivity, and another pair by the sensitivity.
+ */
+const REQUESTER_FACTOR_WITH_QUOTAS = 2 ** 2 + 1;
+
+export const NO_LIMITS: RoundLimits = { factor: 1 };
+
+export function findRoundLimits(
+  layout: SignedLayout | undefined,
+  store: StoreState,
+  hasRequesterLimit: boolean,
+): RoundLimits {
+  const requester = hasRequesterLimit && { hasRequesterLimit };
+  if (layout?.pairs?.quota !== undefined)
+    return requester ? { factor: REQUESTER_FACTOR_WITH_QUOTAS, ...requester } : NO_LIMITS;
+  const count = 1 + Number(store !== 'spare') + Number(hasRequesterLimit);
+  return { factor: count === 1 ? getLimitFactor(layout) : FACTOR_PER_LIMIT ** count, store, ...requester };
+}
+
+/** Releases before 0.13.0 had no quotas, and did not record whether the store was full. */
+export const UNRECORDED_LIMITS = findRoundLimits(undefined, 'unknown', false);
+
+/** Returns the limits with the higher factor, or `first` if the factors are equal. */
+export const selectWeaker = (first: RoundLimits, second: RoundLimits): RoundLimits =>
+  second.factor > first.factor ? second : first;
