@@ -1,10 +1,11 @@
 /** Compares the numbers in the privacy guide with `privacy plan`, and with a separate conversion of rho. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { json } from '../../test/support/secagg';
+import { json, onTerminal, secagg } from '../../test/support/secagg';
 
 const readPage = (path: string): string => readFileSync(join(__dirname, '../../../..', path), 'utf8');
 const guide = readPage('docs/guide/privacy.md');
+const reference = readPage('docs/reference/privacy.md');
 const plan = async (options: string) =>
   (await json(...`privacy plan --epsilon 0.5 --routers 6 ${options}`.split(' '))) as Record<string, number>;
 const roundUp = (value: number, decimals: number): number => Math.ceil(value * 10 ** decimals) / 10 ** decimals;
@@ -29,14 +30,15 @@ it('states the rho of a round, and the rounds that fit', () => {
 
 // The factors are derived in docs/design/privacy-analysis.md, "A changed request".
 describe.each([
-  ['--owners several', '--owners several', 2],
+  ['--owners several', '--owners several --quotas off', 2],
   ['--owners one', '--owners one', 14.75 / 6.9375],
-  ['--input signals', '--owners several --input signals', 4],
-])('for a busy router with %s', (label, options, factor) => {
+  ['--input signals', '--owners several --input signals --quotas off', 4],
+])('for a busy router without quotas, with %s', (label, options, factor) => {
   const [round, schedule, budget] = [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(factor * rho));
 
   it('plans the epsilon of a round, the schedule and the budget', async () => {
     expect(await plan(options)).toMatchObject({
+      quotas: false,
       changed_request_epsilon: expect.closeTo(round, 3),
       at_limit_epsilon_in_window: expect.closeTo(schedule, 2),
       at_limit_epsilon_of_budget: expect.closeTo(budget, 2),
@@ -46,29 +48,82 @@ describe.each([
     });
   });
 
-  it('has the same values in the guide', () => {
-    expect(guide).toContain(`\`${label}\` | ${roundUp(round, 2)} | ${roundUp(schedule, 1)} | ${roundUp(budget, 1)} |`);
+  it('has the same values in the reference', () => {
+    expect(reference).toContain(
+      `\`${label}\` | ${roundUp(round, 2)} | ${roundUp(schedule, 1)} | ${roundUp(budget, 1)} |`,
+    );
   });
 });
 
-it('highlights the values of the recommended fleet', async () => {
-  const planned = await plan('--owners several');
-  const [round, budget] = [roundUp(planned.changed_request_epsilon, 2), roundUp(planned.at_limit_epsilon_of_budget, 1)];
-  expect(guide).toContain(`ε = ${round} in a round, and up to ${budget} in 30 days`);
-  expect(guide).toContain(`| 0.5 | ${roundUp(planned.epsilon_per_requester_in_window, 2)} | 8 |`);
-  expect(readPage('README.md')).toMatch(new RegExp(`ε rises to ${round} .* then means ${budget}`));
+describe.each(['--owners several', '--owners several --input signals', '--owners one --keys 12 --quotas on'])(
+  'with the quotas of %s',
+  (options) => {
+    it("plans the ledger's epsilons for a busy router", async () => {
+      expect(await plan(options)).toMatchObject({
+        quotas: true,
+        changed_request_epsilon: expect.closeTo(toEpsilon(2 * ROUND_RHO), 3),
+        at_limit_epsilon_in_window: expect.closeTo(toEpsilon(124 * ROUND_RHO), 2),
+        at_limit_epsilon_of_budget: expect.closeTo(8, 3),
+        warnings: [],
+      });
+    });
+  },
+);
+
+describe('the option --quotas', () => {
+  const toArguments = (options: string): string[] => `privacy plan --epsilon 0.5 --routers 6 ${options}`.split(' ');
+
+  it('is off by default if the pairs exceed the store', async () => {
+    const plans = [await plan('--owners several --keys 512'), await plan('--owners several --keys 513')];
+    expect(plans.map(({ quotas }) => quotas)).toEqual([true, false]);
+  });
+
+  it('warns if the default limit per pair is too high', async () => {
+    const { warnings } = await plan('--owners one --quotas on');
+    expect(warnings).toEqual([expect.stringContaining('--requests-per-pair of at most 12800')]);
+  });
+
+  it.each([
+    ['--quotas on', 'requires --owners or --input'],
+    ['--input requests --keys 1601 --quotas on', 'at most 1600 pairs'],
+  ])('rejects %s', async (options, message) => {
+    expect(await secagg(...toArguments(options))).toMatchObject({ status: 2, err: expect.stringContaining(message) });
+  });
+
+  it('shows no second figure for busy routers on a terminal', async () => {
+    const show = async (state: string) => (await onTerminal(...toArguments(`--owners several --quotas ${state}`))).out;
+    expect(await show('off')).toContain('at limit epsilon of budget');
+    expect(await show('on')).not.toMatch(/at limit epsilon|busy/);
+  });
 });
 
-it('bounds every question by the worst case of the analysis', () => {
-  // A request changes its pair, and has the highest factor of one limit in both pairs.
-  const [requests, signals] = [2.38, 4].map((factor) => toEpsilon(2 * factor * ROUND_RHO));
-  expect(guide).toContain(`at most ${roundUp(requests, 1)}, or ${roundUp(signals, 2)} with signals`);
-  expect(guide).toContain(`can reach ${roundUp(toEpsilon(64 * ROUND_RHO), 2)} or beyond`);
+it('states one guarantee in the guide and the README', () => {
+  expect(guide).toContain('has ε = 0.5 in a round and at most 8 in 30 days');
+  expect(readPage('README.md')).toContain('ε = 0.5 per round and 8 in 30 days');
+  for (const page of [guide, readPage('README.md')]) expect(page).not.toMatch(/12\.1|45\.9/);
 });
 
-it('states the epsilon of two limits', () => {
-  const [round, budget] = [ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(16 * rho));
-  expect(guide).toContain(`${roundUp(round, 2)} in a round and ${roundUp(budget, 1)} in 30 days`);
+// The factors are derived in docs/design/privacy-analysis.md, "Quotas".
+it.each([
+  ['model or task', 2],
+  ['counts twice', 4],
+  ['reaches `requestsPerRequester`', 5],
+  ['share comparisons](', 3.45],
+  ['its first policy', 2],
+])('states the epsilon of the exception "%s"', (text, factor) => {
+  const epsilon = roundUp(toEpsilon(factor * ROUND_RHO), 2);
+  expect(guide.split('\n').find((line) => line.startsWith('|') && line.includes(text))).toContain(`| ${epsilon}`);
+  expect(reference).toContain(`| ${factor} | ${epsilon} |`);
+});
+
+it.each([
+  ['Below every limit', '0.5', 1, 2],
+  ['At two limits', '2.22', 16, 1],
+])('states the epsilons of the row "%s"', (label, round, factor, decimals) => {
+  expect(toEpsilon(factor * ROUND_RHO)).toBeCloseTo(Number(round), 1);
+  const schedule = roundUp(toEpsilon(factor * 124 * ROUND_RHO), decimals);
+  const budget = roundUp(toEpsilon(factor * BUDGET_RHO) - 1e-3, 1);
+  expect(reference).toContain(`| ${label} | ${round} | ${schedule} | ${budget} |`);
 });
 
 it('covers signals if the fleet has no signed layout', async () => {
@@ -81,7 +136,7 @@ it('states the epsilon of a person with 50 requests', async () => {
 });
 
 describe('when the schedule exceeds the budget', () => {
-  const options = '--owners several --budget-epsilon 4 --rounds-per-day 24';
+  const options = '--owners several --quotas off --budget-epsilon 4 --rounds-per-day 24';
 
   it('limits the window by the budget', async () => {
     const planned = await plan(options);

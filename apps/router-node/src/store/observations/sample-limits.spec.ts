@@ -12,8 +12,8 @@ describe('with the limits that join writes', () => {
     expect(readPage('reference/privacy.md')).toContain(`a limit above ${rows.toLocaleString('en-US')} requests`);
   });
 
-  it('fills the store in six hours at the rate in the guide', () => {
+  it('fills the store in six hours at the documented rate', () => {
     expect(Math.round(rows / (6 * 3600))).toBe(6);
-    expect(readPage('guide/privacy.md')).toContain('more than about six requests a second');
+    expect(readPage('reference/privacy.md')).toContain('which is about six requests a second');
   });
 });
