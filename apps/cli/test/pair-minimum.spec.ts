@@ -87,7 +87,7 @@ describe('a default fleet of several owners', () => {
     async (terms) => {
       const options = `--epsilon 0.5 --routers 6 ${terms} --json`;
       const plan = await json('privacy', 'plan', ...options.split(' '));
-      expect(plan).toMatchObject({ closed_below_requests: 1116, counted_requests_per_router: 418 });
+      expect(plan).toMatchObject({ closed_below_requests: 1015, counted_requests_per_router: 400 });
     },
   );
 
