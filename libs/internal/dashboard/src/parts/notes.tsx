@@ -14,6 +14,7 @@ const PRIVACY_LINES: Readonly<Partial<Record<string, string>>> = {
   no_login: 'this page has no login',
   no_noise: 'a round had no noise',
   no_periods: 'a round can expose one router',
+  quota_depleted: 'late reports can raise epsilon',
   quotas_removed: 'traffic can now raise epsilon',
   signal_routing_not_covered: 'routed requests are not covered',
   small_committee: 'few routers can decrypt totals',
