@@ -107,7 +107,7 @@ it('states one guarantee in the guide and the README', () => {
 it.each([
   ['model or task', 2],
   ['counts twice', 4],
-  ['reaches `requestsPerRequester`', 5],
+  ['reaches `requestsPerRequester`', 9],
   ['share comparisons](', 3.45],
   ['its first policy', 2],
 ])('states the epsilon of the exception "%s"', (text, factor) => {

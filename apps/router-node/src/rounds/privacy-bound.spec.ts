@@ -85,7 +85,7 @@ describe('on a new node', () => {
   // apps/cli/src/commands/privacy-guide.spec.ts converts the same factors independently.
   it.each([
     ['quotas', true, false, undefined, 0.5, 8, /^null$/],
-    ['quotas and a limit per requester', true, false, 5, 1.19, 21.3, /allows for requestsPerRequester\.$/],
+    ['quotas and a limit per requester', true, false, 5, 1.63, 31.1, /allows for requestsPerRequester\.$/],
     ['one limit', false, false, undefined, 0.73, 12.1, /limit on requests\. Ask .* for quotas/],
     ['a full store', false, true, undefined, 2.22, 45.9, /a full store \(maxObservations\)/],
     ['a limit per requester', false, false, 5, 2.22, 45.9, /on requests, and for requestsPerRequester/],

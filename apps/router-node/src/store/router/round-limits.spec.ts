@@ -29,11 +29,12 @@ function getSquaredDistance(first: readonly Row[], second: readonly Row[]): numb
 const listHistories = (length: number): Row[][] =>
   length === 0 ? [[]] : listHistories(length - 1).flatMap((rows) => KINDS.map((kind) => [...rows, { ...kind }]));
 
-it("equals the worst case of a requester's limit with quotas", () => {
+it("covers the worst case of a requester's limit with quotas", () => {
   let worst = 0;
   for (const rows of listHistories(5))
     for (const removed of rows)
       worst = Math.max(worst, getSquaredDistance(select(rows), select(rows.filter((row) => row !== removed))));
   const layout = createSignedLayout({ pairs: { models: ['m'], maxRequests: 10, quotas: true } });
-  expect(findRoundLimits(layout, 'spare', true).factor).toBe(worst);
+  expect(worst).toBe(5);
+  expect(findRoundLimits(layout, 'spare', true).factor).toBeGreaterThanOrEqual(worst);
 });

@@ -18,10 +18,10 @@ type StoreState = 'spare' | 'full' | 'unknown';
 /** Without quotas, each limit can double the number of changed rows, and rho grows with the square of that number. */
 const FACTOR_PER_LIMIT = 4;
 /**
- * With quotas, an added request x evicts a request y of its own pair. The requester's limit then excludes one more request
- * for x, and admits one for y. At worst, x's pair changes by twice the sensitivity, and another pair by the sensitivity.
+ * With quotas, each of the two rows of an exchange can displace or admit one more row of its requester. These three steps
+ * each have the sensitivity as their bound (docs/design/privacy-analysis.md, "What quotas do not cover").
  */
-const REQUESTER_FACTOR_WITH_QUOTAS = 2 ** 2 + 1;
+const REQUESTER_FACTOR_WITH_QUOTAS = 3 ** 2;
 
 export const NO_LIMITS: RoundLimits = { factor: 1 };
 
