@@ -102,6 +102,31 @@ it.each([
   expect(pooled).toMatchObject({ rounds: [9, 7], skipped: [{ round: 8, reason }] });
 });
 
+describe.each([true, false])('after quotas have been switched to %s', (quotas) => {
+  const createPairRound = (round: number, hasQuotas: boolean): PoolableRound => {
+    const pairs = { models: ['m'], maxRequests: 2500, quotas: hasQuotas };
+    const fields = buildSignedFields(createSignedLayout({ input: 'signals', pairs }));
+    const created = createRound(round, ['m:t'], fields);
+    return { ...created, source: { ...created.source, noiseVariance: fields[1].scale ** 2 } };
+  };
+  const rounds = [createPairRound(9, quotas), createPairRound(8, !quotas)];
+
+  it('pools the rounds from before the switch', () => {
+    expect(serve(rounds)).toMatchObject({
+      signal: { reward_signals: { 'm:t': { total_samples: 200, success_rate: expect.closeTo(0.5, 5) } } },
+      pooled: { rounds: [9, 8], skipped: [], models: [{ model: 'm', total_samples: 200 }] },
+    });
+  });
+
+  it('adds the variances of the counts in requests', () => {
+    const errors = rounds.map((round) => serve([round]).details['m:t'].standard_errors.total_samples);
+    const { signal, details } = serve(rounds);
+    expect(errors[0]).not.toBeCloseTo(errors[1], 1);
+    expect(details['m:t'].standard_errors.total_samples).toBeCloseTo(Math.hypot(...errors), 6);
+    expect(signal.noise_scale).toBeCloseTo(Math.hypot(...errors), 6);
+  });
+});
+
 it('serves the stored result if the latest round has no sums', () => {
   expect(serve([{ round: 9 }, createRound(8)])).toMatchObject({ ...stored, pooled: { rounds: [9] } });
 });

@@ -9,15 +9,18 @@ import {
   type PoolableRound,
   presentResult,
   profileModels,
-  selectCompatible,
+  selectPoolable,
   type StoredRound,
 } from '@secagg/schema/internal';
 import { type PublishedSignal } from './published-signal';
 
 function buildHeader(cluster: string, rounds: readonly PoolableRound[]): DecodeOptions['header'] {
   const [{ round, timeMs, epsilon, layout }] = rounds;
-  const variance = rounds.reduce((sum, { source }) => sum + source.noiseVariance, 0);
   const [samples] = layout.fields;
+  const variance = rounds.reduce(
+    (sum, entry) => sum + entry.source.noiseVariance * (samples.scale / entry.layout.fields[0].scale) ** 2,
+    0,
+  );
   return {
     aggregation_round: round,
     cluster_hash: cluster,
@@ -50,7 +53,7 @@ export function serveSignal(
 ): PublishedSignal {
   const serveAlone = (): PublishedSignal => presentResult(stored, source ? [source] : []);
   if (!recent) return serveAlone();
-  const rounds = stored.vector ? [] : selectCompatible(recent);
+  const rounds = stored.vector ? [] : selectPoolable(recent);
   if (rounds.length === 0) return { ...serveAlone(), pooled: listRounds(recent, [stored.signal.aggregation_round]) };
   const [{ layout }] = rounds;
   const { privacy, pair_minimum } = stored;

@@ -5,6 +5,7 @@
  */
 import { isWatchKey } from '../signal/watch-keys';
 import { type DecodedSums, type DecodeOptions, decodeSums } from './decode';
+import { type FieldSpec } from './fields';
 import { findHistogram, readKnotCounts } from './histogram';
 import { type RoundLayout } from './layout';
 import { isClosed } from './presence';
@@ -16,6 +17,12 @@ export interface NoisySums {
   readonly sums: ArrayLike<number>;
   /** The variance of the noise on each coordinate, in squared units. */
   readonly noiseVariance: number;
+}
+
+/** The total of several rounds, in the units of the first. */
+interface PooledSums extends NoisySums {
+  /** The variance of each field. It differs from `noiseVariance` for a count whose weight has changed. */
+  readonly fieldVariances?: ArrayLike<number>;
 }
 
 /** A round whose groups were added. The protocol's `roundEvidence` has this shape. */
@@ -34,48 +41,70 @@ export type StoredRound = PoolableRound | { readonly round: number; readonly sou
 
 export const hasSums = (round: StoredRound): round is PoolableRound => round.source?.kind === 'sums';
 
+type SelectSettings = (field: FieldSpec) => Partial<FieldSpec>;
+
+/** Omits what a switch of quotas changes: the weights of the counts, and those of comparisons, which are never pooled. */
+const omitCountWeights: SelectSettings = ({ comparison_scale: _comparisonScale, ...field }) =>
+  field.name.endsWith('samples') || field.name === 'presence' ? { name: field.name } : field;
+
 /** Sampled rounds measure other requests than ordinary rounds do, and a round without noise has no epsilon. */
-const describeSettings = ({ layout, epsilon, drawnEpsilon }: PoolableRound): string =>
+const describeSettings = ({ layout, epsilon, drawnEpsilon }: PoolableRound, select: SelectSettings): string =>
   JSON.stringify([
-    layout.fields.map((field) => Object.entries(field).sort(([a], [b]) => (a < b ? -1 : 1))),
+    layout.fields.map((field) => Object.entries(select(field)).sort(([a], [b]) => (a < b ? -1 : 1))),
     epsilon === undefined,
     drawnEpsilon === undefined,
   ]);
 
-/** Returns the rounds that can be added to the first one, including that round. Their catalogues may differ. */
-export function selectCompatible(rounds: readonly StoredRound[]): PoolableRound[] {
+function selectLikeLatest(rounds: readonly StoredRound[], select: SelectSettings): PoolableRound[] {
   const latest = rounds.at(0);
   if (!latest || !hasSums(latest)) return [];
-  const settings = describeSettings(latest);
-  return rounds.filter(hasSums).filter((round) => describeSettings(round) === settings);
+  const settings = describeSettings(latest, select);
+  return rounds.filter(hasSums).filter((round) => describeSettings(round, select) === settings);
 }
 
+/** Returns the rounds whose sums have the units of the first one, including that round. Their catalogues may differ. */
+export const selectCompatible = (rounds: readonly StoredRound[]): PoolableRound[] =>
+  selectLikeLatest(rounds, (field) => field);
+
+/** Like {@link selectCompatible}, but also returns the rounds whose counts {@link addRounds} converts. */
+export const selectPoolable = (rounds: readonly StoredRound[]): PoolableRound[] =>
+  selectLikeLatest(rounds, omitCountWeights);
+
 /**
- * Adds compatible rounds for each model–task pair in the first round's catalogue, except for watched pairs. A
+ * Adds poolable rounds for each model–task pair in the first round's catalogue, except for watched pairs. A
  * round in which a pair was closed adds neither sums nor noise to it.
  * @param getGroup Pairs with the same group are also added to each other.
  */
 export function addRounds(
   rounds: readonly PoolableRound[],
   getGroup: (key: string) => string = (key) => key,
-): Map<string, NoisySums> {
+): Map<string, PooledSums> {
   const [{ layout }] = rounds;
   const width = layout.fields.length;
-  const groups = new Map<string, { sums: Float64Array; noiseVariance: number }>();
+  const groups = new Map<string, { sums: Float64Array; noiseVariance: number; fieldVariances: Float64Array }>();
   const byKey: typeof groups = new Map();
   for (const key of layout.keys) {
     if (isWatchKey(key)) continue;
-    const total = groups.get(getGroup(key)) ?? { sums: new Float64Array(width), noiseVariance: 0 };
+    const total = groups.get(getGroup(key)) ?? {
+      sums: new Float64Array(width),
+      noiseVariance: 0,
+      fieldVariances: new Float64Array(width),
+    };
     groups.set(getGroup(key), total);
     byKey.set(key, total);
   }
-  for (const round of rounds)
+  for (const round of rounds) {
+    const factors = layout.fields.map(({ scale }, i) => scale / round.layout.fields[i].scale);
     round.layout.keys.forEach((key, k) => {
       const total = byKey.get(key);
       if (!total || isClosed(round.layout, round.source.sums, k)) return;
       total.noiseVariance += round.source.noiseVariance;
-      for (let i = 0; i < width; i++) total.sums[i] += round.source.sums[k * width + i];
+      for (let i = 0; i < width; i++) {
+        total.sums[i] += Math.round(factors[i] * round.source.sums[k * width + i]);
+        total.fieldVariances[i] += factors[i] * factors[i] * round.source.noiseVariance;
+      }
     });
+  }
   return groups;
 }
 
@@ -90,15 +119,29 @@ export function countOpenRounds(rounds: readonly PoolableRound[]): Record<string
   return Object.fromEntries([...counts].flatMap(([key, { open, closed }]) => (open && closed ? [[key, open]] : [])));
 }
 
+/** Converts each count to the unit in which its noise has `noiseVariance`, because the decoder assumes equal noise. */
+function equaliseNoise(
+  fields: readonly FieldSpec[],
+  { sums, noiseVariance, fieldVariances }: PooledSums,
+): { readonly fields: FieldSpec[]; readonly sums: Float64Array } {
+  const factors = fields.map((_, i) => (fieldVariances?.[i] ? Math.sqrt(noiseVariance / fieldVariances[i]) : 1));
+  return {
+    fields: fields.map((field, i) => ({ ...field, scale: factors[i] * field.scale })),
+    sums: Float64Array.from(sums, (sum, i) => (factors[i] === 1 ? sum : Math.round(factors[i] * sum))),
+  };
+}
+
 /** Decodes each total separately, because a pair that was added to the catalogue later has less noise. */
 export function decodeTotals(
   layout: PoolableRound['layout'],
-  totals: ReadonlyMap<string, NoisySums>,
+  totals: ReadonlyMap<string, PooledSums>,
   header: DecodeOptions['header'],
 ): DecodedSums {
-  const parts = [...totals].map(([key, { sums, noiseVariance }]) =>
-    decodeSums({ ...layout, keys: [key] } as RoundLayout, Float64Array.from(sums), { noiseVariance, header }),
-  );
+  const parts = [...totals].map(([key, total]) => {
+    const { fields, sums } = equaliseNoise(layout.fields, total);
+    const { noiseVariance } = total;
+    return decodeSums({ ...layout, keys: [key], fields } as RoundLayout, sums, { noiseVariance, header });
+  });
   const entries = parts.flatMap(({ signal }) => Object.entries(signal.reward_signals));
   return {
     signal: { schema_version: 1, ...header, reward_signals: Object.fromEntries(entries) },

@@ -6,7 +6,7 @@
  */
 import { type DecodedSums } from './decode';
 import { type ScreenedResult, withholdNoisyValues } from './noisy-values';
-import { addRounds, readKnotTotals, selectCompatible, type StoredRound } from './pool-rounds';
+import { addRounds, readKnotTotals, selectPoolable, type StoredRound } from './pool-rounds';
 import { fillRoughLatencies } from './rough-latency';
 import { addScoreCounts } from './score-counts';
 import { serveHistograms } from './serve-histograms';
@@ -20,7 +20,7 @@ export function presentResult<Result extends DecodedSums & { readonly privacy: {
   result: Result,
   sources: readonly StoredRound[],
 ): ScreenedResult<Result> {
-  const rounds = selectCompatible(sources);
+  const rounds = selectPoolable(sources);
   if (rounds.length === 0) return fillRoughLatencies(withholdNoisyValues(result), new Map());
   const [{ layout }] = rounds;
   const totals = addRounds(rounds);
