@@ -23,11 +23,10 @@ import { checkEvidence } from './recent-evidence';
 import { checkRoundAttendance } from './round-attendance';
 import { eligibleRouters, listRosterRouters } from './routers';
 import { quarantineRounds, suspicionReport } from './scores';
+import { isAtLeast, QUOTAS_RELEASE } from './user-agent';
 
 /** Two rounds cover both the latest round and the last finished round. */
 const RECENT_ROUNDS = 2;
-
-const supportsSignedLayouts = (version = ''): boolean => version.localeCompare('0.6.0', 'en', { numeric: true }) >= 0;
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 
@@ -71,14 +70,15 @@ export async function buildOverview(
     routers,
     ...(withParties && { contacts }),
     readers: view.policy.readers ?? 'anyone',
-    not_upgraded: listRosterRouters(view).filter(
-      (id) => !supportsSignedLayouts(sources.routerActivity.get(id).version),
-    ),
+    not_upgraded: listRosterRouters(view).filter((id) => !isAtLeast(sources.routerActivity.get(id).version, '0.6.0')),
     not_upgraded_for_pairs: listRosterRouters(view).filter(
       (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < PAIRS_ROUND_VERSION,
     ),
     not_upgraded_for_layout_v2: listRosterRouters(view).filter(
       (id) => (sources.routerActivity.get(id).roundVersion ?? 0) < LAYOUT_V2_ROUND_VERSION,
+    ),
+    not_upgraded_for_quotas: listRosterRouters(view).filter(
+      (id) => !isAtLeast(sources.routerActivity.get(id).version, QUOTAS_RELEASE),
     ),
     committee,
     epoch: epoch && {

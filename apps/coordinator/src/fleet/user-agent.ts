@@ -1,4 +1,6 @@
 /** Reads the versions that Secagg's clients state in their User-Agent header: `secagg/<release> secagg-round/<n>`. */
+import { type FleetPolicy } from '@secagg/schema';
+import { LAYOUT_V2_ROUND_VERSION } from '@secagg/schema/internal';
 
 export type UserAgent = string | string[] | undefined;
 
@@ -18,8 +20,17 @@ export function parseUserAgent(userAgent: UserAgent): ClientVersions {
   return { version: VERSION.exec(products)?.[1], roundVersion: roundVersion > 0 ? roundVersion : undefined };
 }
 
-/** Returns true if the client identifies itself as a release of Secagg that does not know this version of the round. */
-export function predatesRoundVersion(userAgent: UserAgent, requiredVersion: number): boolean {
+/** The first release that can decode a policy with quotas. Their rounds have no version of their own. */
+export const QUOTAS_RELEASE = '0.13.0';
+
+/** Returns true if `version` is known, and is `release` or a later one. */
+export const isAtLeast = (version: string | undefined, release: string): boolean =>
+  version !== undefined && version.localeCompare(release, 'en', { numeric: true }) >= 0;
+
+/** Returns the release that a client needs to decode a policy, if it identifies itself as an earlier one. */
+export function findMissingRelease(userAgent: UserAgent, { clusters }: FleetPolicy): string | undefined {
   const { version, roundVersion = 0 } = parseUserAgent(userAgent);
-  return version !== undefined && roundVersion < requiredVersion;
+  if (version === undefined) return undefined;
+  if (!isAtLeast(version, QUOTAS_RELEASE) && clusters.some(({ layout }) => layout?.pairs?.quota)) return QUOTAS_RELEASE;
+  return roundVersion < LAYOUT_V2_ROUND_VERSION && clusters.some(({ layout }) => layout?.version) ? '0.8.0' : undefined;
 }
