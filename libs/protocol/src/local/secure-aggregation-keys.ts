@@ -8,6 +8,7 @@ import { createDefaultSetup } from './default-setup';
 import { LocalFleet } from './local-fleet';
 import { checkMinimumOption } from './minimum-setup';
 import { type CoordinatorKeys, createCoordinatorKeys, createRouterKeys, type RouterKeys } from './party-keys';
+import { checkQuotasOption } from './quota-setup';
 import { createRecommendedSetup } from './recommended-setup';
 import { checkKeyOptions, type SecureAggregationOptions } from './secure-aggregation-options';
 import { systemClock, systemRandom } from './system';
@@ -55,6 +56,7 @@ export function createSecureAggregationKeys(n: number, options: SecureAggregatio
   if (!Number.isInteger(minParticipants) || minParticipants < 1 || minParticipants > n)
     throw invalid('minParticipants', `minParticipants must be an integer from 1 to ${n}, got ${minParticipants}`);
   checkMinimumOption(options);
+  checkQuotasOption(options);
   checkDecay(options);
   const { catalogue, ...setup } =
     owners === undefined ? createDefaultSetup(n, options) : createRecommendedSetup(n, owners, options);

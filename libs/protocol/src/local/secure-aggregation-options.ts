@@ -12,7 +12,8 @@ export interface SecureAggregationOptions {
    * How many organisations own the routers. We recommend this option. Like `secagg fleet init --owners`, it selects the
    * unit `request`, a limit of 100,000 (`one`) or 2,500 (`several`) requests per router and pair, proofs that every
    * contribution is valid, a minimum of three quarters of the routers, and a budget over a sliding window of 30 days.
-   * `several` also selects `minRoutersPerPair`. It conflicts with `maxRequestsPerRouter`, `fields` and the unit `router`.
+   * `several` also selects `minRoutersPerPair` and `quotas`. It conflicts with `maxRequestsPerRouter`, `fields` and the
+   * unit `router`.
    */
   readonly owners?: 'one' | 'several';
   /**
@@ -41,6 +42,13 @@ export interface SecureAggregationOptions {
    * too large, an explicit value is rejected, and the default is omitted with a process warning.
    */
   readonly minRoutersPerPair?: number;
+  /**
+   * With `owners`, makes epsilon also hold for a router that exceeds the limit per pair, at the cost of slightly more
+   * noise on the means. Every party then needs version 0.13.0 or later.
+   *
+   * It defaults to true with `owners: 'several'`. With `owners: 'one'`, it defaults to false, and allows at most 12 pairs.
+   */
+  readonly quotas?: boolean;
   /**
    * With `owners`, the highest latency that a signal may declare, as a multiple of 0.001. Defaults to 60. The noise on a
    * mean is proportional to its bound. Pass the same value to `SignalAccumulator`, or the latency is withheld.
@@ -112,6 +120,7 @@ const KEY_OPTIONS: OptionList<SecureAggregationOptions> = {
   unit: 'sensitive',
   minParticipants: 'sensitive',
   minRoutersPerPair: 'sensitive',
+  quotas: 'sensitive',
   latencyBoundSeconds: 'sensitive',
   costBoundUsdPerToken: 'sensitive',
   committee: { size: 'sensitive', threshold: 'sensitive' },
