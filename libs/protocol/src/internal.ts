@@ -1,7 +1,7 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
 export { canBeAccidental } from './accountability/evidence/verify-evidence';
 export { auditAfterPresence, auditPresence } from './auditor/audit-round';
-export { listNoiseByKey } from './cohorts/cohort-sums';
+export { findQuotaConflict, listNoiseByKey } from './cohorts/cohort-sums';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { createDecayAllocation, type DecayAllocation } from './core/coordinator/ledger';
 export { hasSkipped, listUsedNumbers, resumeAfterRollback } from './core/coordinator/numbering';

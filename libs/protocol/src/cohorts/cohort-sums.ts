@@ -10,7 +10,7 @@ import {
   type Total,
   totalMessage,
 } from '@secagg/schema';
-import { checkBytes, isClosed, isWatchKey } from '@secagg/schema/internal';
+import { checkBytes, coversExchange, isClosed, isWatchKey } from '@secagg/schema/internal';
 import { verifyAttestedUnder } from '../accountability/proofs/observed-outcome';
 import { verifyFleet } from '../core/fleet/fleet-view';
 import { type OpenedSums } from '../core/result/audited-round';
@@ -90,6 +90,20 @@ const openCohortRound = (authorityKey: Uint8Array, { policy, roster, outcome }: 
  */
 export const catalogueOf = ({ keys, fields }: CohortSums): Uint8Array => encodeCanonical({ keys, fields });
 
+/** Explains why the sums cannot be added if only some of them have quotas, and otherwise returns undefined. */
+export function findQuotaConflict(parts: readonly Pick<CohortSums, 'fields' | 'rounds'>[]): string | undefined {
+  const listFleets = (hasQuotas: boolean): string => {
+    const rounds = parts.filter(({ fields }) => coversExchange(fields) === hasQuotas).flatMap((part) => part.rounds);
+    return [...new Set(rounds.map(({ fleet }) => fleet))].join(', ');
+  };
+  const [withQuotas, withoutQuotas] = [true, false].map(listFleets);
+  if (!withQuotas || !withoutQuotas) return undefined;
+  return (
+    `rounds with quotas (${withQuotas}) and rounds without them (${withoutQuotas}) cannot share a total; give every ` +
+    'cohort the same --quotas with secagg fleet policy'
+  );
+}
+
 /**
  * Adds the sums of different rounds. Each round's noise remains in the total, so the variances add as well.
  * @throws SecaggError `wrong_config` if the catalogues differ, `duplicate` if a round appears twice, or `too_large` if
@@ -99,7 +113,7 @@ export function addUp(parts: readonly CohortSums[]): CohortSums {
   const [first] = parts;
   const catalogue = catalogueOf(first);
   if (!parts.every((part) => sameBytes(catalogueOf(part), catalogue)))
-    throw new SecaggError('wrong_config', 'the rounds have different catalogues');
+    throw new SecaggError('wrong_config', findQuotaConflict(parts) ?? 'the rounds have different catalogues');
   if (parts.reduce((sum, part) => sum + largestOf(part), 0) > Number.MAX_SAFE_INTEGER)
     throw new SecaggError('too_large', 'the sums are too large to be added exactly');
   const rounds = parts.flatMap((part) => part.rounds).sort(byName);
