@@ -50,7 +50,8 @@ describe('in a running fleet', () => {
   const [member, replaced, absent] = ['router-0', 'router-3', 'router-4'];
   beforeAll(async () => {
     fleet = new Fleet();
-    await fleet.initialise({ options: '--models m,rare' });
+    // The earlier release cannot read a policy with quotas.
+    await fleet.initialise({ options: '--models m,rare --quotas off' });
     await fleet.startCoordinator();
     await fleet.enrol();
     await fleet.startEarlierNode(member, extractRelease(EARLIER_RELEASE));

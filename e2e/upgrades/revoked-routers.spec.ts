@@ -10,7 +10,10 @@ const earlier = extractRelease('fa8a1713');
 const ROUTERS = Array.from({ length: 6 }, (_, i) => `router-${i}`);
 const [REMAINING, REVOKED] = [ROUTERS.slice(0, 3), ROUTERS.slice(3)];
 const EARLIER_NODE = 'router-1';
-const SETTINGS = { options: '--models m --tasks chat --committee 3 --candidates router-0,router-1,router-2' };
+/** The earlier release cannot read a policy with quotas. */
+const SETTINGS = {
+  options: '--models m --tasks chat --quotas off --committee 3 --candidates router-0,router-1,router-2',
+};
 
 let fleet: Fleet;
 beforeEach(() => (fleet = new Fleet(ROUTERS)));

@@ -29,14 +29,17 @@ async function joinWithRelease(options: string): Promise<unknown> {
   ]);
 }
 
-it('names the release that a new default fleet needs', async () => {
-  await expect(joinWithRelease('')).rejects.toMatchObject({
-    stderr: expect.stringContaining('requires Secagg 0.8.0 or later; upgrade'),
+it.each([
+  ['', '0.13.0'],
+  ['--quotas off', '0.8.0'],
+])('names the release that a new fleet needs with the options "%s"', async (options, release) => {
+  await expect(joinWithRelease(options)).rejects.toMatchObject({
+    stderr: expect.stringContaining(`requires Secagg ${release} or later; upgrade`),
   });
   expect(existsSync(fleet.at('a', 'router-node.json'))).toBe(false);
 });
 
 it('joins a new fleet that has only the terms of its release', async () => {
-  await joinWithRelease('--min-routers-per-pair 1 --measures success,latency,quality,cost');
+  await joinWithRelease('--quotas off --min-routers-per-pair 1 --measures success,latency,quality,cost');
   expect(existsSync(fleet.at('a', 'router-node.json'))).toBe(true);
 });

@@ -174,10 +174,7 @@ export class DemoFleet extends ProcessFleet {
       budgetDelta: 1 / plan.deltaInverse,
       minHonestPerGroup: options.minParticipants - options.assumedColluders,
       unsafeNoNoise: options.unsafeNoNoise,
-      // A round may have to include all of a router's observations.
-      maxRequestsPerRound: Math.min(1_000_000, plan.maxRequestsPerRouter),
-      // A larger store would delay the send time.
-      maxObservations: Math.max(10_000, 2 * plan.maxRequestsPerRouter),
+      ...plan.nodeLimits,
       retryMaxMs: 500,
       sendSpreadMs: 200,
     };

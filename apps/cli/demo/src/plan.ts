@@ -85,6 +85,11 @@ export function makePlan(rows: readonly RewardObservation[], options: DemoOption
     layout,
     fieldOptions,
     maxRequestsPerRouter,
+    /** A round may have to include all of a router's observations. Higher limits would delay the send time. */
+    nodeLimits: {
+      maxRequestsPerRound: Math.min(1_000_000, maxRequestsPerRouter),
+      maxObservations: Math.max(10_000, 2 * maxRequestsPerRouter),
+    },
     /** The maximum zCDP cost of a round. */
     rho: epsilonToRho(options.epsilon, 1 / deltaInverse),
     deltaInverse,

@@ -1,12 +1,13 @@
 /**
  * Gives the demo's generated traffic the terms of the recommended fleet. The policy lists the model–task pairs, routers
- * prove that they stay within a limit per pair, and a pair is decrypted only if enough routers used it.
+ * prove that they stay within a limit per pair, each pair has a quota, and a pair is decrypted only if enough routers
+ * used it.
  */
 import { addRecommendedMinimum, createPairLayout } from '@secagg/fixtures/recommended';
 import { estimateProvenBytes } from '@secagg/protocol/internal';
 import { type Counts, count } from '@secagg/sandbox/report';
 import { type RewardObservation, signalKey, unlessRefused } from '@secagg/schema';
-import { REQUESTS_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
+import { chooseOwnLimits, REQUESTS_PER_PAIR, type SignedLayout } from '@secagg/schema/internal';
 import { type DemoOptions } from './options';
 import { type DemoPlan } from './plan';
 
@@ -14,19 +15,22 @@ import { type DemoPlan } from './plan';
 export function addSignedPairs(plan: DemoPlan, rows: readonly RewardObservation[], options: DemoOptions): DemoPlan {
   // Rounds without noise, and rounds with malicious routers, have no signed layout to extend.
   if (!plan.layout) return plan;
+  const largestPair = countLargestPair(rows, options.routers);
   const pairLayout = createPairLayout({
     measures: [...plan.layout.measures, 'speed'],
     models: rows.map(({ model }) => model),
     tasks: rows.map(({ task }) => task),
-    maxRequests: choosePairLimit(rows, options),
+    maxRequests: choosePairLimit(largestPair, options),
+    quotas: true,
   });
   const layout = addMinimumIfReachable(pairLayout, plan, rows.length, options);
-  return supportsProofs(layout, plan, options) ? { ...plan, layout } : plan;
+  if (!layout.pairs || !supportsProofs(layout, plan, options)) return plan;
+  // With quotas, a node divides its limits equally among the pairs, so each share must cover the busiest pair.
+  return { ...plan, layout, nodeLimits: chooseOwnLimits(layout.pairs, largestPair) };
 }
 
 /** Chooses a limit on a router's requests per pair that is high enough for every row to count. */
-function choosePairLimit(rows: readonly RewardObservation[], { routers, drop, dropCommittee }: DemoOptions): number {
-  const neededLimit = countLargestPair(rows, routers);
+function choosePairLimit(neededLimit: number, { drop, dropCommittee }: DemoOptions): number {
   // A round with a dropped router waits for its deadline. A higher limit extends the deadline, so use the lowest.
   if (drop + dropCommittee > 0) return neededLimit;
   return Math.max(neededLimit, REQUESTS_PER_PAIR.several);

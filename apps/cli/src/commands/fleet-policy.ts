@@ -1,10 +1,13 @@
 /** The `fleet policy` command. */
 import { command } from '../command';
 import { clusterName, fleetDir } from '../authority/directory/fleet-lookup';
+import { addWarnings } from '../output';
 import { collect, nameList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
 import { applyPolicyOptions } from '../authority/policy/change-policy';
+import { quotasOption } from '../authority/policy/owners/options';
+import { checkQuotaReadiness } from '../authority/policy/quota-readiness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetPolicyCommand = () =>
@@ -16,6 +19,7 @@ export const fleetPolicyCommand = () =>
         FLEET_FORMS['fleet policy'],
       ),
     )
+      .option(...quotasOption)
       .option('--every-s <n>', "seconds in a period (initially the interval of the cluster's schedule)", positiveCount)
       .option(
         '--tasks <names>',
@@ -25,8 +29,10 @@ export const fleetPolicyCommand = () =>
       .option('--new', 'add --cluster as a new cluster even if it may duplicate an existing one')
       .addOption(fleetDir()),
     'next',
-  ).action((given) => {
+  ).action(async (given) => {
     // The coordinator's advice identifies a cluster by its hash.
     const options = { ...given, cluster: given.cluster && clusterName(given.cluster, given.dir) };
-    return options.dryRun ? applyPolicyOptions(options) : options.dir.withLock(() => applyPolicyOptions(options));
+    const warnings = await checkQuotaReadiness(options);
+    const sign = () => addWarnings(applyPolicyOptions(options), warnings);
+    return options.dryRun ? sign() : options.dir.withLock(sign);
   });

@@ -1,5 +1,6 @@
 /** Derives the options, nodes and ports of a local fleet. */
 import { partyId } from '@secagg/schema';
+import { chooseOwnLimits, type SignedPairs } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { type InitOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
 import { type NodeDeclarations } from '../joining/signal-declarations';
@@ -11,7 +12,19 @@ const MAX_PORT = 65_535;
 /** A node's send time depends on this limit and never on its traffic, so a lower limit shortens every round. */
 export const ROWS_PER_LOCAL_NODE = 10_000;
 /** The capacity of the store also delays the send time, by two seconds at this size. */
-export const LOCAL_NODE_LIMITS = { maxRequestsPerRound: ROWS_PER_LOCAL_NODE, maxObservations: 40_000 };
+const LOCAL_NODE_LIMITS = { maxRequestsPerRound: ROWS_PER_LOCAL_NODE, maxObservations: 40_000 };
+/** With quotas, the limits grow with the pairs, so that each counts at least this many requests. */
+const MIN_ROWS_PER_PAIR = 400;
+
+/** Returns the limits of a new local node. */
+export function chooseLocalLimits(pairs: SignedPairs | undefined): typeof LOCAL_NODE_LIMITS {
+  if (!pairs?.quota) return LOCAL_NODE_LIMITS;
+  const needed = chooseOwnLimits(pairs, MIN_ROWS_PER_PAIR);
+  return {
+    maxRequestsPerRound: Math.max(LOCAL_NODE_LIMITS.maxRequestsPerRound, needed.maxRequestsPerRound),
+    maxObservations: Math.max(LOCAL_NODE_LIMITS.maxObservations, needed.maxObservations),
+  };
+}
 
 export interface LocalParty {
   readonly id: string;

@@ -15,7 +15,7 @@ import { joinOnce } from '../joining/join';
 import { getConfigPath, readNodeSettings } from '../node/node-directory';
 import { CommandError, type Output } from '../output';
 import { withCoordinator } from '../services';
-import { formatLocalUrl, LOCAL_NODE_LIMITS, type LocalLayout, type LocalParty } from './options';
+import { chooseLocalLimits, formatLocalUrl, type LocalLayout, type LocalParty } from './options';
 import { describeRunningFleet } from './preflight';
 import { hasDeclarations } from './signal-options';
 import { Supervisor } from './supervisor';
@@ -93,5 +93,6 @@ async function joinIfNeeded(
   const token = readInvitationFile(file).get(id);
   if (!token)
     throw new CommandError(`${file} has no invitation for ${id}; run secagg routers invite ${id} --preapprove`);
-  await joinOnce(url, { token }, { dir, ...declarations, ...(!settings && { port, settings: LOCAL_NODE_LIMITS }) });
+  const limits = chooseLocalLimits(directory.policy().clusters[0].layout?.pairs);
+  await joinOnce(url, { token }, { dir, ...declarations, ...(!settings && { port, settings: limits }) });
 }

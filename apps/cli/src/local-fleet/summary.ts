@@ -1,13 +1,14 @@
 /** Describes a running local fleet, and the commands to try next. */
 import { dirname, join, relative } from 'node:path';
 import { detectShell, formatWithVariable, shellQuote } from '@secagg/host';
+import { findPairQuota } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { LOCAL_DEFAULTS } from '../authority/init/init-options';
 import { createLoginLink } from '../authority/signing/login-link';
 import { alignColumns } from '../output';
 import { locateProgram } from '../programs';
-import { formatLocalUrl, type LocalLayout, ROWS_PER_LOCAL_NODE } from './options';
+import { chooseLocalLimits, formatLocalUrl, type LocalLayout, ROWS_PER_LOCAL_NODE } from './options';
 
 /** The defaults of examples/traffic.mjs. */
 const EXAMPLE = { models: 'large,reasoning,small', nodes: 6 };
@@ -31,7 +32,7 @@ export async function formatLocalFleet(
   return [
     event,
     ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
-    `By default, a local node counts up to ${ROWS_PER_LOCAL_NODE.toLocaleString('en-US')} observations per round, across all pairs.`,
+    describeLimit(directory),
     '',
     `Dashboard (a login link works once, for a minute; \`${formatCommand(directory, 'login link')}\` prints a new one):`,
     indent(dashboard),
@@ -41,6 +42,15 @@ export async function formatLocalFleet(
     '',
     'Press Ctrl-C to stop the fleet.',
   ].join('\n');
+}
+
+function describeLimit(directory: FleetDirectory): string {
+  const pairs = directory.policy().clusters[0].layout?.pairs;
+  const quota = findPairQuota(pairs, chooseLocalLimits(pairs));
+  const limit = (quota?.requests ?? ROWS_PER_LOCAL_NODE).toLocaleString('en-US');
+  return quota
+    ? `A new local node counts up to ${limit} observations per pair and round.`
+    : `By default, a local node counts up to ${limit} observations per round, across all pairs.`;
 }
 
 function formatCommand({ path }: FleetDirectory, args: string): string {

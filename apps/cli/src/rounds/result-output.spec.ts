@@ -26,6 +26,15 @@ const createResult = (errors: Partial<RewardSignal> = {}): PublishedSignal => ({
   privacy: { unit: 'request' } as PublishedSignal['privacy'],
 });
 
+it.each([
+  [false, '100,000 for a new node'],
+  [true, "A node's own settings can lower that limit."],
+])("describes a node's own limit if quotas are %s", (quotas, text) => {
+  const fields = buildSignedFields(createSignedLayout({ pairs: { models: ['m'], maxRequests: 2500, quotas } }));
+  const layout = { fields, max_requests_per_router: 2500, max_requests_per_pair: 2500 };
+  expect(formatResultTable(serveSignal(createResult()), layout)).toContain(text);
+});
+
 it('shows all four measures with their units and errors', () => {
   expect(formatTable(createResult()).split('\n')).toEqual([
     'Round 2, verified: 6 routers, epsilon 0.43',

@@ -4,6 +4,7 @@ import { type PublishedResult } from '@secagg/protocol';
 import { type RoundLayout, type Withheld, withholdNoisyValues } from '@secagg/schema';
 import {
   COST_NOTE,
+  coversExchange,
   describeClosedPairs,
   type DisplayedValue,
   findHistogram,
@@ -94,12 +95,16 @@ function formatPairs(served: PublishedSignal, layout: Layout): string[] {
 }
 
 /** A transcript does not reveal a node's own limit, so the table can only state the initial values. */
-function describeLimits({ max_requests_per_pair: perPair, max_requests_per_router: total }: Layout): string[] {
+function describeLimits(layout: Layout): string[] {
+  const { max_requests_per_pair: perPair, max_requests_per_router: total } = layout;
   const format = (count: number): string => count.toLocaleString('en');
   const effect = 'so counts can be lower than the traffic';
   if (!perPair) return [`Each router counts at most ${format(total)} requests per round, ${effect}.`];
+  const signedLimit = `The policy allows each router at most ${format(perPair)} requests per pair and round, ${effect}.`;
+  // Only a policy with quotas has these fields.
+  if (coversExchange(layout.fields)) return [signedLimit, "A node's own settings can lower that limit."];
   return [
-    `The policy allows each router at most ${format(perPair)} requests per pair and round, ${effect}.`,
+    signedLimit,
     `Each node also limits its observations per round: ${format(ROWS_PER_NODE)} for a new node, or ` +
       `${format(ROWS_PER_LOCAL_NODE)} in a local fleet.`,
   ];

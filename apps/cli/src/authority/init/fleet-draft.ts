@@ -19,7 +19,7 @@ import {
 } from '../policy/vector-options';
 import { type InitOptions, LOCAL_DEFAULTS } from './init-options';
 import { chooseNodeDefaults } from './node-defaults';
-import { chooseDefaultMinimum, chooseOwnerDefaults } from './owner-defaults';
+import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas } from './owner-defaults';
 
 /** A cluster aggregates either the reward signals of model–task pairs, or vectors. */
 type Content = SignalSettings | VectorSettings;
@@ -41,8 +41,8 @@ export interface FleetDraft {
   readonly cost: RoundCost;
   /** The coordinator's estimated load. Undefined unless the policy signs its model–task pairs. */
   readonly capacity: Capacity | undefined;
-  /** Explains why the fleet lacks the recommended minimum of routers per pair. */
-  readonly minimumWarnings: readonly string[];
+  /** Explains why the fleet lacks the recommended quotas, or the recommended minimum of routers per pair. */
+  readonly omittedDefaults: readonly string[];
 }
 
 /**
@@ -57,7 +57,8 @@ export function draftFleet(name: string, given: InitOptions, isMaintained: boole
   const content = chooseFirstContent(options, chooseFirstWatch(options));
 
   const authority = createAuthority(name, systemRandom);
-  const policyOptions = buildPolicyOptions(options, content, isMaintained);
+  const { quotas, warnings: quotaWarnings } = chooseQuotas(given, 'models' in content ? content.models : []);
+  const policyOptions = { ...buildPolicyOptions(options, content, isMaintained), quotas };
   const { policy, minimumWarnings } = prepareFirstPolicy(authority, policyOptions, given);
   const [cluster] = policy.terms.clusters;
   if ('models' in content) checkPlanFits(cluster, content);
@@ -66,7 +67,8 @@ export function draftFleet(name: string, given: InitOptions, isMaintained: boole
   const localRounds = options.local && planLocalRounds(options, cluster.min_participants_per_group);
   const cost = chooseRoundCost(options);
   const capacity = 'models' in content ? estimateFirstCapacity(policy.terms, content, options.nodes) : undefined;
-  return { options, authority, policy, content, localRounds, cost, capacity, minimumWarnings };
+  const omittedDefaults = [...quotaWarnings, ...minimumWarnings];
+  return { options, authority, policy, content, localRounds, cost, capacity, omittedDefaults };
 }
 
 function checkGivenOptions(given: InitOptions, isMaintained: boolean): void {
@@ -117,7 +119,7 @@ function prepareFirstPolicy(
   authority: Authority,
   options: NextPolicyOptions,
   given: InitOptions,
-): Pick<FleetDraft, 'policy' | 'minimumWarnings'> {
+): { readonly policy: NextPolicy; readonly minimumWarnings: readonly string[] } {
   const fleet: KnownFleet = {
     clusters: {},
     routers: given.nodes ?? [],

@@ -7,7 +7,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   'Detecting regressions:': 'watch judge routers sampled',
   'Privacy:':
     'epsilon delta rounds decay budget-epsilon budget-days budget-protects unit min-participants ' +
-    'min-routers-per-pair assumed-colluders periods require-noise unsafe-no-noise',
+    'min-routers-per-pair quotas assumed-colluders periods require-noise unsafe-no-noise',
   'Inputs:':
     'input measures requests-per-pair max-latency-s max-usd-per-million-tokens verified-inputs max-groups ' +
     'quarantine-rounds misbehaviour',

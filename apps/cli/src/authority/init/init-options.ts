@@ -4,7 +4,7 @@ import { DEFAULT_TASKS } from '@secagg/schema';
 import { type Command } from '../../output';
 import { parseNodeNames } from './node-defaults';
 import { fleetDir } from '../directory/fleet-lookup';
-import { ownersOption } from '../policy/owners/options';
+import { ownersOption, quotasOption } from '../policy/owners/options';
 import { collect, nameList, groupedCount, serviceUrl } from '../../parse';
 import { addSignedTermOptions } from '../policy/signed-terms/options';
 import { fleetJudgeOption } from '../policy/fleet-watch';
@@ -22,6 +22,7 @@ export const addInitOptions = <Result>(base: Command<Result>) =>
       addSignedTermOptions(base)
         .argument('<name>', 'a-z 0-9 . _ -')
         .option(...ownersOption)
+        .option(...quotasOption)
         .option(...readersOption)
         .option(
           '--nodes <names>',

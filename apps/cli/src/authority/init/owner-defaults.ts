@@ -6,10 +6,11 @@ import {
   recommendRoutersPerPair,
   recommendTerms,
 } from '@secagg/protocol/internal';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
 import { UsageError } from '../../output';
 import { type NextPolicy } from '../policy/next-policy';
 import { hasPairs } from '../policy/owners/capacity';
+import { explainOversizedQuotas } from '../policy/owners/quotas';
 import { rejectConflicts } from '../policy/signed-terms/conflicts';
 import { type InitOptions } from './init-options';
 import { resolveChoices } from './node-defaults';
@@ -45,6 +46,23 @@ export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> 
     budgetDays: options.budgetDays ?? terms.budget.days,
     ...(options.rounds === undefined && { epsilon: terms.epsilon }),
   };
+}
+
+/**
+ * Returns the value of `--quotas` for a new fleet. If the recommended quotas would exceed a node's store, it returns a
+ * warning instead.
+ * @param options only the options that the operator passed
+ */
+export function chooseQuotas(
+  options: InitOptions,
+  models: readonly string[],
+): { readonly quotas: InitOptions['quotas']; readonly warnings: string[] } {
+  const pairs = recommend(options)?.pairs;
+  if (options.quotas !== undefined || !pairs?.quotas) return { quotas: options.quotas, warnings: [] };
+  const problem = explainOversizedQuotas(countListedPairs(models, options.tasks), pairs.maxRequests);
+  if (!problem) return { quotas: 'on', warnings: [] };
+  const warning = `this fleet has no quotas, so a busy router has a higher epsilon than its ledger shows: ${problem}`;
+  return { quotas: undefined, warnings: [warning] };
 }
 
 /**

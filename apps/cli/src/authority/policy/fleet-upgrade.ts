@@ -12,6 +12,7 @@ import { signAndPublish } from '../publishing/publish';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
 import { describeOldNodes, type RequiredRelease } from './old-nodes';
 import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
+import { hasQuotas, recommendQuotas } from './owners/quotas';
 import { warnAboutSharedInvitations } from './owners/shared-invitations';
 import { chooseUpgradeOptions, fetchRunningPlan, type RunningPlan } from './owners/upgrade';
 import { findSignedCluster } from './signed-terms/configured-terms';
@@ -92,7 +93,7 @@ function signUpgrade(options: PolicyChangeOptions, upgrade: Upgrade, output: Com
   // Print the differences now, because the result appears only after the policy is signed and published.
   if (!dryRun) for (const difference of differences) output.err(`Warning: ${difference}`);
 
-  const recommendation = chooseRecommendation(options, hash);
+  const recommendation = chooseRecommendation(options, upgrade);
   const result = applyPolicyOptions({ ...ownerTerms?.implied, ...options, cluster: clusterId });
   // A reader has already seen the differences, but a program that parses the result has not.
   const hasSeenDifferences = output.isReadable && !dryRun;
@@ -103,10 +104,12 @@ function signUpgrade(options: PolicyChangeOptions, upgrade: Upgrade, output: Com
 }
 
 /** Recommends the next upgrade, if there is one. Call it before the new policy is saved. */
-function chooseRecommendation(options: PolicyChangeOptions, hash: string): string | undefined {
+function chooseRecommendation(options: PolicyChangeOptions, { clusterId, hash }: Upgrade): string | undefined {
   const { dir: directory, owners } = options;
-  const minimumPerPair = options.minRoutersPerPair ?? findSignedCluster(directory, hash)?.layout?.pairs?.minimum;
+  const cluster = findSignedCluster(directory, hash);
+  const minimumPerPair = options.minRoutersPerPair ?? cluster?.layout?.pairs?.minimum;
   if (owners === 'several' && minimumPerPair === undefined) return MINIMUM_HINT;
+  if (owners === 'several' && !hasQuotas(cluster)) return recommendQuotas(clusterId);
   if (!owners && !directory.record().owners) return OWNERS_HINT;
   return undefined;
 }

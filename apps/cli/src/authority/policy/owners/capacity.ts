@@ -18,10 +18,13 @@ import {
 import {
   buildSignedFields,
   clamp,
+  countPairs,
   DAY_MS,
+  findPairQuota,
   isWatchKey,
   type SignedLayout,
   type SignedPairs,
+  WATCHED_PAIR_QUOTA,
 } from '@secagg/schema/internal';
 import { TRANSCRIPT_RETENTION_DAYS } from '../first-plan';
 import { UsageError, pluralise } from '../../../output';
@@ -29,6 +32,10 @@ import { UsageError, pluralise } from '../../../output';
 /** A new fleet shortens the retention of its transcripts to stay within this size, but retains at least a week. */
 const DISK_TARGET_BYTES = 20e9;
 const MIN_RETENTION_DAYS = 7;
+/** The disk space of one stored request, including its place and its index entries. */
+const PLACE_BYTES = 300;
+/** A node trims its store at 1.5 times its places, and fills them again while a round claims the earlier rows. */
+const PEAK_ROWS_PER_PLACE = 3;
 
 export type PairCluster = ClusterPolicy & { readonly layout: SignedLayout & { readonly pairs: SignedPairs } };
 
@@ -48,6 +55,8 @@ interface Load {
 export interface Capacity {
   readonly transcriptBytes: number;
   readonly dailyBytes: number;
+  /** The most disk space that a node's waiting requests use. Undefined without quotas. */
+  readonly nodeBytes: number | undefined;
 }
 
 function estimateContributionBytes({ committee }: SizeTerms, { layout }: PairCluster, keys: number): number {
@@ -88,6 +97,15 @@ export function checkWords(terms: SizeTerms, cluster: PairCluster, participants:
   );
 }
 
+function estimateNodeBytes(signed: SignedPairs, keys: number): number | undefined {
+  const quota = findPairQuota(signed);
+  if (!quota) return undefined;
+  const pairs = countPairs(signed);
+  // The unlisted names have the places of one more pair.
+  const places = (pairs + 1) * quota.places + (keys - pairs) * WATCHED_PAIR_QUOTA.places;
+  return places * PEAK_ROWS_PER_PLACE * PLACE_BYTES;
+}
+
 /** @throws UsageError if a round cannot contain all the routers */
 export function estimateCapacity(terms: SizeTerms, cluster: PairCluster, load: Load): Capacity {
   const { models, tasks } = cluster.layout.pairs;
@@ -102,7 +120,11 @@ export function estimateCapacity(terms: SizeTerms, cluster: PairCluster, load: L
         'list fewer models or tasks',
     );
   checkWords(terms, cluster, routers);
-  return { transcriptBytes: routers * bytes, dailyBytes: (routers * bytes * DAY_MS) / intervalMs };
+  return {
+    transcriptBytes: routers * bytes,
+    dailyBytes: (routers * bytes * DAY_MS) / intervalMs,
+    nodeBytes: estimateNodeBytes(cluster.layout.pairs, keys),
+  };
 }
 
 /** Returns why a round cannot contain all the routers, with the remedy, or undefined if it can. */
@@ -122,6 +144,10 @@ export const chooseRetentionDays = ({ dailyBytes }: Capacity): number =>
 const formatBytes = (bytes: number): string =>
   bytes < 1e9 ? `${Number((bytes / 1e6).toPrecision(2))} MB` : `${Number((bytes / 1e9).toPrecision(2))} GB`;
 
-export const describeDisk = ({ transcriptBytes, dailyBytes }: Capacity, days = TRANSCRIPT_RETENTION_DAYS): string =>
+export const describeDisk = (
+  { transcriptBytes, dailyBytes, nodeBytes }: Capacity,
+  days = TRANSCRIPT_RETENTION_DAYS,
+): string =>
   `a transcript has about ${formatBytes(transcriptBytes)}, so the coordinator needs about ` +
-  `${formatBytes(dailyBytes * days)} to retain them for ${pluralise(days, 'day')} (transcriptRetentionMs)`;
+  `${formatBytes(dailyBytes * days)} to retain them for ${pluralise(days, 'day')} (transcriptRetentionMs)` +
+  (nodeBytes ? `; a busy node needs up to ${formatBytes(nodeBytes)} for its quotas` : '');

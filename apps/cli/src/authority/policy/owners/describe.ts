@@ -4,10 +4,11 @@ import { type ClusterPolicy } from '@secagg/schema';
 import { describePairMinimum, type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';
 
-export const describePairs = ({ models, tasks, max_requests: limit, proofs, minimum }: SignedPairs): string =>
+export const describePairs = ({ models, tasks, max_requests: limit, proofs, minimum, quota }: SignedPairs): string =>
   `models ${models.join(', ')}; tasks ${tasks.join(', ')}; a router may count up to ${limit} requests per pair in a round, ` +
   (proofs ? 'and proves that its contribution is valid' : 'but no proof enforces this limit') +
-  (minimum ? `; ${describePairMinimum(minimum)}` : '');
+  (minimum ? `; ${describePairMinimum(minimum)}` : '') +
+  (quota ? `; each node retains a quota of up to ${quota} requests per pair` : '');
 
 export const formatRoundEpsilon = (units: number): string =>
   String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3)));
@@ -24,6 +25,7 @@ function listTerms(cluster: ClusterPolicy): Record<string, string> {
     'routers per pair': pairs?.minimum
       ? `${pairs.minimum.routers} with ${pairs.minimum.requests} requests each`
       : 'no minimum',
+    quota: pairs?.quota ? `${pairs.quota} requests per pair` : 'none',
     proofs: pairs?.proofs ? 'on' : otherProofs,
     latency: pairs && layout.input === 'requests' ? 'successful requests' : 'all requests',
     'maximum epsilon': formatRoundEpsilon(units),

@@ -24,6 +24,13 @@ export const requestsPerPairOption = [
   },
 ] as const;
 
+export const quotasOption = [
+  '--quotas <state>',
+  'with --owners, on or off: whether nodes store each model–task pair separately, so that epsilon holds for busy ' +
+    'routers; a change discards the current period (initially off for one, and on in a new fleet of several)',
+  oneOf('on', 'off'),
+] as const;
+
 export function parseRoutersPerPair(text: string): number {
   const routers = /^\s*\d+\s*$/.test(text) ? Number(text) : 0;
   if (routers >= 1 && routers <= MAX_ROUTERS_PER_PAIR) return routers;

@@ -1,8 +1,9 @@
 /** Changes the models or tasks of a cluster with signed pairs, by publishing the next policy. */
 import { isDeepStrictEqual } from 'node:util';
 import { type CoordinatorClient } from '@secagg/client';
+import { shellQuote } from '@secagg/host';
 import { type ClusterCatalogue, type ClusterPolicy } from '@secagg/schema';
-import { GENERAL_TASK } from '@secagg/schema/internal';
+import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
 import { changePolicy, refreshStatement } from '../../signing/documents';
 import { type FleetDirectory } from '../../directory/fleet-directory';
 import { clusterName, coordinatorUrl } from '../../directory/fleet-lookup';
@@ -14,6 +15,7 @@ import { applySignedTerms } from '../signed-terms/apply-terms';
 import { warnAboutDetectedTasks } from '../signed-terms/describe';
 import { countClusterRouters } from '../../signing/period-minimum';
 import { type Capacity, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
+import { explainOversizedQuotas, hasQuotas } from './quotas';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;
 
@@ -26,12 +28,12 @@ export async function fetchCatalogue(client: CoordinatorClient, hash: string): P
   );
 }
 
-/** Returns the new models or the new tasks. Throws a CommandError if the edit does not apply to these names. */
 /** Contains only the list that has changed. */
 export interface ChangedNames extends Partial<CatalogueNames> {
   readonly cluster: string;
 }
 
+/** Returns the new models or the new tasks. Throws a CommandError if the edit does not apply to these names. */
 type Edit = (before: CatalogueNames) => readonly string[];
 
 /**
@@ -81,6 +83,19 @@ function isResultOfEdit(names: readonly string[], edit: Edit, cluster: ClusterPo
   }
 }
 
+/** `applySignedTerms` has the same check, but its remedy is an option that the commands for names lack. */
+function checkQuotasFit(directory: FleetDirectory, cluster: PairCluster, { models, tasks }: CatalogueNames): void {
+  if (!hasQuotas(cluster)) return;
+  const command = `secagg fleet policy --cluster ${shellQuote(clusterName(cluster.cluster, directory))}`;
+  const limit = cluster.layout.pairs.max_requests;
+  const problem = explainOversizedQuotas(
+    countListedPairs(models, tasks),
+    limit,
+    `first run ${command} --requests-per-pair`,
+  );
+  if (problem) throw new CommandError(problem);
+}
+
 /** Checks that rounds can run with the names, and signs the next policy unless the current one already has them. */
 function signNames(
   directory: FleetDirectory,
@@ -92,6 +107,7 @@ function signNames(
   if (field === 'tasks' && !names.includes(GENERAL_TASK))
     throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
   if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');
+  checkQuotasFit(directory, before, { ...before.layout.pairs, [field]: names });
 
   const terms = applySignedTerms(directory.policy(), before.cluster, { [field]: names });
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster) as PairCluster;

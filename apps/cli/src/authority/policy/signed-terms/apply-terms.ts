@@ -4,8 +4,8 @@
  * Without signed terms, the coordinator's plan alone determines what a round contains. Signed terms move that choice to
  * the authority, in three optional parts:
  * - The `layout` fixes the input, the measures and their bounds.
- * - The layout's `pairs` also fix the models and tasks, limit the requests per model–task pair, and can require proofs
- *   and a minimum of routers per pair. `--owners` adds them.
+ * - The layout's `pairs` also fix the models and tasks, limit the requests per model–task pair, and can require proofs,
+ *   a minimum of routers per pair and quotas. `--owners` adds the pairs.
  * - `periods` make every sum cover the same span of time, which is at least `min_ms` long. They need a layout, so
  *   `--periods` adds one.
  *
@@ -18,6 +18,7 @@
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterHash, type ClusterPolicy, DEFAULT_ROUND_PLAN, DEFAULT_TASKS, SecaggError } from '@secagg/schema';
 import {
+  countListedPairs,
   createSignedLayout,
   DAY_MS,
   GENERAL_TASK,
@@ -31,6 +32,7 @@ import {
   type SignedPairs,
 } from '@secagg/schema/internal';
 import { UsageError } from '../../../output';
+import { explainOversizedQuotas } from '../owners/quotas';
 import { formatDetectableTasks } from './configured-terms';
 import { rejectConflicts } from './conflicts';
 import { hasBounds, needsSignedLayout, type SignedTermOptions } from './options';
@@ -48,8 +50,8 @@ export function applySignedTerms(
   hash: ClusterHash | undefined,
   options: SignedTermOptions,
 ): PolicyTerms {
-  // `--min-routers-per-pair 1` needs no layout, but still needs a cluster, because it removes that cluster's minimum.
-  if (hash === undefined && (needsSignedLayout(options) || options.minRoutersPerPair))
+  // `--min-routers-per-pair 1` and `--quotas off` need no layout, but they remove a term from one cluster.
+  if (hash === undefined && (needsSignedLayout(options) || options.minRoutersPerPair || options.quotas))
     throw new UsageError('cluster options require --cluster <id>');
   const clusters = terms.clusters.map((cluster) =>
     updateCluster(cluster, cluster.cluster === hash ? options : {}, terms),
@@ -70,10 +72,12 @@ function updateCluster(cluster: ClusterPolicy, options: SignedTermOptions, terms
 }
 
 /** Rejects the options that apply only to signed pairs. */
-function rejectPairOptions({ requestsPerPair, minRoutersPerPair = 1, verifiedInputs }: SignedTermOptions): void {
+function rejectPairOptions(options: SignedTermOptions): void {
+  const { requestsPerPair, minRoutersPerPair = 1, verifiedInputs, quotas } = options;
   const remedy = 'requires --owners, which secagg fleet init and secagg fleet upgrade accept';
   if (requestsPerPair !== undefined) throw new UsageError(`--requests-per-pair ${remedy}`);
   if (minRoutersPerPair > 1) throw new UsageError(`--min-routers-per-pair ${remedy}`);
+  if (quotas === 'on') throw new UsageError(`--quotas on ${remedy}`);
   if (verifiedInputs === 'on')
     throw new UsageError(`--verified-inputs on ${remedy}; other fleets need the limits <requests>,<scored>`);
 }
@@ -134,8 +138,13 @@ function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions
   const tasks = options.tasks ?? before?.tasks;
   // For new pairs without `--verified-inputs`, this is undefined, and `createSignedLayout` then requires proofs.
   const proofs = options.verifiedInputs === undefined ? before?.proofs : options.verifiedInputs !== 'off';
+  const quotas = options.quotas === undefined ? before?.quota !== undefined : options.quotas === 'on';
+  const oversized = quotas && explainOversizedQuotas(countListedPairs(models, tasks), maxRequests);
+  if (oversized) throw new UsageError(`${oversized}. Otherwise, the cluster needs --quotas off`);
+
+  const pairs = { models, tasks, maxRequests, proofs, quotas };
   const minRouters = options.minRoutersPerPair ?? before?.minimum?.routers ?? 1;
-  if (minRouters === 1) return { models, tasks, maxRequests, proofs };
+  if (minRouters === 1) return pairs;
 
   if (proofs === false)
     throw new UsageError(
@@ -144,7 +153,7 @@ function updatePairs(before: SignedPairs | undefined, options: SignedTermOptions
   // `minimum.requests` caps how many of one router's requests count towards the minimum of routers. Here it only has to
   // be valid, because `derivePairMinimum` replaces it once the other terms, and so the noise, are known.
   const provisionalCap = Math.min(before?.minimum?.requests ?? maxRequests, maxRequests);
-  return { models, tasks, maxRequests, proofs, minimum: { routers: minRouters, requests: provisionalCap } };
+  return { ...pairs, minimum: { routers: minRouters, requests: provisionalCap } };
 }
 
 type Periods = NonNullable<ClusterPolicy['periods']>;

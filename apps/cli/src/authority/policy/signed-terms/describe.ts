@@ -7,6 +7,7 @@ import { unitsToRho } from '@secagg/dp-noise';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { getSignedBounds, HOUR_MS, ROWS_PER_NODE } from '@secagg/schema/internal';
+import { warnAboutQuotaSwitch } from '../owners/quotas';
 
 const LONE_EXPOSURE =
   'The policy has no minimum of routers per pair, so a sum reveals a router that alone uses a model or task. It can ' +
@@ -77,6 +78,7 @@ export function warnAboutNewTerms(before: ClusterPolicy | undefined, after: Clus
   if (!before) return warnings;
   return [
     ...warnings,
+    ...warnAboutQuotaSwitch(before, after),
     ...warnAboutConsent(before, after),
     ...warnAboutDetectedTasks(before, after),
     ...warnAboutDeclarations(before.layout, after.layout),
@@ -148,6 +150,11 @@ function warnAboutUpgrades(before: ClusterPolicy['layout'], after: ClusterPolicy
     warnings.push(warnAboutReleases('before 0.6.0'));
   }
   if (after.version && !before?.version) warnings.push(warnAboutReleases('before 0.8.0'));
+  if (after.pairs?.quota && !before?.pairs?.quota)
+    warnings.push(
+      `${warnAboutReleases('before 0.13.0')}. Check all of them except the routers yourself, and also any client that ` +
+        'decodes the policy',
+    );
   return warnings;
 }
 

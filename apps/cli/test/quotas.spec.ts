@@ -1,0 +1,153 @@
+/** Tests the option `--quotas` in a fleet's policy, without a running coordinator. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { findPairQuota } from '@secagg/schema/internal';
+import { claimUnreachableUrl } from '@secagg/test-support/ports';
+import { FleetDirectory } from '../src/authority/directory/fleet-directory';
+import { chooseLocalLimits } from '../src/local-fleet/options';
+import { json, secagg } from './support/secagg';
+
+const root = mkdtempSync(join(tmpdir(), 'secagg-quotas-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const POLICY = 'fleet policy --cluster eu';
+const listModels = (count: number): string => Array.from({ length: count }, (_, i) => `m${i}`).join();
+let fleets = 0;
+
+async function prepare() {
+  const path = join(root, `fleet-${fleets++}`);
+  const toArguments = (command: string): string[] => [...command.split(' '), '--json', '--dir', path];
+  const readPairs = () => new FleetDirectory(path).policy().clusters[0].layout?.pairs;
+  return {
+    init: `fleet init acme --cluster eu --nodes a,b,c,d,e,f --coordinator ${await claimUnreachableUrl()}`,
+    readPairs,
+    readQuota: () => readPairs()?.quota,
+    /** Returns the command's warnings. */
+    run: async (command: string) => (((await json(...toArguments(command))).warnings ?? []) as string[]).join('\n'),
+    readOutput: (command: string) => json(...toArguments(command)),
+    readError: async (command: string) => (await secagg(...toArguments(command))).err,
+  };
+}
+
+async function create(options: string) {
+  const fleet = await prepare();
+  return { ...fleet, warnings: await fleet.run(`${fleet.init} ${options}`) };
+}
+
+describe('a new fleet', () => {
+  it.each([
+    ['--owners several', 12_500],
+    ['--owners several --input signals', 12_500],
+    ['--owners several --requests-per-pair 100', 800],
+    ['--owners several --quotas off', undefined],
+    ['--owners one', undefined],
+    ['--owners one --quotas on', 500_000],
+  ])('with %s has the quota %s', async (options, quota) => {
+    const { readQuota, warnings } = await create(`--models m ${options}`);
+    expect([readQuota(), warnings]).toEqual([quota, expect.not.stringContaining('quotas')]);
+  });
+
+  it('has quotas for the most pairs that proofs allow', async () => {
+    expect((await create(`--owners several --models ${listModels(256)} --tasks chat`)).readQuota()).toBe(2500);
+  });
+
+  it('states the disk space of a busy node', async () => {
+    const { init, readOutput } = await prepare();
+    const { disk } = await readOutput(`${init} --owners several --models ${listModels(84)} --dry-run`);
+    expect(disk).toContain('a busy node needs up to 570 MB');
+  });
+
+  it('omits default quotas that do not fit, with a warning', async () => {
+    const fleet = await create(`--owners several --verified-inputs off --models ${listModels(257)} --tasks chat`);
+    expect(fleet.readQuota()).toBeUndefined();
+    expect(fleet.warnings).toMatch(/has no quotas.* 514 pairs .* --requests-per-pair 2490 or less/);
+  });
+
+  it.each([
+    [`--owners one --models ${listModels(13)}`, '--requests-per-pair 98461 or less'],
+    [`--owners several --verified-inputs off --models ${listModels(801)} --tasks chat`, 'at most 1600 pairs'],
+    ['--models m', '--quotas on requires --owners'],
+  ])('rejects explicit quotas that it cannot have (%#)', async (options, message) => {
+    const { init, readError } = await prepare();
+    expect(await readError(`${init} --quotas on ${options}`)).toContain(message);
+  });
+});
+
+describe('a fleet with quotas', () => {
+  const createFleet = () => create(`--owners several --models ${listModels(40)}`);
+
+  it.each([
+    ['--epsilon 0.4', 12_500],
+    ['--quotas on', 12_500],
+    ['--requests-per-pair 1000', 5000],
+    ['--tasks chat', 6250],
+  ])('signs after %s the quota %d, without a switch', async (options, quota) => {
+    const fleet = await createFleet();
+    expect(await fleet.run(`${POLICY} ${options}`)).not.toContain('quotas');
+    expect(fleet.readQuota()).toBe(quota);
+  });
+
+  it('rejects a limit that does not fit, and names one that does', async () => {
+    const fleet = await createFleet();
+    const [, option] = /(--requests-per-pair \d+) or less/.exec(
+      await fleet.readError(`${POLICY} --requests-per-pair 32001`),
+    ) ?? [''];
+    expect(fleet.readQuota()).toBe(12_500);
+    await fleet.run(`${POLICY} ${option}`);
+    expect(fleet.readQuota()).toBe(32_000);
+  });
+
+  it('states the consequences of removing them', async () => {
+    const fleet = await createFleet();
+    expect(await fleet.run(`${POLICY} --quotas off`)).toMatch(/discards the current period[^]*higher epsilon/);
+    expect(fleet.readQuota()).toBeUndefined();
+  });
+
+  it('requires a cluster for the option', async () => {
+    expect(await (await createFleet()).readError('fleet policy --quotas off')).toContain('require --cluster');
+  });
+});
+
+describe('a fleet without quotas', () => {
+  const OPTIONS = '--owners several --models m --epsilon 0.2';
+
+  it('does not gain them through another change', async () => {
+    const fleet = await create(`${OPTIONS} --quotas off`);
+    await fleet.run(`${POLICY} --requests-per-pair 2000`);
+    expect(fleet.readQuota()).toBeUndefined();
+  });
+
+  it('names the parties that a switch could not check', async () => {
+    const warnings = await (await create(`${OPTIONS} --quotas off`)).run(`${POLICY} --quotas on`);
+    expect(warnings).toContain('discards the current period');
+    expect(warnings).toContain('auditors and parents before 0.13.0 reject');
+    expect(warnings).toContain('could not check the releases of the coordinator and the nodes');
+  });
+
+  it('gets the cap on presence of a new fleet with quotas', async () => {
+    const fleet = await create(`${OPTIONS} --quotas off`);
+    const before = fleet.readPairs();
+    await fleet.run(`${POLICY} --quotas on`);
+    expect(fleet.readPairs()).toEqual((await create(OPTIONS)).readPairs());
+    expect(fleet.readPairs()?.minimum).not.toEqual(before?.minimum);
+  });
+});
+
+describe('the limits of a new local node', () => {
+  it.each([
+    [3, 0.5],
+    [84, 0.5],
+    [84, 0.2],
+  ])('leave %d pairs their places and the cap at epsilon %d', async (models, epsilon) => {
+    const pairs = (await create(`--owners several --models ${listModels(models)} --epsilon ${epsilon}`)).readPairs();
+    const quota = findPairQuota(pairs, chooseLocalLimits(pairs));
+    expect(quota?.places).toBeGreaterThanOrEqual(1000);
+    expect(quota?.requests).toBeGreaterThanOrEqual(pairs?.minimum?.requests ?? Infinity);
+  });
+
+  it('do not grow without quotas', async () => {
+    const pairs = (await create(`--owners one --models ${listModels(84)}`)).readPairs();
+    expect(chooseLocalLimits(pairs)).toEqual({ maxRequestsPerRound: 10_000, maxObservations: 40_000 });
+  });
+});
