@@ -49,7 +49,8 @@ spec:
           volumeMounts:
             - { name: secagg-invitations, mountPath: /etc/secagg/invitations, readOnly: true }
             - { name: secagg-monitor, mountPath: /etc/secagg/monitor, readOnly: true }
-            # Replace `data` with the name of one of your volumeClaimTemplates.
+            # Replace `data` with the name of one of your volumeClaimTemplates. With quotas, the node needs up to 2.3 GB
+            # of it (docs/reference/deploy.md, "Disk and memory of a node").
             - { name: data, mountPath: /var/lib/secagg, subPath: secagg }
       volumes:
         - { name: secagg-invitations, secret: { secretName: secagg-invitations, optional: true } }

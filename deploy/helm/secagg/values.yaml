@@ -129,6 +129,7 @@ node:
   # node always has a ceiling.
   maxCostRatio: 2
   fleetAdvice: verify
+  # This covers the largest quotas that a policy can sign (docs/reference/deploy.md, "Disk and memory of a node").
   storage: { size: 5Gi, className: '' }
   # With less CPU, a full store can make a node miss its send time, which reveals that it is busy.
   resources: { requests: { cpu: 600m, memory: 320Mi }, limits: { memory: 1Gi } }
