@@ -246,7 +246,10 @@ describe('with several owners', () => {
   it('changes only the given terms in a later policy', async () => {
     await fleet.json('fleet policy --cluster default --verified-inputs off --min-routers-per-pair 1');
     const { changes } = await fleet.json('fleet policy --cluster default --requests-per-pair 900');
-    expect(changes).toEqual(['limit on requests: 900 per pair (was: 2500 per pair)']);
+    expect(changes).toEqual([
+      'limit on requests: 900 per pair (was: 2500 per pair)',
+      'quota: 4500 requests per pair (was: 12500 requests per pair)',
+    ]);
     expect((await fleet.run('fleet show')).out).toContain('900 requests per pair in a round, but no proof');
   });
 });

@@ -59,7 +59,7 @@ describe('when the roster changes', () => {
   it('raises the cap of a fleet without periods that has outgrown it', async () => {
     const run = (command: string) => json(...toArguments('grown', `${command} --json`));
     await run(`${INIT} --owners several --dev`);
-    for (const name of listNames(14).split(',')) await run(`fleet issue ${name} --roles router`);
+    for (const name of listNames(30).split(',')) await run(`fleet issue ${name} --roles router`);
     await run('fleet roster');
     expect(readCluster('grown').layout?.pairs?.minimum?.requests).toBeGreaterThan(600);
   });
@@ -77,8 +77,8 @@ describe('a default fleet of several owners', () => {
 
   it('signs the minimum, and states the traffic that a pair needs', async () => {
     const { minimum } = await run(`${INIT} --owners several`);
-    expect(minimum).toMatch(/more than about 1116 requests in a round, of which each router supplies at most 418/);
-    expect(readMinimum()).toEqual({ routers: 3, requests: 418 });
+    expect(minimum).toMatch(/more than about 1015 requests in a round, of which each router supplies at most 400/);
+    expect(readMinimum()).toEqual({ routers: 3, requests: 400 });
     expect(new FleetDirectory(join(root, 'three')).policy().protocol_versions).toContain(5);
   });
 
@@ -93,7 +93,7 @@ describe('a default fleet of several owners', () => {
 
   it('retains the minimum, and adapts it to more noise', async () => {
     await run('fleet policy --cluster eu --epsilon 0.25');
-    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(800, -2) });
+    expect(readMinimum()).toEqual({ routers: 3, requests: expect.closeTo(600, -2) });
   });
 
   it('warns if a lower limit would close the pairs of three routers', async () => {

@@ -71,8 +71,8 @@ describe('when every pair is closed', () => {
 });
 
 it.each([
-  [2, 114, []],
-  [3, 966, [SHARED]],
+  [2, 142, []],
+  [3, 1210, [SHARED]],
 ])('counts a signal with %d decimal places as %d requests', async (signalRateDecimals, counted, open) => {
   const { nodes, runRound } = createOwnersFleet('direct', { catalogue, signalRateDecimals });
   const { outcome } = await runRound(() => createSignal({ [SHARED]: 5000 }));

@@ -153,7 +153,7 @@ describe('the budget', () => {
 });
 
 it('stores keys in a version that earlier releases reject', () => {
-  expect(JSON.parse(JSON.stringify(createFleet(3).keys.routers[0]))).toMatchObject({ version: 3 });
+  expect(JSON.parse(JSON.stringify(createFleet(3).keys.routers[0]))).toMatchObject({ version: 6 });
 });
 
 const diagonal = Array.from({ length: 23 }, (_, i) => `model-${i}:task-${i}`);

@@ -7,6 +7,7 @@ import { CoordinatorClient } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { auditFiles, auditTranscript } from '@secagg/protocol';
 import { type ClusterHash, SecaggError } from '@secagg/schema';
+import { coversExchange } from '@secagg/schema/internal';
 import { uniform } from '@secagg/test-support/random';
 import { Terminal } from '@secagg/testbed/terminal';
 import { suiteUnderTest } from '@secagg/fixtures/suite';
@@ -261,6 +262,7 @@ it('runs as the README describes and leaves a working fleet', async () => {
     const transcript = await stranger.transcript(cluster, 1).finally(() => stranger.close());
     const { config } = auditTranscript(new Uint8Array(Buffer.from(audit.authority, 'hex')), transcript).round;
     expect(config.layout.max_requests_per_pair).toBe(2500);
+    expect(coversExchange(config.layout.fields)).toBe(true);
     const hasProofs = suiteUnderTest() === 'pad';
     expect(config.verified_inputs !== undefined).toBe(hasProofs);
     expect(tour.includes('too few routers had enough requests: own-finetune.')).toBe(hasProofs);

@@ -13,8 +13,16 @@ describe('recommendTerms', () => {
   });
 
   it('limits each pair by the number of owners', () => {
-    expect(recommendTerms({ owners: 'one', nodes: 6 }).pairs).toEqual({ maxRequests: 100_000, proofs: true });
-    expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({ maxRequests: 2500, proofs: true });
+    expect(recommendTerms({ owners: 'one', nodes: 6 }).pairs).toEqual({
+      maxRequests: 100_000,
+      proofs: true,
+      quotas: false,
+    });
+    expect(recommendTerms({ owners: 'several', nodes: 6 }).pairs).toEqual({
+      maxRequests: 2500,
+      proofs: true,
+      quotas: true,
+    });
   });
 
   it.each([
