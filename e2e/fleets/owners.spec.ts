@@ -232,7 +232,9 @@ describe('with several owners', () => {
     const { version } = fleet.directory.policy();
     expect((await fleet.run('cluster remove-task general')).err).toContain('cannot remove');
     expect((await fleet.run('cluster remove-model m')).err).toContain('the last model');
-    expect((await fleet.run(`cluster add-model ${listNames(256)}`)).err).toContain('--verified-inputs off');
+    expect((await fleet.run(`cluster add-model ${listNames(256)}`)).err).toMatch(
+      /--requests-per-pair 2490 .*--verified-inputs off/,
+    );
     expect((await fleet.run('fleet sampling on')).err).toContain('signed pairs');
     expect((await applyPlan({ models: ['n'] })).err).toContain('the policy signs the models');
     expect(fleet.directory.policy().version).toBe(version);

@@ -34,10 +34,10 @@ it('explains why it cannot add the rounds of both cohorts', async () => {
   // No total closes until both rounds have arrived.
   const closeTotals = jest.spyOn(ParentStore.prototype, 'closeTotals').mockReturnValue([]);
   const lines: string[] = [];
-  const parent = await startParent(
-    { port: 0, dataDir: directory, identityKeyFile, totalEveryMs: 200, cohorts: cohorts.map(({ config }) => config) },
-    { logger: pino({ level: 'warn' }, { write: (line) => lines.push(line) }) },
-  );
+  const logger = pino({ level: 'warn' }, { write: (line) => lines.push(line) });
+  const configs = cohorts.map(({ config }) => config);
+  const settings = { port: 0, dataDir: directory, identityKeyFile, totalEveryMs: 200, cohorts: configs };
+  const parent = await startParent(settings, { logger });
   try {
     await eventually('both rounds', () => take.mock.calls.length === 2);
     closeTotals.mockRestore();

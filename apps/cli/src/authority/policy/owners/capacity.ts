@@ -44,7 +44,7 @@ export const hasPairs = (cluster: ClusterPolicy | undefined): cluster is PairClu
 
 export type SizeTerms = Pick<PolicyTerms, 'committee' | 'suites'>;
 
-interface Load {
+export interface Load {
   readonly routers: number;
   /** The keys of the coordinator's plan. Its watched pairs add to the signed ones. */
   readonly plannedKeys: readonly string[];

@@ -14,7 +14,15 @@ import { findSignedCluster, haveSameNames } from '../signed-terms/configured-ter
 import { applySignedTerms } from '../signed-terms/apply-terms';
 import { warnAboutDetectedTasks } from '../signed-terms/describe';
 import { countClusterRouters } from '../../signing/period-minimum';
-import { type Capacity, describeDisk, estimateCapacity, hasPairs, type PairCluster } from './capacity';
+import {
+  type Capacity,
+  describeDisk,
+  estimateCapacity,
+  findCapacityProblem,
+  hasPairs,
+  type Load,
+  type PairCluster,
+} from './capacity';
 import { explainOversizedQuotas, hasQuotas } from './quotas';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;
@@ -83,17 +91,19 @@ function isResultOfEdit(names: readonly string[], edit: Edit, cluster: ClusterPo
   }
 }
 
-/** `applySignedTerms` has the same check, but its remedy is an option that the commands for names lack. */
-function checkQuotasFit(directory: FleetDirectory, cluster: PairCluster, { models, tasks }: CatalogueNames): void {
+/**
+ * `applySignedTerms` has the same check, but its remedy is an option that the commands for names lack.
+ * @param cluster the signed terms, with the new names
+ */
+function checkQuotasFit(directory: FleetDirectory, cluster: PairCluster, load: Load): void {
   if (!hasQuotas(cluster)) return;
-  const command = `secagg fleet policy --cluster ${shellQuote(clusterName(cluster.cluster, directory))}`;
-  const limit = cluster.layout.pairs.max_requests;
-  const problem = explainOversizedQuotas(
-    countListedPairs(models, tasks),
-    limit,
-    `first run ${command} --requests-per-pair`,
-  );
-  if (problem) throw new CommandError(problem);
+  const { models, tasks, max_requests: limit } = cluster.layout.pairs;
+  const option = `first run secagg fleet policy --cluster ${shellQuote(clusterName(cluster.cluster, directory))} --requests-per-pair`;
+  const problem = explainOversizedQuotas(countListedPairs(models, tasks), limit, option);
+  if (!problem) return;
+  // With the default limit, proofs support exactly as many pairs as quotas do, so a lower limit alone would not help.
+  const otherProblem = findCapacityProblem(directory.policy(), cluster, load);
+  throw new CommandError(otherProblem ? `${problem}. In addition, ${otherProblem}` : problem);
 }
 
 /** Checks that rounds can run with the names, and signs the next policy unless the current one already has them. */
@@ -107,11 +117,13 @@ function signNames(
   if (field === 'tasks' && !names.includes(GENERAL_TASK))
     throw new CommandError(`cannot remove the task ${GENERAL_TASK}, because requests without a task count under it`);
   if (names.length === 0) throw new CommandError('cannot remove the last model; add another one first');
-  checkQuotasFit(directory, before, { ...before.layout.pairs, [field]: names });
+  const load = { routers: countClusterRouters(directory, before), plannedKeys };
+  const pairs = { ...before.layout.pairs, [field]: names };
+  checkQuotasFit(directory, { ...before, layout: { ...before.layout, pairs } }, load);
 
   const terms = applySignedTerms(directory.policy(), before.cluster, { [field]: names });
   const after = terms.clusters.find(({ cluster }) => cluster === before.cluster) as PairCluster;
-  const capacity = estimateCapacity(terms, after, { routers: countClusterRouters(directory, after), plannedKeys });
+  const capacity = estimateCapacity(terms, after, load);
   if (!isDeepStrictEqual(before.layout.pairs[field], after.layout.pairs[field])) {
     changePolicy(directory, directory.authority(), { clusters: terms.clusters });
     refreshStatement(directory);
