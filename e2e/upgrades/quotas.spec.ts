@@ -122,7 +122,6 @@ describe('after the switch to quotas', () => {
   let round: number;
 
   beforeAll(async () => {
-    await restartCoordinator(true);
     spentBefore = await readSpentRho();
     // The switch discards these requests.
     await report(REQUESTS / 4);
@@ -131,6 +130,8 @@ describe('after the switch to quotas', () => {
     const { version } = fleet.directory.policy();
     for (const id of IDS)
       await eventually(`the policy of ${id}`, async () => (await fleet.status(id)).documents?.policy === version);
+    // The restart also ends the nodes' long polls, whose marks precede the switch.
+    await restartCoordinator(true);
     round = await publishRound();
   });
 

@@ -21,7 +21,6 @@ export function addSignedPairs(plan: DemoPlan, rows: readonly RewardObservation[
     models: rows.map(({ model }) => model),
     tasks: rows.map(({ task }) => task),
     maxRequests: choosePairLimit(largestPair, options),
-    quotas: true,
   });
   const layout = addMinimumIfReachable(pairLayout, plan, rows.length, options);
   if (!layout.pairs || !supportsProofs(layout, plan, options)) return plan;
