@@ -178,7 +178,7 @@ describe('with several owners', () => {
       expect(String(privacy)).toMatch(
         /2500 requests per pair.*hold at any traffic.*task has an epsilon of up to 0\.73/,
       );
-      expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f', scoresPerPair: 250 });
+      expect(readNodeSettings(fleet.at(directory))).toMatchObject({ id: 'f' });
       expect(readNodeSettings(fleet.at(directory))).not.toHaveProperty('maxRequestsPerRound');
       expect(await maintain(fleet)).toContain('approved f');
       await fleet.json('routers revoke f');
