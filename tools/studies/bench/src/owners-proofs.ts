@@ -3,9 +3,11 @@ import { type Bench } from './bench';
 import { type Benchmark, simulated } from './benchmark';
 
 const ROUTERS = 300;
+/** The raised counts of a quota need more digits. */
+const QUOTA_FACTOR = 1.02;
 const SMALL_FLEET = ['--routers', '6', '--committee', '4', '--threshold', '2'];
 
-/** The design gives these sizes for a 2-of-4 committee, rounded to whole kilobytes. */
+/** The design gives these sizes for a 2-of-4 committee without quotas, rounded to whole kilobytes. */
 const DESIGN_SIZES = [
   { pairs: 3, kilobytes: 15 },
   { pairs: 84, kilobytes: 184 },
@@ -43,7 +45,7 @@ export const ownersProofBenchmarks: readonly Benchmark[] = [
       [...SMALL_FLEET, '--pairs', String(pairs)],
       'ciphertext_bytes',
       {
-        target: 1000 * kilobytes + 499,
+        target: Math.round(QUOTA_FACTOR * (1000 * kilobytes + 499)),
         stretch: 1000 * kilobytes,
       },
     ),
@@ -52,7 +54,7 @@ export const ownersProofBenchmarks: readonly Benchmark[] = [
     const prefix = `owners_proof_n${ROUTERS}_pairs${pairs}`;
     const args = ['--routers', String(ROUTERS), '--pairs', String(pairs)];
     return [
-      simulated(`${prefix}_upload_bytes`, args, 'upload_bytes', { target: uploadBytes, stretch: uploadBytes }),
+      simulated(`${prefix}_upload_bytes`, args, 'upload_bytes', { target: Math.round(QUOTA_FACTOR * uploadBytes), stretch: uploadBytes }),
       {
         name: `${prefix}_verify_ratio`,
         target: 0.1,
