@@ -1,16 +1,18 @@
-/** The layout and noise that `secagg fleet init --owners` selects. */
+/** The layout and noise that `secagg fleet init --owners several` selects. */
 import { createSignedRoundLayout, planShareVariance } from '@secagg/fixtures/noisy-round';
 import { recommendTerms } from '@secagg/protocol/internal';
 import { getAdaptiveMinimum, type RoundLayout } from '@secagg/schema';
-import { createSignedLayout, REQUESTS_PER_PAIR, sumPairLimits } from '@secagg/schema/internal';
+import { createSignedLayout, sumPairLimits } from '@secagg/schema/internal';
 
-export function createOwnersLayout(keys: readonly string[], limit: number = REQUESTS_PER_PAIR.several): RoundLayout {
-  // The fields do not depend on the signed names.
-  const signed = createSignedLayout({ pairs: { models: ['any'], maxRequests: limit } });
+/** Omits speed and the minimum per pair. */
+export function createOwnersLayout(keys: readonly string[]): RoundLayout {
+  // The fields depend neither on the number of nodes nor on the signed names.
+  const { pairs } = recommendTerms({ owners: 'several', nodes: 6 });
+  const signed = createSignedLayout({ pairs: { models: ['any'], ...pairs } });
   return {
     ...createSignedRoundLayout(keys, signed),
-    max_requests_per_pair: limit,
-    max_requests_per_router: sumPairLimits(keys, limit),
+    max_requests_per_pair: pairs.maxRequests,
+    max_requests_per_router: sumPairLimits(keys, pairs.maxRequests),
   };
 }
 

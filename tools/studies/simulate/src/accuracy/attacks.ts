@@ -5,8 +5,8 @@ import { type FieldSpec, type RoundLayout } from '@secagg/schema';
 import { getPairLimit, KNOTS } from '@secagg/schema/internal';
 
 const ALLOWED_DEVIATIONS = 10;
-/** The allowances that fit into the two highest knots (docs/design/verified-inputs.md, "Moving a median"). */
-const MOVED_ALLOWANCES = 21.4;
+
+type Range = ReturnType<typeof listRanges>[number][number];
 
 interface Attacks {
   /** The allowance for noise in a pair's count. */
@@ -15,34 +15,55 @@ interface Attacks {
   readonly vectors: Record<'failures' | 'slowness' | 'erasure', number[]>;
 }
 
+const evaluate = ({ terms }: Range, vector: readonly number[]): number =>
+  sum(terms.map(([f, coefficient]) => coefficient * vector[f]));
+
+/** Raises these coordinates by the same amount, as far as the ranges allow. */
+function raise(ranges: readonly Range[], vector: readonly number[], coordinates: readonly number[]): number[] {
+  const direction = vector.map((_, f) => Number(coordinates.includes(f)));
+  const steps = ranges.map((range) => {
+    const slope = evaluate(range, direction);
+    return slope === 0 ? Infinity : ((slope > 0 ? range.high : range.low) - evaluate(range, vector)) / slope;
+  });
+  const step = Math.floor(Math.min(...steps));
+  return vector.map((units, f) => units + step * direction[f]);
+}
+
 /** @throws Error if a vector is outside the ranges that a router must prove */
 export function buildAttacks(layout: RoundLayout, shareVariance: number): Attacks {
   const { fields, keys } = layout;
   const limit = getPairLimit(layout, keys[0]);
   const allowance = ALLOWED_DEVIATIONS * Math.floor(Math.sqrt(shareVariance));
+  const [ranges] = listRanges(layout, allowance);
+  const find = (name: FieldSpec['name']): number => fields.findIndex((field) => field.name === name);
   const getMaximum = (field: FieldSpec): number => limit * (field.bound_units - field.centre_units);
   const presence = (layout.pair_minimum?.requests ?? 0) * fields[0].scale;
-  const firstSlowKnot = fields.findIndex(({ name }) => name === 'latency_knot') + KNOTS.latency.length - 2;
+  const lastKnot = find('latency_knot') + KNOTS.latency.length - 1;
+
+  const failures = fields.map((field) => {
+    if (field.name === 'presence') return presence;
+    if (field.name.endsWith('samples')) return getMaximum(field);
+    return field.name.endsWith('_knot') ? 0 : -limit * field.centre_units - allowance;
+  });
+  const successes = fields.map((field) => {
+    if (field.name === 'presence') return presence;
+    return field.name === 'samples' || field.name === 'successes' ? getMaximum(field) : 0;
+  });
+  const drained = raise(ranges, successes, [find('samples'), find('successes')]).map((units, f) =>
+    fields[f].name === 'latency_knot' && f < lastKnot - 1 ? -allowance : units,
+  );
   const vectors = {
-    failures: fields.map((field) => {
-      if (field.name === 'presence') return presence;
-      // A count and its sum share sqrt(2) allowances, and the sum moves the mean more.
-      if (field.name.endsWith('samples')) return getMaximum(field) + Math.floor((Math.SQRT2 - 1) * allowance);
-      return field.name.endsWith('_knot') ? 0 : -limit * field.centre_units - allowance;
-    }),
-    slowness: fields.map((field, f) => {
-      if (field.name === 'presence') return presence;
-      if (['samples', 'successes'].includes(field.name)) return getMaximum(field) + Math.floor(allowance / Math.SQRT2);
-      if (field.name !== 'latency_knot') return 0;
-      return f < firstSlowKnot ? -allowance : Math.floor((getMaximum(field) + MOVED_ALLOWANCES * allowance) / 2);
-    }),
+    // A count and its sum share the allowance of their inequality. The sum moves the mean more, so it has priority.
+    failures: raise(ranges, raise(ranges, failures, [find('samples')]), [find('quality_samples')]),
+    // The drained knots fit only into two others (docs/design/verified-inputs.md, "Moving a median").
+    slowness: raise(ranges, drained, [lastKnot - 1, lastKnot]),
     erasure: fields.map(({ name }) => (name === 'samples' || name === 'presence' ? -allowance : 0)),
   };
   for (const [name, vector] of Object.entries(vectors))
-    for (const { terms, low, high } of listRanges(layout, allowance)[0]) {
-      const value = sum(terms.map(([f, coefficient]) => coefficient * vector[f]));
-      if (value < low || value > high)
-        throw new Error(`the attack "${name}" has no valid proof: expected ${low} to ${high}, got ${value}`);
+    for (const range of ranges) {
+      const value = evaluate(range, vector);
+      if (value < range.low || value > range.high)
+        throw new Error(`the attack "${name}" has no valid proof: expected ${range.low} to ${range.high}, got ${value}`);
     }
   return { allowanceRequests: allowance / fields[0].scale, vectors };
 }

@@ -10,8 +10,10 @@ import {
   createSignedLayout,
   type DisplayedQuantity,
   type DisplayedValue,
+  findPairQuota,
   findPresence,
   listSignedKeys,
+  type PairQuota,
   presentResult,
   readDisplayedValue,
   type SignedPairs,
@@ -22,6 +24,8 @@ import { HEADER } from './new-fleet';
 
 export interface RecommendedRound {
   readonly layout: RoundLayout;
+  /** Undefined if the pairs share each node's store. */
+  readonly quota: PairQuota | undefined;
   readonly routers: number;
   readonly shareVariance: number;
   readonly noise: RandomBytes;
@@ -57,7 +61,7 @@ export function planRound(
     max_requests_per_router: sumPairLimits(keys, pairs.max_requests),
     pair_minimum: pairs.minimum,
   };
-  return { layout, routers, shareVariance: planOwnersShare(layout, routers), noise };
+  return { layout, quota: findPairQuota(pairs), routers, shareVariance: planOwnersShare(layout, routers), noise };
 }
 
 /** @param counts the number of the rows that each router contributes */

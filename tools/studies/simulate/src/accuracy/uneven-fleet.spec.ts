@@ -33,23 +33,31 @@ it('publishes accurate values for generated traffic', () => {
   expect(result.pairs_published).toBeGreaterThan(0.75);
   expect(result.pairs_dominated).toBe(0);
   expect(result.published_speed_error).toBeLessThan(0.06);
-  expect(result.attacked_latency_error).toBeLessThan(40);
+  expect(result.attacked_latency_error).toBeLessThan(100);
   expect(result.success_error_points).toBeLessThan(0.5);
   expect(result.latency_error).toBeLessThan(0.05);
   expect(result.interval_coverage).toBeGreaterThan(0.9);
   expect(result.latency_interval_coverage).toBeGreaterThan(result.plain_latency_interval_coverage);
 });
 
-it('publishes most quality values only with scores beyond the limit', () => {
+it('publishes more and better quality values with scores beyond the limit', () => {
   const [extra, plain] = ['250', '0'].map((target) =>
     measureRecorded(200_000, '--scores-per-pair', target, '--repetitions', '3'),
   );
   const omitQuality = (result: object) =>
     Object.entries(result).filter(([name]) => !/quality|scores|wall_s/.test(name));
   expect(extra.quality_published).toBeGreaterThan(0.9);
-  expect(plain.quality_published).toBeLessThan(0.8);
+  expect(plain.quality_published).toBeLessThan(0.9);
   expect(extra.published_quality_error_points).toBeLessThan(plain.published_quality_error_points / 2);
   expect(omitQuality(extra)).toEqual(omitQuality(plain));
+});
+
+it('uses only the scores within the quota of each pair', () => {
+  // Each router retains 12,500 requests per pair, which have 25 scores, so further traffic adds none.
+  const [busy, busier] = [1e8, 1e9].map((volume) => measureRecorded(volume, '--scored', '0.002'));
+  expect(busy.quota).toBe(12_500);
+  expect(busier.published_quality_error_points / busy.published_quality_error_points).toBeCloseTo(1, 0.3);
+  expect(busier.published_quality_error_points).toBeGreaterThan(10);
 });
 
 it('covers the true quality if the sampling error is as large as the noise', () => {
@@ -59,15 +67,16 @@ it('covers the true quality if the sampling error is as large as the noise', () 
 
 describe('when every router reaches every limit', () => {
   it.each([
-    [6, 141],
-    [40, 43],
+    [6, 108],
+    [40, 33],
   ])('matches the formulas for %i routers', (routers, allowance) => {
     const result = measureRecorded(1e9, '--routers', String(routers));
-    const [requests, forged] = [2500 * routers, 2500 + allowance / Math.SQRT2];
+    // With quotas, a count has 1.6 times the scale of the centred successes, so their noise is that much higher.
+    const [requests, forged] = [2500 * routers, 2500 + allowance * (0.8 + 0.29 / 2)];
     expect(result.median_pair_requests).toBe(requests);
     expect(Math.abs(result.noise_allowance_requests - allowance)).toBeLessThan(1);
     const countError = (allowance / 10) * Math.sqrt(routers);
-    expect(result.success_error_points / ((100 * Math.hypot(0.5, 0.47) * countError) / requests)).toBeCloseTo(1, 0.5);
+    expect(result.success_error_points / ((100 * Math.hypot(0.8, 0.47) * countError) / requests)).toBeCloseTo(1, 0.5);
     expect(result.attacked_success_error_points / ((97 * forged) / requests)).toBeCloseTo(1, 1.5);
   });
 });

@@ -214,7 +214,7 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
   const planned = planRound(MODELS, owners, routers, noise);
   const { layout, shareVariance } = planned;
   const { vectors, allowanceRequests } = buildAttacks(layout, shareVariance);
-  const select = createSelector(layout, random);
+  const select = createSelector(planned, random);
   const honest: HonestPairSample[] = [];
   const attacked: Record<string, PairSample[]> = {};
   for (let fleet = 0; fleet < fleets; fleet++) {
@@ -254,6 +254,7 @@ export function measureUnevenFleet({ volumes, profiles }: TrafficSource, options
     scored,
     scores_per_pair: scoresPerPair,
     requests_per_pair: layout.max_requests_per_pair,
+    quota: planned.quota?.quota ?? null,
     min_routers_per_pair: layout.pair_minimum?.routers ?? 1,
     ...summariseHonest(honest),
     noise_allowance_requests: allowanceRequests,

@@ -4,16 +4,17 @@ import { type Rows } from '@secagg/fixtures/noisy-round';
 import { drawCount } from '@secagg/sandbox/regressions/traffic';
 import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-file';
 import { sum } from '@secagg/sandbox/statistics';
-import { joinKey, type RewardObservation, type RoundLayout, splitSignalKey } from '@secagg/schema';
+import { joinKey, type RewardObservation, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, getPairLimit, ROWS_PER_NODE, selectRows, shareRows } from '@secagg/schema/internal';
 import { gaussianFrom, type Uniform } from '@secagg/test-support/random';
 import { readClientRounds } from '../regressions/recordings';
 import { generateTraffic } from './heavy-tails';
+import { type RecommendedRound } from './recommended-round';
 
 export const SUCCESS_RATE = 0.97;
 /** Every router's true mean. Scores are 0 or 1, which gives them the largest possible variance. */
 export const GOOD_SHARE = 0.8;
-/** A new node stores the rows of two full rounds, and a round uses two thirds of its store. */
+/** Without quotas, a new node stores the rows of two full rounds, and a round uses two thirds of its store. */
 const RETAINED_ROWS = Math.ceil((4 / 3) * ROWS_PER_NODE);
 /** The standard deviation of the logarithm of a router's preference for a model. */
 const MIX_SPREAD = 1.5;
@@ -61,7 +62,8 @@ export interface PairRequests {
  * Returns a function that divides a router's volume among the pairs by Zipf's law, with a log-normal factor for each,
  * and returns the numbers of requests that the node selects. Selection reads no values, so those are drawn afterwards.
  */
-export function createSelector(layout: RoundLayout, random: Uniform): (volume: number) => PairRequests[] {
+export function createSelector({ layout, quota }: RecommendedRound, random: Uniform): (volume: number) => PairRequests[] {
+  const maxRequests = quota ? Infinity : ROWS_PER_NODE;
   const normal = gaussianFrom(random);
   // Further requests beyond a pair's limit would not change how many are selected.
   const candidates = layout.keys.map((key, pair) =>
@@ -70,11 +72,11 @@ export function createSelector(layout: RoundLayout, random: Uniform): (volume: n
   return (volume) => {
     const weights = layout.keys.map((_, pair) => Math.exp(MIX_SPREAD * normal()) / (pair + 1));
     const reported = weights.map((weight) => drawCount((volume * weight) / sum(weights), random));
-    const retained = shareRows(reported, RETAINED_ROWS);
+    const retained = quota ? reported.map((count) => Math.min(count, quota.quota)) : shareRows(reported, RETAINED_ROWS);
     const offered = candidates.map((rows, k) => rows.slice(0, retained[k]));
     const rows = new Array<DrawnRow & { pair: number }>().concat(...offered);
     const counts = layout.keys.map(() => 0);
-    for (const { pair } of selectRows(layout, rows, { maxRequests: ROWS_PER_NODE }).selected) counts[pair]++;
+    for (const { pair } of selectRows(layout, rows, { maxRequests }).selected) counts[pair]++;
     return counts.map((counted, k) => ({ counted, uncounted: retained[k] - counted }));
   };
 }

@@ -39,7 +39,9 @@ it('detects the estimated loss in most runs, with few false alarms', () => {
   expect(result.within_7_days).toBeLessThan(0.95);
   expect(result.start_error_rounds).toBeLessThan(1.5);
   expect(result.start_error_7_rounds_later).toBeLessThan(1);
-  expect(result.reported_detectable_loss / loss).toBeCloseTo(1, 0.5);
+  // With 300 seeds, the ratio is 0.86.
+  expect(result.reported_detectable_loss / loss).toBeGreaterThan(0.8);
+  expect(result.reported_detectable_loss / loss).toBeLessThan(1.15);
   expect(result.false_alarms_28_days).toBeLessThan(0.08);
 });
 
