@@ -24,7 +24,10 @@ function createLayout({ hasMinimum, ...options }: Options, quotas: boolean): Rou
 
 const ALL_OPTIONS = ['latency', 'quality', 'cost', 'speed']
   .reduce((sets, measure) => sets.flatMap((set) => [set, [...set, measure]]), [['success']])
-  .flatMap((measures): Options[] => [{ measures }, ...(measures.includes('speed') ? [] : [{ measures, input: 'signals' } as const])])
+  .flatMap((measures): Options[] => [
+    { measures },
+    ...(measures.includes('speed') ? [] : [{ measures, input: 'signals' } as const]),
+  ])
   .flatMap((options) => [options, { ...options, suites: ['rlwe-2048'] }])
   .flatMap((options) => [options, { ...options, hasMinimum: true }]);
 
@@ -33,7 +36,10 @@ const isCount = ({ name }: FieldSpec): boolean => name === 'presence' || name.en
 describe('for every set of measures', () => {
   it('recognises exactly the fields of a quota', () => {
     for (const options of ALL_OPTIONS)
-      expect([true, false].map((quotas) => coversExchange(createLayout(options, quotas).fields))).toEqual([true, false]);
+      expect([true, false].map((quotas) => coversExchange(createLayout(options, quotas).fields))).toEqual([
+        true,
+        false,
+      ]);
   });
 
   it('raises every count, and changes no other field', () => {

@@ -21,7 +21,8 @@ describe.each([
   [12, 100_000],
   [1, 1_000_000],
 ])('with at most %i pairs for a limit of %i', (pairs, maxRequests) => {
-  const sign = (count: number) => createSignedLayout({ pairs: { models: listModels(count), maxRequests, quotas: true } });
+  const sign = (count: number) =>
+    createSignedLayout({ pairs: { models: listModels(count), maxRequests, quotas: true } });
 
   it('signs a quota', () => {
     expect(fitsQuotas(pairs, maxRequests)).toBe(true);
@@ -52,7 +53,9 @@ describe('the signed field', () => {
 
   it('is absent unless the options select quotas', () => {
     for (const quotas of [undefined, false])
-      expect(createSignedLayout({ pairs: { models: ['a'], maxRequests: 1, quotas } }).pairs).not.toHaveProperty('quota');
+      expect(createSignedLayout({ pairs: { models: ['a'], maxRequests: 1, quotas } }).pairs).not.toHaveProperty(
+        'quota',
+      );
     expect(findPairQuota(pairs)).toBeUndefined();
   });
 

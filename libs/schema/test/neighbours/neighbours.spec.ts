@@ -34,7 +34,8 @@ describe('with quotas', () => {
 
   it.each(SIGNAL_TERMS)('covers exact, rounded and mixed signals under %j', (terms) => {
     for (const kind of KINDS)
-      for (const change of CHANGES) expect(search(terms, createSignalScorer(terms, kind, change))).toBeLessThanOrEqual(1);
+      for (const change of CHANGES)
+        expect(search(terms, createSignalScorer(terms, kind, change))).toBeLessThanOrEqual(1);
   });
 
   it.each(SIGNAL_TERMS.slice(0, 2))('covers each rounding step of mixed signals under %j', (terms) => {

@@ -16,7 +16,14 @@ const INTERVAL_MS = 6 * HOUR_MS;
 const TIMEOUT_MS = 120_000;
 /** A node retains 30 days of results, and 1,000 decisions. */
 const RETAINED = { results: 120, decisions: 1000 };
-const NODE_SETTINGS = { minHonestPerGroup: 1, maxRoundRho: 1000, budgetRho: 4000, sendSpreadMs: 0 };
+/** A small store shortens the slot, which would otherwise allow for 84 full quotas. */
+const NODE_SETTINGS = {
+  minHonestPerGroup: 1,
+  maxRoundRho: 1000,
+  budgetRho: 4000,
+  sendSpreadMs: 0,
+  maxObservations: 20_000,
+};
 
 /** Sends a GET request. `readBytes` includes the reads that the operating system's cache served. Requires Linux. */
 export type MeteredGet = (

@@ -54,7 +54,10 @@ export const ownersProofBenchmarks: readonly Benchmark[] = [
     const prefix = `owners_proof_n${ROUTERS}_pairs${pairs}`;
     const args = ['--routers', String(ROUTERS), '--pairs', String(pairs)];
     return [
-      simulated(`${prefix}_upload_bytes`, args, 'upload_bytes', { target: Math.round(QUOTA_FACTOR * uploadBytes), stretch: uploadBytes }),
+      simulated(`${prefix}_upload_bytes`, args, 'upload_bytes', {
+        target: Math.round(QUOTA_FACTOR * uploadBytes),
+        stretch: uploadBytes,
+      }),
       {
         name: `${prefix}_verify_ratio`,
         target: 0.1,

@@ -45,7 +45,10 @@ interface StatementOptions {
   readonly quotas?: boolean;
 }
 
-function buildStatement(input: SignedLayout['input'], { minimum, measures, quotas }: StatementOptions = {}): StatementCase {
+function buildStatement(
+  input: SignedLayout['input'],
+  { minimum, measures, quotas }: StatementOptions = {},
+): StatementCase {
   const signed = createSignedLayout({ input, measures, pairs: { models: ['m'], maxRequests: LIMIT, minimum, quotas } });
   const keys = [...buildWatchKeys(['m', 'n']), 'm:general'];
   const total = sumPairLimits(keys, LIMIT);

@@ -6,7 +6,9 @@ import { type Bench } from '../bench';
 import { type Benchmark, shareRun, timesFloor } from '../benchmark';
 import { jsonFloor } from '../floors';
 import { SCALE } from '../ingestion/busy-node';
+import { measureDirectoryMb, readWrittenBytes } from '../ingestion/disk';
 import { readMemoryMb } from '../memory';
+import { GATEWAY_NODE } from './fleet';
 import { type Gateway, useGateway } from './gateway';
 import { type GatewayRound, measureRound } from './round';
 import { GatewayTraffic } from './traffic';
@@ -34,11 +36,16 @@ async function sendAlternately(gateways: readonly Gateway[], batchSize: number):
   return gateways.map((gateway, i) => (gateway.readCpuMs() - before[i]) / gateway.traffic.reports);
 }
 
-function recordRound({ note }: Bench, name: string, round: GatewayRound): void {
+/** Notes the node's use of the disk, and then runs the round. */
+async function recordRound({ note }: Bench, name: string, gateway: Gateway): Promise<GatewayRound> {
+  note(`${name}_report_written_bytes`, readWrittenBytes(gateway.node.pid) / gateway.traffic.reports);
+  note(`${name}_store_mb`, measureDirectoryMb(gateway.fleet.dataDir(GATEWAY_NODE)));
+  const round = await measureRound(gateway);
   note(`${name}_preparation_s`, round.preparationMs / 1000);
   note(`${name}_slot_s`, round.slotMs / 1000);
   note(`${name}_round_cpu_s`, round.cpuMs / 1000);
   note(`${name}_scores`, round.scores);
+  return round;
 }
 
 /** Returns the CPU time per report relative to the release, which has its own recommended fleet. */
@@ -63,17 +70,14 @@ async function compareWithRelease(bench: Bench, current: Gateway): Promise<numbe
 const uneven = shareRun((bench) =>
   useGateway(bench.scripts, { traffic: new GatewayTraffic(UNEVEN_WEIGHTS), quotas: true }, async (gateway) => {
     const cpuRatio = await compareWithRelease(bench, gateway);
-    const round = await measureRound(gateway);
-    recordRound(bench, `${PREFIX}_p30`, round);
-    return { cpuRatio, ...round };
+    return { cpuRatio, ...(await recordRound(bench, `${PREFIX}_p30`, gateway)) };
   }),
 );
 
 const full = shareRun((bench) =>
   useGateway(bench.scripts, { traffic: new GatewayTraffic(EVEN_WEIGHTS), quotas: true }, async (gateway) => {
     await sendAlternately([gateway], FILL_BATCH_SIZE);
-    const round = await bench.sampleSpeed(() => measureRound(gateway));
-    recordRound(bench, `${PREFIX}_p84`, round);
+    const round = await bench.sampleSpeed(() => recordRound(bench, `${PREFIX}_p84`, gateway));
     return { ...round, verifyMs: bench.verifyMs };
   }),
 );

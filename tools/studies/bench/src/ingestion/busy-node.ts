@@ -1,5 +1,5 @@
 /** One real node that receives reports, and the coordinator that serves its policy. No round empties its store. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { getCpuSeconds, type ServiceProcess } from '@secagg/fixtures/processes';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
@@ -9,6 +9,7 @@ import { HOUR_MS, REQUESTS_PER_PAIR, ROWS_PER_NODE } from '@secagg/schema/intern
 import { BenchFleet, type Scripts } from '../fleet';
 import { postJson } from '../http/ranking';
 import { CLEANUP_PRELOAD, CleanupTimer } from './cleanup-timer';
+import { measureDirectoryMb, readWrittenBytes } from './disk';
 import { PAIRS, type Workload } from './workloads';
 
 /** Divides the node's limits and the number of reports, for a quick run. */
@@ -29,7 +30,7 @@ export interface Usage {
   readonly writtenBytes: number;
 }
 
-/** `owners` has the policy and settings of `--owners several`, and the other variants have the defaults. */
+/** `owners` has the policy and settings of `--owners several --quotas off`, and the other variants have the defaults. */
 type Variant = 'owners' | 'current' | 'release';
 
 /** Starts the coordinator of a new fleet, and runs a measurement on its node. No committee runs, so no epoch begins. */
@@ -41,7 +42,8 @@ export function useBusyNode<T>(
 ): Promise<T> {
   return new BenchFleet(scripts).use(async (fleet) => {
     const id = `${variant}-${workload.name}`;
-    await startPolicyServer(fleet, id, variant === 'owners' ? createRecommendedTerms(PAIRS, PERIOD_MS) : undefined);
+    const terms = variant === 'owners' ? createRecommendedTerms({ ...PAIRS, quotas: false }, PERIOD_MS) : undefined;
+    await startPolicyServer(fleet, id, terms);
     return measure(new BusyNode(fleet, id, workload, variant));
   });
 }
@@ -138,13 +140,11 @@ export class BusyNode {
 
   readUsage(): Usage {
     const { pid } = this.service;
-    const writtenBytes = Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
-    return { reports: this.reports, cpuMs: 1000 * getCpuSeconds(pid), writtenBytes };
+    return { reports: this.reports, cpuMs: 1000 * getCpuSeconds(pid), writtenBytes: readWrittenBytes(pid) };
   }
 
   measureStoreMb(): number {
-    const directory = this.fleet.dataDir(this.id);
-    return readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0) / 1e6;
+    return measureDirectoryMb(this.fleet.dataDir(this.id));
   }
 
   private async start(settings: object = {}): Promise<void> {

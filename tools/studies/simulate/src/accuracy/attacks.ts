@@ -63,7 +63,9 @@ export function buildAttacks(layout: RoundLayout, shareVariance: number): Attack
     for (const range of ranges) {
       const value = evaluate(range, vector);
       if (value < range.low || value > range.high)
-        throw new Error(`the attack "${name}" has no valid proof: expected ${range.low} to ${range.high}, got ${value}`);
+        throw new Error(
+          `the attack "${name}" has no valid proof: expected ${range.low} to ${range.high}, got ${value}`,
+        );
     }
   return { allowanceRequests: allowance / fields[0].scale, vectors };
 }

@@ -62,7 +62,10 @@ export interface PairRequests {
  * Returns a function that divides a router's volume among the pairs by Zipf's law, with a log-normal factor for each,
  * and returns the numbers of requests that the node selects. Selection reads no values, so those are drawn afterwards.
  */
-export function createSelector({ layout, quota }: RecommendedRound, random: Uniform): (volume: number) => PairRequests[] {
+export function createSelector(
+  { layout, quota }: RecommendedRound,
+  random: Uniform,
+): (volume: number) => PairRequests[] {
   const maxRequests = quota ? Infinity : ROWS_PER_NODE;
   const normal = gaussianFrom(random);
   // Further requests beyond a pair's limit would not change how many are selected.
