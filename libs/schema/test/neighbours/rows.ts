@@ -3,7 +3,7 @@ import { accumulate, type RewardObservation } from '../../src';
 import { addExtraScores, type DrawnRow, selectRows } from '../../src/internal';
 import { type Choices, createRound, getFactor, KEY, PAIR, type Terms } from './search';
 
-type Row = RewardObservation & DrawnRow;
+type Row = DrawnRow & { readonly observation: RewardObservation };
 
 const COMMON_ROWS = 3;
 /** Each limit per pair, with its cap on presence. */
@@ -16,11 +16,9 @@ const LIMITS = [
 
 function chooseRow(choices: Choices, id: number): Row[] {
   const cost = choices.optionalShare();
-  const row = {
+  const draw = choices.fraction();
+  const observation = {
     ...PAIR,
-    id,
-    key: KEY,
-    draw: choices.fraction(),
     success: choices.flag(),
     quality: choices.optionalShare(),
     latency_s: choices.pick([0, 1, 2, 1e5, 9 * choices.fraction()]),
@@ -28,6 +26,7 @@ function chooseRow(choices: Choices, id: number): Row[] {
     cost_usd: cost && 1000 * cost,
     output_tokens: choices.pick([undefined, 128, 512, 1e6]),
   };
+  const row = { id, key: KEY, draw, observation };
   return choices.pick([[row], [row], []]);
 }
 
@@ -45,9 +44,14 @@ export function createRowScorer(terms: Terms, change: 'added' | 'exchanged'): (c
     const [a, b] = [COMMON_ROWS, COMMON_ROWS + 1].map((id) => {
       const rows = [...common, ...chooseRow(choices, id)];
       const { selected } = selectRows(round.layout, rows, { maxRequests: Infinity });
-      const { vector } = accumulate(round.layout, selected);
+      const { vector } = accumulate(
+        round.layout,
+        selected.map(({ observation }) => observation),
+      );
       const uncounted = rows.filter((row) => !selected.includes(row));
-      const scored = uncounted.flatMap(({ quality, ...row }) => (quality === undefined ? [] : { ...row, quality }));
+      const scored = uncounted.flatMap(({ observation: { quality }, ...row }) =>
+        quality === undefined ? [] : { ...row, quality },
+      );
       addExtraScores(round.layout, vector, scored, scoresPerPair);
       return vector;
     });

@@ -57,8 +57,8 @@ function sumSignal({ success, latency, quality, cost }: Tally, { bounds, roundin
     cost_efficiency: bounds.cost_usd_per_token * getMean(cost),
     cost_samples: cost.count,
   };
-  const signal = { reward_signals: success.count > 0 ? { [KEY]: entry } : {}, request_bounds: bounds };
-  return sumRequestSignal(signal, rounding);
+  const entries: Record<string, typeof entry> = success.count > 0 ? { [KEY]: entry } : {};
+  return sumRequestSignal({ reward_signals: entries, request_bounds: bounds }, rounding);
 }
 
 /** @param offset the byte from which the encoder draws its rounding. Neighbours share it, as they share all draws. */
