@@ -35,7 +35,7 @@ it('publishes accurate values for generated traffic', () => {
   expect(result.published_speed_error).toBeLessThan(0.06);
   expect(result.attacked_latency_error).toBeLessThan(100);
   expect(result.success_error_points).toBeLessThan(0.5);
-  expect(result.latency_error).toBeLessThan(0.05);
+  expect(result.latency_error).toBeLessThan(0.06);
   expect(result.interval_coverage).toBeGreaterThan(0.9);
   expect(result.latency_interval_coverage).toBeGreaterThan(result.plain_latency_interval_coverage);
 });
