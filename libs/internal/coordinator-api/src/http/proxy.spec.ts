@@ -32,6 +32,25 @@ it.each(['ample.invalid', 'example.invalid:80', ','])('uses the proxy despite NO
   expect(findProxy(ORIGIN, { HTTPS_PROXY: 'proxy.invalid', NO_PROXY })).toBeDefined();
 });
 
+describe('when NO_PROXY has an IPv6 address', () => {
+  const isExempt = (address: string, NO_PROXY: string): boolean =>
+    findProxy(`http://[${address}]:8400`, { HTTP_PROXY: 'proxy.invalid', NO_PROXY }) === undefined;
+
+  it('exempts the address in any spelling, with or without brackets', () => {
+    fc.assert(
+      fc.property(fc.ipV6(), (address) => {
+        for (const entry of [address, address.toUpperCase(), `[${address}]`, `[${address}]:8400`])
+          expect(isExempt(address, `localhost,${entry}`)).toBe(true);
+      }),
+    );
+  });
+
+  it.each(['2001:db8::', '2001:db8::50', 'db8::5', '2001:db8::5:8400', '[2001:db8::5]:80', '2001:db8::5]/x'])(
+    'does not exempt 2001:db8::5 for %s',
+    (entry) => expect(isExempt('2001:db8::5', entry)).toBe(false),
+  );
+});
+
 it.each(LOCAL_HOSTS)('never uses a proxy for %s', (host) => {
   expect(findProxy(`http://${host}:8500`, { HTTP_PROXY: 'proxy.invalid' })).toBeUndefined();
 });

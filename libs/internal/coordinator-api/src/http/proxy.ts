@@ -52,7 +52,14 @@ function percentDecode(text: string): Buffer {
 function isExempt({ protocol, hostname, port }: URL, noProxy: string): boolean {
   if (noProxy === '*' || LOCAL_HOST.test(hostname)) return true;
   const addresses = [`.${hostname}`, `.${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`];
-  const entries = noProxy.toLowerCase().split(/[,\s]/).filter(Boolean);
+  const entries = noProxy.toLowerCase().split(/[,\s]/).filter(Boolean).map(normaliseIpv6);
   const suffixes = entries.map((entry) => `.${entry.replace(/^\*?\./, '')}`);
   return suffixes.some((suffix) => addresses.some((address) => address.endsWith(suffix)));
+}
+
+/** Writes an IPv6 address in the form of `URL.hostname`. As in curl, an address without a port needs no brackets. */
+function normaliseIpv6(entry: string): string {
+  const [, address = entry, port = ''] = /^\[(.*)\](:\d+)?$/.exec(entry) ?? [];
+  const url = `http://[${address}]`;
+  return /^[\da-f:.]+$/.test(address) && URL.canParse(url) ? `${new URL(url).hostname}${port}` : entry;
 }
