@@ -8,6 +8,14 @@ import { type RouterNodeSettings } from '../../../../apps/router-node/src/config
 import { type RouterNode } from '../../../../apps/router-node/src/handle';
 
 /**
+ * Loads the `fetch` of Node.js. If a service loads undici first, undici installs its own global dispatcher, and the
+ * application's `fetch` then rejects a Content-Length header or loses HTTP/2. A bundler may drop a plain property read.
+ */
+function loadHostFetch(): void {
+  Reflect.get(globalThis, 'Response');
+}
+
+/**
  * Starts a node inside this process. The promise resolves once the node listens and accepts observations, even if the
  * coordinator is unreachable. The node installs no signal handlers and never exits the process.
  * @param settings The path of a configuration file, or an object with the same fields.
@@ -32,6 +40,7 @@ export async function startRouterNode(
   settings: Settings<RouterNodeSettings>,
   options?: ServiceOptions,
 ): Promise<RouterNode> {
+  loadHostFetch();
   const service = await import('../../../../apps/router-node/src/service');
   return service.startRouterNode(settings, options);
 }
@@ -55,6 +64,7 @@ export async function startCoordinator(
   settings: Settings<CoordinatorSettings>,
   options?: ServiceOptions,
 ): Promise<Coordinator> {
+  loadHostFetch();
   const service = await import('../../../../apps/coordinator/src/service');
   return service.startCoordinator(settings, options);
 }
