@@ -26,6 +26,7 @@ export const TASKS = {
     impact: 'this replica sees the work of other replicas up to a second late',
     remedy: 'check that the database, and any pooler, allows LISTEN and one more connection',
   },
+  sessionCheck: { name: 'session_check', impact: 'a pooler in transaction mode is not detected' },
   taskQueue: { name: 'task_queue', impact: 'this replica finishes no rounds' },
   roundSums: { name: 'round_sums', impact: "a round's contributions are not added up and published" },
   roundCleanup: { name: 'round_cleanup', impact: 'the contributions of finished rounds are not deleted' },

@@ -124,6 +124,14 @@ describeOnPostgres('with a URL that psql accepts', () => {
     expect(pool.options).toMatchObject({ query_timeout: 31_000, connectionTimeoutMillis: 60_000 });
   });
 
+  it('logs that the connection is not encrypted, and an ignored variable', async () => {
+    const url = postgres.createDatabase();
+    jest.replaceProperty(process, 'env', { ...process.env, PGCHANNELBINDING: 'require' });
+    const lines: string[] = [];
+    expect(await start(url, pino({}, { write: (line) => lines.push(line) }))).toBe('started');
+    expect(lines.join('')).toMatch(/"level":30.*not encrypted.*sslmode.*\n.*"level":40.*PGCHANNELBINDING/);
+  });
+
   it('states that several hosts are not supported', async () => {
     const url = postgres.createDatabase();
     expect(await start(url.replace('@', `@${new URL(url).host},`))).toMatch(/^78: .*several hosts are not supported/);
@@ -222,6 +230,12 @@ describeOnPostgres('on a server that requires TLS, with a certificate for anothe
     ])('rejects %s', async (_name, user, mode) => {
       expect(await connectAs(user, mode)).toMatch(/^78: .*channel_binding=require needs TLS/);
     });
+  });
+
+  it('advises %2B only if a password parameter is rejected', async () => {
+    const guarded = `${url.replace('//secagg:', '//guarded:')}?sslmode=no-verify`;
+    expect(await start(`${guarded}&password=a+b`)).toMatch(/^78: .*authentication failed.*%2B/);
+    expect(await start(guarded)).not.toContain('%2B');
   });
 
   it.each([

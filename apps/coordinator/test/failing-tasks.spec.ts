@@ -9,6 +9,7 @@ import { Scores } from '../src/fleet/scores';
 import { CoordinatorJournal } from '../src/journal/journal';
 import { kyselyOn, openPool } from '../src/replicas/connect';
 import { ReplicaStore } from '../src/replicas/replica-store';
+import { SessionCheck } from '../src/replicas/session-check';
 import { SharedContributionStore } from '../src/replicas/shared-contributions';
 import { ContactStore } from '../src/store/contact-store';
 import { migrate, migrations, postgresTypes } from '../src/store/migrations';
@@ -134,6 +135,7 @@ const ON_POSTGRES: Record<string, Case> = {
   task_queue: { fault: rejectStatement('UPDATE ON tasks') },
   journal_poll: { fault: breakMethod(SharedContributionStore.prototype, 'refreshCounts') },
   journal_notifications: { fault: rejectListen },
+  session_check: { fault: breakMethod(SessionCheck.prototype, 'run') },
   shared_polls: { fault: rejectStatement('INSERT ON waiting_routers', 'length(NEW.cluster) > 10'), plan: scheduled },
   shared_activity: { fault: rejectStatement('INSERT ON waiting_routers', "NEW.cluster = 'members'") },
   suspicion_scores: { fault: breakMethod(Scores.prototype, 'refresh') },

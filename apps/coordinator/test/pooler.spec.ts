@@ -1,94 +1,110 @@
 /** Tests PostgreSQL behind the installed PgBouncer. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createTasks } from '@secagg/fixtures/tasks';
+import { TestPooler } from '@secagg/fixtures/pgbouncer';
 import { TestPostgres } from '@secagg/fixtures/postgres';
-import { freePort } from '@secagg/test-support/ports';
 import { until } from '@secagg/test-support/wait';
 import { pino } from 'pino';
 import { listenForAppends } from '../src/replicas/follow-journal';
-import { NO_LIMITS, openPool } from '../src/replicas/connect';
+import { clientOptions, NO_LIMITS, openPool } from '../src/replicas/connect';
+import { SessionCheck } from '../src/replicas/session-check';
 import { CoordinatorFleet } from './support/fleet';
 import { TestCoordinator } from './support/test-coordinator';
 
-const program = ['/usr/sbin/pgbouncer', '/usr/bin/pgbouncer'].find((path) => existsSync(path));
-const server = program === undefined ? undefined : TestPostgres.start();
+const server = TestPooler.isInstalled ? TestPostgres.start() : undefined;
 if (!server) console.error('PgBouncer or PostgreSQL is not installed: skipping the pooler tests');
 
 (server ? describe : describe.skip)('behind PgBouncer', () => {
   const postgres = server as TestPostgres;
-  let folder: string;
-  let pooler: ChildProcess;
+  let pooler: TestPooler;
   let url: string;
   /** The direct URL of a database that is also served with transaction pooling. */
   let pooled: URL;
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'secagg-pooler-'));
-    const direct = new URL(postgres.createDatabase());
+    const direct = postgres.createDatabase();
     pooled = new URL(postgres.createDatabase());
-    const port = await freePort();
-    const file = join(folder, 'pgbouncer.ini');
-    writeFileSync(
-      file,
-      `[databases]
-transactions = host=127.0.0.1 port=${direct.port} user=secagg dbname=${pooled.pathname.slice(1)} pool_mode=transaction
-* = host=127.0.0.1 port=${direct.port} user=secagg
-[pgbouncer]
-listen_addr = 127.0.0.1
-listen_port = ${port}
-unix_socket_dir =
-auth_type = any
-pool_mode = session
-`,
-    );
-    chmodSync(folder, 0o755);
-    // PgBouncer does not run as root.
-    const user = process.getuid?.() === 0 ? ['-u', 'nobody'] : [];
-    pooler = spawn(program as string, ['-q', ...user, file], { stdio: 'ignore' });
-    direct.port = String(port);
-    url = direct.href;
-    const pool = openPool(url, 1);
-    await until(() =>
-      pool.query('SELECT 1').then(
-        () => true,
-        () => false,
-      ),
-    );
-    await pool.end();
+    const target = `host=127.0.0.1 port=${pooled.port} user=secagg`;
+    const poolTransactions = ({ pathname }: URL): string =>
+      `${target} dbname=${pathname.slice(1)} pool_mode=transaction`;
+    pooler = await TestPooler.start({
+      databases: [
+        `transactions = ${poolTransactions(pooled)}`,
+        `shared = ${poolTransactions(new URL(postgres.createDatabase()))}`,
+        `* = ${target}`,
+      ],
+      settings: ['auth_type = any'],
+    });
+    url = pooler.rewrite(direct);
   });
   afterAll(async () => {
-    pooler.kill('SIGKILL');
-    await once(pooler, 'exit');
+    await pooler.stop();
     postgres.stop();
-    rmSync(folder, { recursive: true });
   });
 
-  it('applies the default session timeouts and those in the URL', async () => {
-    const readLimits = async (of: string, limits = {}) => {
-      const pool = openPool(of, 1, limits);
-      const names = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout'];
-      const { rows } = await pool.query(
-        `SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join()}`,
-      );
-      await pool.end();
-      return Object.values(rows[0] as object);
-    };
-    expect(await readLimits(url)).toEqual(['20s', '5s', '10s']);
-    expect(await readLimits(url, NO_LIMITS)).toEqual(['0', '0', '0']);
-    const direct = postgres.createDatabase();
-    expect(await readLimits(`${direct}?statement_timeout=7000`)).toEqual(['7s', '5s', '10s']);
-  });
-
-  it('reports a migration lock that transaction pooling has left behind', async () => {
-    const fleet = new CoordinatorFleet({
-      store: { createDatabase: () => new URL('/transactions', url).href },
+  const createFleet = (databaseUrl: string): CoordinatorFleet =>
+    new CoordinatorFleet({
+      store: { createDatabase: () => databaseUrl },
       routers: 4,
       committee: { size: 4, threshold: 2 },
     });
+  const inOptions = 'options=-c%20statement_timeout%3D2min%20--lock-timeout%3D9s';
+
+  it.each([
+    ['', ['20s', '5s', '10s'], ['0', '0', '0']],
+    ['statement_timeout=7000', ['7s', '5s', '10s'], ['7s', '0', '0']],
+    ['lock_timeout=0&idle_in_transaction_session_timeout=1min', ['20s', '0', '1min'], ['0', '0', '1min']],
+    [inOptions, ['2min', '9s', '10s'], ['0', '0', '0']],
+    [`${inOptions}&lock_timeout=3s`, ['2min', '3s', '10s'], ['0', '3s', '0']],
+  ])('applies the timeouts for "%s"', async (parameters, usual, inMigration) => {
+    const readLimits = async (limits = {}) => {
+      const pool = openPool(`${url}?${parameters}`, 1, limits);
+      const names = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout'];
+      const { rows } = await pool
+        .query(`SELECT ${names.map((name) => `current_setting('${name}') AS ${name}`).join()}`)
+        .finally(() => pool.end());
+      return Object.values(rows[0] as object);
+    };
+    expect(await readLimits()).toEqual(usual);
+    expect(await readLimits(NO_LIMITS)).toEqual(inMigration);
+  });
+
+  it('waits longer than a statement timeout in options', () => {
+    expect(clientOptions(`${url}?${inOptions}`).query_timeout).toBe(121_000);
+  });
+
+  it('names the remedy for other options, which the pooler rejects', async () => {
+    const fleet = createFleet(`${url}?options=-csearch_path%3Dapp`);
+    await expect(TestCoordinator.start(fleet)).rejects.toThrow(/the pooler rejects a setting.*ALTER ROLE/);
+  });
+
+  it('raises a condition with transaction pooling, and continues to run', async () => {
+    const running = await TestCoordinator.start(createFleet(new URL('/shared', url).href));
+    try {
+      await until(() => running.log.some(({ reason }) => reason === 'session_settings_lost'));
+      const problem = (await running.client.overview()).due.find(({ reason }) => reason === 'session_settings_lost');
+      expect(problem).toMatchObject({ severity: 'due', action: expect.stringContaining('session mode') });
+    } finally {
+      await running.stop();
+    }
+  });
+
+  it('reports lost settings in session mode only after a reset', async () => {
+    const pools = [openPool(url, 1), openPool(url, 1)];
+    const check = new SessionCheck(pools, pino({ level: 'silent' }));
+    try {
+      for (const pool of pools) await pool.query('SELECT 1');
+      await check.run();
+      expect(check.listConditions()).toEqual([]);
+      await pools[1].query('DISCARD ALL');
+      await check.run();
+      expect(check.listConditions()).toMatchObject([{ reason: 'session_settings_lost' }]);
+    } finally {
+      await Promise.all(pools.map((pool) => pool.end()));
+    }
+  });
+
+  it('reports a migration lock that transaction pooling has left behind', async () => {
+    const fleet = createFleet(new URL('/transactions', url).href);
     await (await TestCoordinator.start(fleet)).stop();
     let log = '';
     const logger = pino({}, { write: (line: string) => void (log += line) });
@@ -105,12 +121,7 @@ pool_mode = session
   it('delivers notifications and starts an epoch', async () => {
     let heard = 0;
     const stop = listenForAppends(url, createTasks(), () => (heard += 1));
-    const fleet = new CoordinatorFleet({
-      store: { createDatabase: () => url },
-      routers: 4,
-      committee: { size: 4, threshold: 2 },
-    });
-    const running = await TestCoordinator.start(fleet);
+    const running = await TestCoordinator.start(createFleet(url));
     try {
       await until(() => heard > 0);
       heard = 0;

@@ -18,6 +18,25 @@ export const storeUnwritable = defineCondition({
   remedies: () => [{ actor: 'operator', text: 'check the disk, or the database and its connection' }],
 });
 
+export const sessionSettingsLost = defineCondition({
+  reason: 'session_settings_lost',
+  summary:
+    'A pooler in transaction mode discards the settings of the database sessions. Switch it to session mode, and ' +
+    'restart the coordinator.',
+  severity: 'due',
+  detail: () =>
+    'the database sessions lose their settings, as behind a pooler in transaction mode, so contributions can be ' +
+    'rejected, and a crash of the database can lose acknowledged data',
+  remedies: () => [
+    {
+      actor: 'operator',
+      text:
+        'switch the pooler to session mode and restart it, or use the direct address of the database, ' +
+        'and then restart the coordinator',
+    },
+  ],
+});
+
 interface ClockError {
   readonly aheadMs: number;
   readonly toleranceMs: number;

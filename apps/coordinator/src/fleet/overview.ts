@@ -49,6 +49,7 @@ export async function buildOverview(
   const needed = Math.max(1, ...health.clusters.map((cluster) => cluster.needed));
   const conditions = [
     ...health.conditions,
+    ...sources.listStorageConditions(),
     ...tasks.listConditions('operator', withParties),
     ...checkEvidence(state, withParties, nowMs),
     ...clusters.flatMap((cluster) => cluster.conditions),

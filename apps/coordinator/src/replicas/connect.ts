@@ -1,4 +1,5 @@
-/** PostgreSQL connections: timeouts and type conversion. */
+/** PostgreSQL connections: session settings and type conversion. */
+import { randomUUID } from 'node:crypto';
 import { type ClientOptions, type DatabaseUrl, parseDatabaseUrl, PostgresClient } from '@secagg/postgres';
 import { SecaggError } from '@secagg/schema';
 import { Kysely, PostgresDialect, type PostgresPool, type PostgresPoolClient } from 'kysely';
@@ -50,24 +51,41 @@ export const SETTING = 'databaseUrl (DATABASE_URL)';
 
 export const parseUrl = (url: string): DatabaseUrl => parseDatabaseUrl(SETTING, url);
 
+/**
+ * Returns the server's timeouts for a session. A timeout that is a parameter of the URL always applies. One in `options`
+ * replaces only the default, because such options are often shared with other clients and must not limit a migration.
+ */
+function selectLimits({ parameters, optionTimeouts }: DatabaseUrl, overrides: Partial<SessionLimits>): SessionLimits {
+  const limits = { ...SESSION_LIMITS };
+  for (const name of Object.keys(limits) as (keyof SessionLimits)[])
+    limits[name] = Number(
+      parameters.get(name)?.trim() || (overrides[name] ?? optionTimeouts.get(name) ?? limits[name]),
+    );
+  return limits;
+}
+
 export function clientOptions(url: string): ClientOptions {
-  const { options, parameters } = parseUrl(url);
+  const parsed = parseUrl(url);
   // The driver must wait longer than the server, or it would cut short a longer timeout in the URL.
-  const statementMs = Math.max(STATEMENT_TIMEOUT_MS, Number(parameters.get('statement_timeout') ?? 0));
+  const statementMs = Math.max(STATEMENT_TIMEOUT_MS, selectLimits(parsed, {}).statement_timeout);
   return {
     application_name: 'secagg-coordinator',
     connectionTimeoutMillis: CONNECT_TIMEOUT_MS,
     query_timeout: statementMs + 1000,
     keepAlive: true,
     types: { getTypeParser },
-    ...options,
+    ...parsed.options,
   };
 }
 
+/** A custom setting that identifies a server's session, and its value for each client. */
+const SESSION_ID = 'secagg.session_id';
+const sessionIds = new WeakMap<object, string>();
+
 /**
  * Configures a new session. Timeouts are set by a query because PgBouncer rejects or drops them as connection
- * parameters. Timeouts given in the URL take precedence. If the server acknowledges commits before they reach the disk,
- * this enables `synchronous_commit` for the session; stricter settings such as `remote_apply` are preserved.
+ * parameters. If the server acknowledges commits before they reach the disk, this enables `synchronous_commit` for the
+ * session; stricter settings such as `remote_apply` are preserved.
  *
  * The session uses READ COMMITTED whatever the database's default is. Statements that wait for a row's lock rely on
  * then seeing the latest version of that row, and a stricter level would fail them instead.
@@ -77,13 +95,21 @@ export async function beginSession(
   url: string,
   others: Partial<SessionLimits> = {},
 ): Promise<void> {
-  const named = parseUrl(url).parameters;
-  const limits = Object.entries({ ...SESSION_LIMITS, ...others }).filter(([name]) => !named.has(name));
+  const limits = Object.entries(selectLimits(parseUrl(url), others));
+  const id = randomUUID();
+  sessionIds.set(client, id);
   await client.query(
     `${limits.map(([name, ms]) => `SET ${name} = ${ms};`).join(' ')}
+    SET ${SESSION_ID} = '${id}';
     SET default_transaction_isolation = 'read committed';
     SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') IN ('off', 'local')`,
   );
+}
+
+/** Returns whether the client's statements still run in the session that {@link beginSession} configured for it. */
+export async function isOwnSession(client: pg.ClientBase): Promise<boolean> {
+  const { rows } = await client.query<{ id: string | null }>(`SELECT current_setting('${SESSION_ID}', true) AS id`);
+  return rows[0].id === sessionIds.get(client);
 }
 
 /** @param limits Overrides for the default timeouts. */

@@ -4,18 +4,21 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
+import { listNotices } from '@secagg/postgres';
 import { sql } from 'kysely';
 import type pg from 'pg';
 import { type StorageBackend, type StorageOptions, openJournal } from '../startup/storage-backend';
 import { migrate, migrations, postgresTypes } from '../store/migrations';
 import { StoreFailures } from '../store/store-failures';
-import { kyselyOn, NO_LIMITS, openPool } from './connect';
+import { TASKS } from '../tasks';
+import { kyselyOn, NO_LIMITS, openPool, parseUrl } from './connect';
 import { DatabaseErrorLog, withoutRowValues } from './database-errors';
 import { checkEncoding } from './encoding';
 import { followJournal } from './follow-journal';
 import { OpenRounds } from './open-rounds';
 import { PostgresLog } from './postgres-log';
 import { ReplicaStore } from './replica-store';
+import { SessionCheck } from './session-check';
 import { SharedContributionStore } from './shared-contributions';
 import { ClusterShare, followScores, shareActivity, shareWaiting } from './sharing';
 import { isTransient, toConnectionFault, toDatabaseFault } from './startup-errors';
@@ -30,6 +33,7 @@ const STORE_CONNECTIONS = 6;
 const CONTRIBUTION_CONNECTIONS = 3;
 /** How long startup waits for a database that is unreachable or read-only. */
 const START_TIMEOUT_MS = 30_000;
+const SESSION_CHECK_MS = 2000;
 const MIGRATION_LOCK = 0x5ecac67;
 /** Replicas that start together wait briefly for each other, which needs no warning. */
 const LOCK_WARNING_MS = 3000;
@@ -43,10 +47,13 @@ export async function openReplica(
   url: string,
 ): Promise<StorageBackend & { contributionStore: SharedContributionStore }> {
   const { changes, logger, now } = needs;
+  // The driver reads the process's variables, even if the coordinator is embedded.
+  for (const { level, message } of listNotices(parseUrl(url), process.env)) logger[level](message);
   const journalPool = openPool(url, JOURNAL_CONNECTIONS);
   const storePool = openPool(url, STORE_CONNECTIONS);
   const contributionPool = openPool(url, CONTRIBUTION_CONNECTIONS);
-  const end = () => Promise.all([journalPool, storePool, contributionPool].map((pool) => pool.end()));
+  const pools = [journalPool, storePool, contributionPool];
+  const end = () => Promise.all(pools.map((pool) => pool.end()));
   const failures = new StoreFailures();
   const failureLog = new DatabaseErrorLog(logger, failures);
   let offsetMs = 0;
@@ -62,11 +69,13 @@ export async function openReplica(
     const contributionStore = new SharedContributionStore(journal, new OpenRounds(contributionPool), failureLog.report);
     const unfollow = followJournal(journal, contributionStore, url, needs.tasks);
     const store = new ReplicaStore(kyselyOn(storePool), randomUUID(), failureLog.report);
+    const sessionCheck = new SessionCheck(pools, logger);
     return {
       journal,
       contributionStore,
       store,
       failures,
+      listConditions: () => sessionCheck.listConditions(),
       replica: ({ runtime, finisher, clusters, waiting, routerActivity, memberLiveness, ...rest }) => ({
         clusters: new ClusterShare(runtime, store, clusters, rest.applyClusters, rest.changedMs),
         tasks: new TaskRunner(runtime, store, finisher, needs.config.leaseMs),
@@ -74,6 +83,7 @@ export async function openReplica(
           shareWaiting(runtime, store, waiting, clusters.all),
           shareActivity(runtime, store, memberLiveness, routerActivity),
           followScores(runtime, finisher, rest.refreshScores),
+          needs.tasks.every(TASKS.sessionCheck, SESSION_CHECK_MS, () => sessionCheck.run()),
         ],
       }),
       now: () => now() + offsetMs,

@@ -1,6 +1,6 @@
 /** Explains why the coordinator cannot start on a PostgreSQL database. No message contains any part of a password. */
 import { exitCodes, getErrorMessage, HostFault, isTlsCode } from '@secagg/host';
-import { type DatabaseUrl, ENCODING_ADVICE } from '@secagg/postgres';
+import { adviseOnPassword, type DatabaseUrl, ENCODING_ADVICE, isAuthenticationFailure } from '@secagg/postgres';
 import { SecaggError } from '@secagg/schema';
 import { parseUrl, SETTING } from './connect';
 
@@ -9,12 +9,13 @@ const getErrorCode = (error: unknown): string =>
 
 /** The SQLSTATE of a write to a standby, or to a server that was made read-only. */
 const READ_ONLY = '25006';
+/** The SQLSTATE of a protocol violation, which PgBouncer uses for all its own errors. */
+const POOLER_ERROR = '08P01';
 
 /** SQLSTATE codes that need an operator's attention (PostgreSQL documentation, Appendix A). */
 const PERMANENT_ERRORS: readonly (readonly [code: RegExp, text: string])[] = [
   [/^3D000$/, 'the database does not exist'],
-  [/^28.{3}$/, 'authentication failed; check the user, the password and that the server accepts this host'],
-  [/^42501$/, 'permission denied; the user must own the database or have CREATE on the public schema'],
+  [/^42501$/, 'permission denied; the user must own the database or a schema, or have CREATE on the public schema'],
   [/^3F000$/, 'the database has no schema to create tables in; run CREATE SCHEMA public'],
   [/^42P07$/, "the database contains another application's tables; create an empty database"],
 ];
@@ -43,7 +44,9 @@ export function toDatabaseFault(error: unknown, url: string): HostFault | undefi
     return createFault(exitCodes.away, why, error, url);
   }
   const why = explainTlsError(error, url) ?? explainRejection(error);
-  return why === undefined ? undefined : createFault(exitCodes.config, why, error, url);
+  return why === undefined
+    ? undefined
+    : createFault(exitCodes.config, why + adviseOnPassword(error, parseUrl(url)), error, url);
 }
 
 /** Converts a failure to connect. Its cause is never a bug, because no query of the coordinator has run yet. */
@@ -56,6 +59,11 @@ function explainRejection(error: unknown): string | undefined {
   const text = getErrorMessage(error);
   if (code === '28000' && /no encryption|SSL off/.test(text))
     return 'authentication failed without TLS; add sslmode=verify-full, or allow this host and user in pg_hba.conf';
+  if (isAuthenticationFailure(error))
+    return 'authentication failed; check the user, the password and that the server accepts this host';
+  if (code === POOLER_ERROR && text === 'SSL required') return 'the pooler requires TLS; add sslmode=verify-full';
+  if (code === POOLER_ERROR && text.startsWith('unsupported startup parameter'))
+    return 'the pooler rejects a setting; remove it from options or PGOPTIONS, and apply it with ALTER ROLE ... SET';
   if (/^SASL: .*client password must be/.test(text)) return 'the server requires a password, but the URL has none';
   return PERMANENT_ERRORS.find(([pattern]) => pattern.test(code))?.[1];
 }

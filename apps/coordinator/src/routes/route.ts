@@ -1,3 +1,4 @@
+import { type Condition } from '@secagg/conditions';
 import { type Logins } from '@secagg/http';
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type ReadAccess } from '../access/read-access';
@@ -19,6 +20,7 @@ import { type RoundTriggers } from '../schedule/start-rounds';
 /** The services that operations use in addition to the runtime state. */
 export interface RouteParts {
   readonly readiness: Readiness;
+  readonly listStorageConditions: () => Condition[];
   readonly clusters: LiveClusters;
   readonly waiting: WaitingRouters;
   readonly triggers: RoundTriggers;

@@ -34,6 +34,7 @@ export function createServers(
     metrics,
     triggers: schedule.triggers,
     readiness: monitoring.readiness,
+    listStorageConditions: () => shared.backend.listConditions?.() ?? [],
     refreshGauges: monitoring.refreshGauges,
     reload: configuration.reread,
     logins,

@@ -2,6 +2,7 @@
  * The coordinator's journal and store, on either SQLite or PostgreSQL. Opening a backend initialises an empty journal,
  * recovers a journal that was restored from a backup, and then replays it.
  */
+import { type Condition } from '@secagg/conditions';
 import { type BackgroundTasks, ConfigError, type Part } from '@secagg/host';
 import { type Changes } from '@secagg/http';
 import {
@@ -35,6 +36,8 @@ export interface StorageBackend {
   readonly contributionStore: ContributionStore;
   readonly store: RoundStore;
   readonly failures: StoreFailures;
+  /** Returns the problems with the database's setup that do not prevent rounds. */
+  readonly listConditions?: () => Condition[];
   /** Creates the background tasks for a replica. Present only if other coordinators may share the same rounds. */
   readonly replica?: (needs: ReplicaOptions) => ReplicaParts;
   /** The clock used for all decisions, in milliseconds since the Unix epoch. */
@@ -76,7 +79,7 @@ export interface ReplicaParts {
   readonly clusters: Part & OtherReplicas;
   /** Aggregates, opens and finishes rounds, regardless of which replica closed them. */
   readonly tasks: Part;
-  /** Tasks that share with the other replicas which nodes have polled recently. */
+  /** Tasks that share with the other replicas which nodes have polled recently, and that check the connections. */
   readonly activityTasks: readonly Part[];
 }
 

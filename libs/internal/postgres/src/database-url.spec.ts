@@ -58,8 +58,54 @@ it.each([
   ['statement_timeout=30sec', 'invalid statement_timeout'],
   ['statement_timeout=25d', 'invalid statement_timeout'],
   ['connect_timeout=soon', 'invalid connect_timeout'],
+  ['options=-clock_timeout=soon', 'invalid lock_timeout'],
+  ['ssl=require', 'invalid ssl'],
   ['channel_binding=yes', 'invalid channel_binding'],
 ])('names the cause for %s', (query, cause) => expect(() => parse(`postgres://h/db?${query}`)).toThrow(cause));
+
+it.each([
+  ['ssl=false', false],
+  ['ssl=true', true],
+  ['ssl=anything&sslmode=verify-full', {}],
+])('reads %s as the TLS setting %j', (query, ssl) => {
+  expect(new PostgresClient(parse(`postgres://h/db?${query}`).options).ssl).toEqual(ssl);
+});
+
+describe('when options has a timeout', () => {
+  afterEach(() => jest.restoreAllMocks());
+  const split = (options: string): unknown[] => {
+    const parsed = parse(`postgres://h/db?options=${encodeURIComponent(options)}`);
+    expect(parsed.options.connectionString).toBe('postgres://h/db');
+    return [Object.fromEntries(parsed.optionTimeouts), parsed.options.options];
+  };
+
+  it.each([
+    '-c lock_timeout=2s',
+    '-clock_timeout=2000',
+    '--Lock-Timeout=2\\ s',
+    '-c lock_timeout=1 -c  lock_timeout=2e3',
+    '-c lock_timeout=0x7d0',
+  ])('sends no options for %s', (options) => expect(split(options)).toEqual([{ lock_timeout: '2000' }, undefined]));
+
+  it('sends all other arguments unchanged', () => {
+    const values = fc.string({ unit: fc.constantFrom(...'a-=%+&é', '\\ ', '\\\\', '\\ -c\\ lock_timeout=1') });
+    const others = fc
+      .tuple(fc.constantFrom('-c a=', '-ca=', '--a=', 'endpoint='), values)
+      .map((parts) => parts.join(''));
+    fc.assert(
+      fc.property(fc.array(others, { minLength: 1 }), fc.nat(), fc.nat(2 ** 30), (list, position, ms) => {
+        const options = list.toSpliced(position % (list.length + 1), 0, `-c statement_timeout=${ms}`).join(' ');
+        expect(split(options)).toEqual([{ statement_timeout: String(ms) }, list.join(' ')]);
+      }),
+    );
+  });
+
+  it('reads PGOPTIONS only if the URL has no options', () => {
+    jest.replaceProperty(process, 'env', { PGOPTIONS: '-c lock_timeout=1s -c search_path=other' });
+    expect(split('')).toEqual([{ lock_timeout: '1000' }, '-c search_path=other']);
+    expect(split('-c lock_timeout=2s')).toEqual([{ lock_timeout: '2000' }, '-c lock_timeout=2s']);
+  });
+});
 
 it('does not blame the password for an invalid port', () => {
   expect(() => parse('postgres://u:p@h:port/db')).toThrow(/^(?!.*password).*check its host, port/);

@@ -6,12 +6,15 @@
 import { ConfigError, readCertificates, readPublicFile } from '@secagg/host';
 import pg from 'pg';
 import { type ClientOptions } from './client';
+import { convertTimeouts, type Reject, SERVER_TIMEOUTS, splitOptions } from './timeouts';
 
 export interface DatabaseUrl {
-  /** The options for a `PostgresClient` or a pool. */
+  /** The options for a `PostgresClient` or a pool. They omit the server's timeouts, which the caller must `SET`. */
   readonly options: ClientOptions;
   /** The URL's parameters. `connect_timeout` is in seconds, and all other timeouts are in milliseconds. */
   readonly parameters: ReadonlyMap<string, string>;
+  /** The server's timeouts in the parameter `options`, or else in PGOPTIONS, in milliseconds. */
+  readonly optionTimeouts: ReadonlyMap<string, string>;
   /** True if an unencoded delimiter may have turned pieces of the password into the host, port or database. */
   readonly mayExposePassword: boolean;
 }
@@ -22,11 +25,8 @@ export const ENCODING_ADVICE = 'in a password, percent-encode / ? # % and @ as %
 const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?#]*@)?)([^/?#]*)([^?#]*)(?:\?([^#]*))?(#.*)?$/s;
 /** Parameters whose values can legitimately contain an @. */
 const FREE_TEXT = /(?<=^|&)(user|password|host|dbname|options|application_name|ssl(rootcert|cert|key))=[^&]*/g;
-const TIMEOUTS = ['statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout', 'query_timeout'];
-/** The units of time in PostgreSQL's settings, in milliseconds. */
-const UNITS = { us: 0.001, ms: 1, s: 1000, min: 60_000, h: 3_600_000, d: 86_400_000 };
-/** The limit of PostgreSQL's timeouts and of Node.js's timers. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+/** The driver would send these parameters to the server at the start of a connection. */
+const WITHHELD = [...SERVER_TIMEOUTS, 'options'];
 
 /**
  * @param setting the name of the setting, for error messages
@@ -49,6 +49,7 @@ export function parseDatabaseUrl(setting: string, url: string): DatabaseUrl {
     reject('several hosts are not supported; use one address that always leads to the primary server');
 
   const changed = convertTimeouts(given, reject);
+  if (given.get('ssl') === 'false') changed.set('ssl', '0');
   const hasOnlyPort = /^:\d*$/.test(address);
   if (hasOnlyPort && !given.get('port')) changed.set('port', address.slice(1));
   const hostaddr = given.get('hostaddr');
@@ -57,37 +58,23 @@ export function parseDatabaseUrl(setting: string, url: string): DatabaseUrl {
   const database = path.length > 1 ? path : `/${encodeURI(given.get('dbname') ?? '')}`;
 
   // The driver uses the last value of a repeated parameter.
-  const search = [query, new URLSearchParams([...changed]).toString()].filter((text) => text !== '').join('&');
+  const search = [...query.split('&'), ...new URLSearchParams([...changed]).toString().split('&')]
+    .filter((pair) => pair !== '' && !WITHHELD.some((name) => new URLSearchParams(pair).has(name)))
+    .join('&');
   const parameters = new Map([...given, ...changed]);
   const connectTimeout = parameters.get('connect_timeout');
+  const { PGOPTIONS } = process.env;
+  const allOptions = given.get('options') || PGOPTIONS || '';
+  const { timeouts: optionTimeouts, others } = splitOptions(allOptions, reject);
+  // If the driver receives no options, it sends PGOPTIONS, which the URL must still override.
+  const startupOptions = others || (PGOPTIONS && allOptions);
   const options: ClientOptions = {
     connectionString: `${start}${hasOnlyPort ? '' : address}${database}${search && `?${search}`}`,
+    ...(startupOptions ? { options: startupOptions } : {}),
     ...(connectTimeout ? { connectionTimeoutMillis: 1000 * Number(connectTimeout) } : {}),
     ...readChannelBinding(parameters.get('channel_binding'), reject),
   };
-  return { options, parameters, mayExposePassword };
-}
-
-type Reject = (why: string) => never;
-
-/** The driver ignores units, so it would read `30s` as 30 milliseconds. */
-function convertTimeouts(given: ReadonlyMap<string, string>, reject: Reject): Map<string, string> {
-  const converted = new Map<string, string>();
-  for (const name of [...TIMEOUTS, 'connect_timeout']) {
-    const text = given.get(name)?.trim();
-    if (!text) continue;
-    const baseUnit = name === 'connect_timeout' ? 's' : 'ms';
-    const [, amount, unit = baseUnit] = /^(\d+(?:\.\d+)?) *(us|ms|s|min|h|d)?$/.exec(text) ?? [];
-    // libpq treats a negative connect_timeout like zero, which disables it.
-    const ms = baseUnit === 's' && /^-\d+$/.test(text) ? 0 : Number(amount) * UNITS[unit as keyof typeof UNITS];
-    if (!(ms <= MAX_TIMEOUT_MS))
-      reject(`invalid ${name}: expected at most 24 days, in ${baseUnit} or with a unit, such as 30s or 2min`);
-    // Zero disables a timeout, so a short one must not round to it.
-    const rounded = ms === 0 ? 0 : Math.max(1, Math.round(ms / UNITS[baseUnit]));
-    // The client's own timer is a second longer, and must not exceed the limit either.
-    converted.set(name, String(Math.min(rounded, Math.floor((MAX_TIMEOUT_MS - UNITS.s) / UNITS[baseUnit]))));
-  }
-  return converted;
+  return { options, parameters, optionTimeouts, mayExposePassword };
 }
 
 function readChannelBinding(mode: string | undefined, reject: Reject): ClientOptions {
@@ -117,11 +104,14 @@ export function checkDatabaseUrl(setting: string, url: string): DatabaseUrl {
   const usesLibpqModes = parameters.get('uselibpqcompat') === 'true';
   if (usesLibpqModes && parameters.get('sslmode') === 'verify-ca' && !parameters.get('sslrootcert'))
     reject("sslmode=verify-ca requires sslrootcert, the file with the certificate of the server's authority");
+  let ssl: unknown;
   try {
-    new pg.Client(options);
+    ({ ssl } = new pg.Client(options));
   } catch {
     const advice = 'check its host, port and parameters, and that it is percent-encoded';
     reject(`invalid URL; ${mayExposePassword ? ENCODING_ADVICE : advice}`);
   }
+  // The driver leaves an unknown value as a string, and then crashes during the handshake.
+  if (typeof ssl === 'string') reject('invalid ssl: expected true, false or no-verify; use sslmode for other modes');
   return parsed;
 }
