@@ -20,6 +20,7 @@ it('passes the decoded URL to the tools without conflicting variables', () => {
     PGPASSWORD: 'p@s/s',
     PGDATABASE: 'db 1',
     PGAPPNAME: 'x',
+    PGSSLMODE: 'prefer',
     PGSSLROOTCERT: 'system',
     LC_ALL: 'C',
     TZ: 'UTC',
@@ -37,6 +38,7 @@ it('passes a Unix socket and the parameters of a hosted service', () => {
     PGDATABASE: 'db',
     PGCONNECT_TIMEOUT: '60',
     PGCHANNELBINDING: 'require',
+    PGSSLMODE: 'prefer',
     LC_ALL: 'C',
     TZ: 'UTC',
   });
@@ -52,9 +54,18 @@ it.each([
   ['sslmode=verify-ca', 'verify-full'],
   ['sslmode=verify-full', 'verify-full'],
   ['sslmode=require&uselibpqcompat=true', 'require'],
-  ['uselibpqcompat=true&sslmode=prefer', 'prefer'],
+  ['uselibpqcompat=true&sslmode=prefer', 'require'],
+  ['ssl=false', 'disable'],
 ])('translates %s to %s for libpq', (query, mode) => {
   expect(getEnvironment(`postgres://h/db?${query}`).PGSSLMODE).toBe(mode);
+});
+
+it('warns about an unencrypted connection and an ignored PGCHANNELBINDING', () => {
+  const environment = { DATABASE_URL: 'postgres://db.invalid/db', PGCHANNELBINDING: 'require', PGSSLROOTCERT: 'ca' };
+  expect(postgresUrl(environment).warnings).toEqual([
+    expect.stringContaining('sslmode'),
+    expect.stringContaining('PGCHANNELBINDING'),
+  ]);
 });
 
 it('redacts the plain and percent-encoded password from messages', () => {

@@ -2,15 +2,14 @@
  * Backs up and restores a coordinator's PostgreSQL database with `pg_dump` and `pg_restore`, and moves a backup of the
  * embedded database to PostgreSQL.
  */
-import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type pg from 'pg';
+import pg from 'pg';
 import { getErrorMessage, shellQuote } from '@secagg/host';
 import { CREATE_DATABASE, describeUnsuitableEncoding, PostgresClient } from '@secagg/postgres';
 import { makeDurably } from '../files';
-import { CommandError } from '../output';
+import { addWarnings, CommandError } from '../output';
 import { requireProgram } from '../programs';
 import { cliSettings } from '../settings';
 import {
@@ -20,6 +19,7 @@ import {
   CREATE_BACKUP_MARK_TABLE,
   identifyBackup,
 } from './data-directory';
+import { requireClientTool, runPostgres } from './postgres-tools';
 import { type PostgresUrl, postgresUrl } from './postgres-url';
 
 const getConfiguredDatabase = (): PostgresUrl =>
@@ -42,17 +42,18 @@ export async function backUpPostgres(file: string) {
   makeDurably(file, (draft) => {
     // Select tables by schema, so that tables added by later releases are included. The restoring user becomes their
     // owner.
-    const tables = `--table="${schema.replaceAll('"', '""')}".*`;
+    const tables = `--table=${pg.escapeIdentifier(schema)}.*`;
     const format = ['--format=custom', '--compress=1', `--lock-wait-timeout=${LOCK_WAIT_MS}`];
     runPostgres('pg_dump', [...format, ...COMMON_ARGS, tables, `--file=${draft}`], database);
   });
-  return { service: 'coordinator', store: 'postgres', file, bytes: statSync(file).size };
+  const result = { service: 'coordinator', store: 'postgres', file, bytes: statSync(file).size };
+  return addWarnings(result, database.warnings);
 }
 
 /**
- * Restores a backup into an empty database in a single transaction. The coordinator detects the restore automatically.
- * This function also records the backup time and the operator's assumptions, which the coordinator uses during
- * recovery.
+ * Restores a backup in a single transaction into the user's current schema, which must be empty. The coordinator
+ * detects the restore automatically. This function also records the backup time and the operator's assumptions, which
+ * the coordinator uses during recovery.
  */
 export async function restorePostgres(backup: string, assumed: RestoreAssumptions) {
   checkAssumed('coordinator', assumed);
@@ -63,14 +64,19 @@ export async function restorePostgres(backup: string, assumed: RestoreAssumption
       `${backup} is a backup of a router-node; run secagg restore ${shellQuote(backup)} <dataDir>, without --postgres`,
     );
   const content = await inspectDatabase(database);
+  const { currentSchema } = content;
+  if (currentSchema === null)
+    throw new CommandError("the user in DATABASE_URL has no schema; create a schema that is in the user's search_path");
   if (content.objects > 0)
-    throw new CommandError('the database in DATABASE_URL is not empty; restore into an empty database');
+    throw new CommandError(
+      `the schema ${currentSchema} of the database in DATABASE_URL is not empty; restore into an empty schema or database`,
+    );
   const problem = describeUnsuitableEncoding(content.encoding);
   if (problem) throw new CommandError(`DATABASE_URL: ${problem}; create the database with: ${CREATE_DATABASE}`);
   const tables = await (isEmbedded
     ? moveEmbedded(backup, database, assumed)
-    : restoreDump(backup, database, content, assumed));
-  return { service: 'coordinator', store: 'postgres', tables };
+    : restoreDump(backup, database, content.server, currentSchema, assumed));
+  return addWarnings({ service: 'coordinator', store: 'postgres', tables }, database.warnings);
 }
 
 /** The exports of apps/coordinator/src/import-backup.ts. */
@@ -93,86 +99,59 @@ async function moveEmbedded(backup: string, database: PostgresUrl, { rounds }: R
 async function restoreDump(
   backup: string,
   database: PostgresUrl,
-  { server, currentSchema, acknowledgesEarly }: Content,
+  server: number,
+  schema: string,
   assumed: RestoreAssumptions,
 ): Promise<number> {
   requireClientTool('pg_restore', server, database);
-  const { tables, madeAtMs } = listBackupContents(backup, database);
-  const schema = tables.get('journal');
-  if (schema === undefined || !tables.has('schema_migrations'))
-    throw new CommandError('the file is not a backup of a coordinator on PostgreSQL');
-  if (schema !== currentSchema)
-    throw new CommandError(
-      `the backup uses the schema ${schema}, but the database user's current schema is ${currentSchema ?? 'none'}`,
-    );
-  // Force synchronous commits, so that success means the data is on disk. The empty URL makes pg_restore take all
+  const { tables, madeAtMs } = listBackupContents(backup, database, schema);
+  // A dump that `secagg backup` did not write can contain other schemas. The empty URL makes pg_restore read all
   // connection settings from the environment.
-  const options = acknowledgesEarly ? '-c synchronous_commit=on' : '';
-  const args = ['--single-transaction', ...COMMON_ARGS, '--dbname=postgresql://', '--', backup];
-  runPostgres('pg_restore', args, database, options);
+  const target = [`--schema=${schema}`, '--dbname=postgresql://'];
+  runPostgres('pg_restore', ['--single-transaction', ...COMMON_ARGS, ...target, '--', backup], database);
   const values = `1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'}`;
   // A dump of a restored database that no coordinator has started has a marker, whose earlier time still applies.
   const statements = `${CREATE_BACKUP_MARK_TABLE};
     INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})
     ON CONFLICT (id) DO UPDATE SET assumed_numbers = excluded.assumed_numbers`;
+  // pg_restore may have committed asynchronously. This synchronous commit also flushes the log of every earlier commit,
+  // and the first statement fails if a crash or a failover has lost the restore in the meantime.
+  const check = `SELECT FROM ${pg.escapeIdentifier(schema)}.journal LIMIT 0`;
   await withConnection(database, (client) =>
-    client.query(`BEGIN; SET LOCAL synchronous_commit = on; ${statements}; COMMIT`),
+    client.query(`BEGIN; ${check}; SET LOCAL synchronous_commit = on; ${statements}; COMMIT`),
   );
-  return tables.size;
+  return tables.length;
 }
 
 /**
- * Lists the tables in a backup, with their schemas.
- * @throws CommandError if the file was not written by `pg_dump`
+ * Lists a backup's tables in a schema.
+ * @throws CommandError if the file was not written by `pg_dump`, or has no coordinator in that schema
  */
-function listBackupContents(backup: string, database: PostgresUrl) {
+function listBackupContents(
+  backup: string,
+  database: PostgresUrl,
+  schema: string,
+): { tables: string[]; madeAtMs: number | undefined } {
   const lines = runPostgres('pg_restore', ['--list', '--', backup], database).split('\n');
-  const tables = new Map(
-    lines.flatMap((line) => {
-      const [, schema, name] = /^\d+; \d+ \d+ TABLE (?!DATA )(\S+) (\S+)/.exec(line) ?? [];
-      return name === undefined ? [] : [[name, schema] as const];
-    }),
-  );
+  // An entry has the schema, the table and the owner. These names are not quoted, although they can contain spaces.
+  const entries = lines.flatMap((line) => /^\d+; \d+ \d+ TABLE (?!DATA )(.+)/.exec(line)?.[1] ?? []);
+  const listTables = (name: string): string[] =>
+    entries.filter((entry) => entry.startsWith(`${name} `)).map((entry) => entry.slice(name.length + 1).split(' ')[0]);
+  const schemas = entries
+    .flatMap((entry) => /^(.+?) journal(?: |$)/.exec(entry)?.[1] ?? [])
+    .filter((name) => listTables(name).includes('schema_migrations'));
+  if (schemas.length === 0) throw new CommandError('the file is not a backup of a coordinator on PostgreSQL');
+  if (!schemas.includes(schema))
+    throw new CommandError(
+      `the backup uses the schema ${schemas[0]}, but the database user's current schema is ${schema}; ` +
+        "create the backup's schema, and put it first in the user's search_path",
+    );
+  const tables = listTables(schema);
   const created = lines.flatMap((line) => /^; Archive created at (\S+) (\S+)/.exec(line)?.slice(1).join('T') ?? []);
   const madeAtMs = Date.parse(`${created[0]}Z`);
   // Backups without a `home` table recorded their time in an unknown local time zone.
-  const known = tables.has('home') && Number.isFinite(madeAtMs);
+  const known = tables.includes('home') && Number.isFinite(madeAtMs);
   return { tables, madeAtMs: known ? madeAtMs : undefined };
-}
-
-type Program = 'pg_dump' | 'pg_restore';
-
-const MAX_OUTPUT_BYTES = 16 * 1024 * 1024;
-
-/**
- * Runs a PostgreSQL client tool and returns its output.
- * @param options additional session settings
- * @throws CommandError if the tool is missing or fails
- */
-function runPostgres(program: Program, args: readonly string[], database: PostgresUrl, options = ''): string {
-  const environment = { ...database.environment, PGOPTIONS: `${database.environment.PGOPTIONS ?? ''} ${options}` };
-  const ended = spawnSync(program, args, {
-    env: environment,
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'pipe'],
-    maxBuffer: MAX_OUTPUT_BYTES,
-  });
-  if (ended.error && (ended.error as NodeJS.ErrnoException).code === 'ENOENT')
-    throw new CommandError(`${program} is not on PATH: install PostgreSQL's client programs`);
-  if (ended.status === 0) return ended.stdout;
-  const reason = ended.error?.message ?? (ended.stderr.trim() || `no error output (signal: ${ended.signal ?? 'none'})`);
-  throw new CommandError(`${program} failed: ${database.withoutPassword(reason)}`);
-}
-
-/**
- * Checks that a client tool is at least as new as the server, because an older tool may not support all its features.
- * @throws CommandError if the tool is missing or too old
- */
-function requireClientTool(program: Program, server: number, database: PostgresUrl): void {
-  const versionText = runPostgres(program, ['--version'], database).trim();
-  const version = Number(/\) (\d+)/.exec(versionText)?.[1]);
-  if (!(version >= server))
-    throw new CommandError(`${program} is older than the server (PostgreSQL ${server}): ${versionText}`);
 }
 
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -184,7 +163,7 @@ const QUERY_TIMEOUT_MS = 30_000;
  */
 const selectUserObjects = (catalog: string, namespace: string, which = 'true'): string => `
   SELECT 1 FROM ${catalog} AS object JOIN pg_namespace AS space ON space.oid = object.${namespace}
-  WHERE space.nspname NOT IN ('pg_catalog', 'information_schema') AND space.nspname !~ '^pg_(toast|temp)' AND ${which}
+  WHERE space.nspname = current_schema() AND ${which}
     AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE classid = '${catalog}'::regclass AND objid = object.oid AND deptype = 'e')`;
 
 interface Content {
@@ -196,12 +175,10 @@ interface Content {
   /** The schema in which tables with unqualified names are created. */
   readonly currentSchema: string | null;
   /**
-   * The number of tables, views, sequences, functions, enums, domains and ranges that do not belong to PostgreSQL or to
-   * an extension.
+   * The number of tables, views, sequences, functions, enums, domains and ranges in the current schema that do not
+   * belong to an extension.
    */
   readonly objects: number;
-  /** Whether the server acknowledges commits before they are on disk. */
-  readonly acknowledgesEarly: boolean;
 }
 
 const INSPECT_QUERY = `
@@ -213,8 +190,7 @@ const INSPECT_QUERY = `
     current_schema()::text AS "currentSchema",
     (SELECT count(*)::int FROM (${selectUserObjects('pg_class', 'relnamespace', "relkind NOT IN ('i', 'I')")}
       UNION ALL ${selectUserObjects('pg_proc', 'pronamespace')}
-      UNION ALL ${selectUserObjects('pg_type', 'typnamespace', "typtype IN ('e', 'd', 'r')")}) AS objects) AS objects,
-    current_setting('synchronous_commit') IN ('off', 'local') AS "acknowledgesEarly"`;
+      UNION ALL ${selectUserObjects('pg_type', 'typnamespace', "typtype IN ('e', 'd', 'r')")}) AS objects) AS objects`;
 
 /**
  * Inspects the database without modifying it.
@@ -224,7 +200,7 @@ const inspectDatabase = (database: PostgresUrl): Promise<Content> =>
   withConnection(database, async (client) => (await client.query<Content>(INSPECT_QUERY)).rows[0]);
 
 async function withConnection<T>(
-  { options, withoutPassword }: PostgresUrl,
+  { options, advise, withoutPassword }: PostgresUrl,
   use: (client: pg.Client) => Promise<T>,
 ): Promise<T> {
   try {
@@ -243,7 +219,8 @@ async function withConnection<T>(
       await client.end().catch(() => undefined);
     }
   } catch (error) {
-    throw new CommandError(`cannot use the database in DATABASE_URL: ${withoutPassword(formatConnectionError(error))}`);
+    const reason = withoutPassword(formatConnectionError(error));
+    throw new CommandError(`cannot use the database in DATABASE_URL: ${reason}${advise(error)}`);
   }
 }
 
