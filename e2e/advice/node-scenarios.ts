@@ -169,7 +169,7 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
     name: 'a busy member of a fleet without quotas',
     createFleet: () => new Fleet([NODE, ...OTHERS]),
     async start(fleet) {
-      await fleet.initialise({ options: '--owners several --models busy --quotas off' });
+      await fleet.initialise({ options: '--models busy --quotas off' });
       await fleet.startCoordinator();
       await fleet.enrol();
       await restartNode(fleet, { SECAGG_MAX_OBSERVATIONS: '100' });
@@ -182,7 +182,9 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
         cause: (fleet) =>
           fleet
             .node(NODE)
-            .client.postObservations(Array.from({ length: 101 }, () => ({ model: 'busy', task: 'general', success: true, latency_s: 1 }))),
+            .client.postObservations(
+              Array.from({ length: 101 }, () => ({ model: 'busy', task: 'general', success: true, latency_s: 1 })),
+            ),
         isFix: true,
       },
     ],

@@ -125,19 +125,26 @@ export class QuotaSampler implements Sampler {
    * @returns also whether the pair has overflowed, and has too few rows although it had more reports than places
    */
   select(group: PlaceGroup): { rows: readonly PlacedRow[]; isDepleted: boolean } {
-    const { observations, buckets, places } = this.tables;
+    const { places } = this.tables;
     const limits = this.getLimits(group.pair);
     const ranked = places.list(group);
-    const lowest = new Map(selectLowest(ranked, limits.places).map((place) => [place.id, place]));
-    const occupied = observations.waiting
-      .listByIds([...lowest.keys()])
-      .filter(({ key }) => buckets.getBucket(key) === group.pair)
-      .map(({ id, requester }): PlacedRow => {
-        const { draw, atMs } = lowest.get(id) as Place;
-        return { id, draw, atMs, key: group.pair, requester };
-      });
+    const occupied = this.findOccupied(selectLowest(ranked, limits.places), group.pair);
     const isDepleted = occupied.length < limits.quota && (ranked.length > limits.places || places.hasOverflowed(group));
     return { rows: selectLowest(occupied, limits.quota), isDepleted };
+  }
+
+  /** Returns the rows of these places that exist and still match the pair. A quota can be large, so it reads in chunks. */
+  private findOccupied(places: readonly Place[], pair: string): PlacedRow[] {
+    const { observations, buckets } = this.tables;
+    const occupied: PlacedRow[] = [];
+    for (let at = 0; at < places.length; at += CHUNK) {
+      const chunk = new Map(places.slice(at, at + CHUNK).map((place) => [place.id, place]));
+      for (const { id, key, requester } of observations.waiting.listByIds([...chunk.keys()])) {
+        const { draw, atMs } = chunk.get(id) as Place;
+        if (buckets.getBucket(key) === pair) occupied.push({ id, draw, atMs, key: pair, requester });
+      }
+    }
+    return occupied;
   }
 
   private countWaiting(): WaitingPlaces {
