@@ -9,6 +9,7 @@ import { describeSignals } from './describe-signals';
 const CLUSTER = 'ab'.repeat(16);
 const NOW_MS = Date.UTC(2026, 0, 1);
 const RULES = { aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 10_000 };
+const MINIMUM = { routers: 3, requests: 400 };
 const directory = useTestFolder();
 
 /** Sends a plain GAP-371 signal with this many requests to a new node, and returns the node's report. */
@@ -38,10 +39,11 @@ it('requires unrounded means when it advises a declaration', () => {
 
 // These are the values of "Rounded rates" in docs/reference/connect-your-router.md.
 describe.each([
-  ['several', { routers: 3, requests: 400 }, [423, 0.47 * 7000, 8000]],
-  ['one', undefined, [359, 0.4 * 7000, 6800]],
-])('with --owners %s, --measures success and four decimal places', (_, minimum, documented) => {
-  const terms = { measures: ['success'], pairs: { models: ['m'], maxRequests: 100_000, minimum } };
+  ['several', { minimum: MINIMUM, quotas: true }, [472, 3669, 8911]],
+  ['several without quotas', { minimum: MINIMUM }, [423, 0.47 * 7000, 8000]],
+  ['one', {}, [359, 0.4 * 7000, 6800]],
+])('with --owners %s, --measures success and four decimal places', (_, pairs, documented) => {
+  const terms = { measures: ['success'], pairs: { models: ['m'], maxRequests: 100_000, ...pairs } };
   const cases = [900, 7000, 1e9].map((sent, i) => [sent, documented[i]]);
 
   it.each(cases)('counts %i requests as about %i', (sent, counted) => {
