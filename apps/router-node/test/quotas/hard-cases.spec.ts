@@ -91,18 +91,76 @@ describe('when the extra request triggers the eviction of a shared store', () =>
   });
 });
 
-describe.each([false, true])('when a later report merges a claimed request (shared store: %s)', (hasSharedStore) => {
-  const link = (tag: number, isPreferred = false): Link => ({
-    name: `link:${tag}`,
-    rivals: [],
-    partners: [idsOfPlain(`request-${tag}`).own],
-    isPreferred,
+const link = (partner: string, isPreferred = false): Link => ({
+  name: `link:${partner}`,
+  rivals: [],
+  partners: [idsOfPlain(partner).own],
+  isPreferred,
+});
+
+function reportLinks(tag: number, id: string, links: readonly Link[]): Report {
+  const { row } = observe(tag, 'a');
+  return { tag, row: { ...row, ids: { ...idsOfPlain(id), links } } as typeof row };
+}
+
+// No round counts the extra request. After its trim, the store rejects the high draws that the neighbour still stores.
+describe('when the extra request only triggers a trim', () => {
+  const trimmed = [fill(0, 90), send(observe(EXTRA, 'a', 500))];
+  const spare = range(200, 210);
+
+  /** Merges each spare request into a waiting request of the other pair. */
+  const mergeSpare = (prefix: string): StoreEvent =>
+    send(
+      ...spare.map((tag) =>
+        reportLinks(tag, `middle-${tag}`, [link(`${prefix}-${tag}`), link(`request-${tag + 800}`, true)]),
+      ),
+    );
+
+  it.each(['with', 'without'])('forgets no further ids if later reports arrive %s ids', (kind) => {
+    const createReport = (tag: number): Report => {
+      const report = observe(tag, 'a', tag);
+      return kind === 'with' ? report : { ...report, row: { ...report.row, ids: undefined } as Report['row'] };
+    };
+    // The redelivered reports are about 150 or 250 positions old, so none arrives near the limit.
+    const redelivered = range(1000, 1020).map((tag) => observe(tag, 'b', tag, { tokens: BASE_TOKENS + tag + 5000 }));
+    const events = [
+      fill(1000, 1020, 'b'),
+      fill(2000, 2050, 'unlisted'),
+      ...trimmed,
+      send(...range(200, 300).map(createReport)),
+      send(...redelivered),
+    ];
+    expect(compare(createHistory(events, { maxRememberedRequests: 200 }))).toEqual({ pairs: 0, rows: 0, factor: 0 });
   });
-  function merge(claimed: number, waiting: number): Report {
-    const { row } = observe(5000 + claimed, 'a');
-    const ids = { ...idsOfPlain(`middle-${claimed}`), links: [link(claimed), link(waiting, true)] };
-    return { tag: claimed, row: { ...row, ids } as typeof row };
-  }
+
+  it('does not decide whether a claimed duplicate excludes its call', () => {
+    const events = [
+      ...trimmed,
+      fill(200, 210),
+      ...publish(),
+      send(...spare.map(withdraw)),
+      fill(1000, 1010, 'b'),
+      mergeSpare('request'),
+    ];
+    expect(compare(createHistory(events))).toEqual({ pairs: 0, rows: 0, factor: 0 });
+  });
+
+  it('does not decide whether a duplicate beyond requestWindowHours passes on its score', () => {
+    const expiring = [...trimmed, fill(200, 210), send(...spare.map((tag) => score(tag, 1)))];
+    const events: StoreEvent[] = [
+      ...expiring,
+      send(...spare.map((tag) => reportLinks(tag, `second-${tag}`, [link(`request-${tag}`)]))),
+      fill(1000, 1010, 'b'),
+      { kind: 'expire', beforeMs: expiring.length, onlyIds: true },
+      mergeSpare('second'),
+    ];
+    expect(compare(createHistory(events))).toEqual({ pairs: 0, rows: 0, factor: 0 });
+  });
+});
+
+describe.each([false, true])('when a later report merges a claimed request (shared store: %s)', (hasSharedStore) => {
+  const merge = (claimed: number, waiting: number): Report =>
+    reportLinks(claimed, `middle-${claimed}`, [link(`request-${claimed}`), link(`request-${waiting}`, true)]);
 
   it('passes on no score, whether or not the row was evicted', () => {
     const size = hasSharedStore ? 360 : 90;
@@ -114,7 +172,8 @@ describe.each([false, true])('when a later report merges a claimed request (shar
       send(observe(EXTRA, 'a', 500)),
       ...(hasSharedStore ? [] : [{ kind: 'restart', aliases: {} } as const]),
       ...publish(),
-      fill(1000, 1005),
+      // A merge removes an ordinary row of such a call, but not a trial row.
+      send(...range(1000, 1005).map((tag) => observe(tag, 'a', tag - 2 ** 32))),
       send(...spare.map((tag, i) => merge(tag, 1000 + i))),
     ];
     const history = createHistory(events, { maxRequestsPerRound: 240 });

@@ -25,7 +25,7 @@ export interface Report {
 
 export type StoreEvent =
   | { readonly kind: 'reports'; readonly reports: readonly Report[] }
-  | { readonly kind: 'expire'; readonly beforeMs: number }
+  | { readonly kind: 'expire'; readonly beforeMs: number; readonly onlyIds?: true }
   | { readonly kind: 'policy'; readonly models: readonly string[] }
   | { readonly kind: 'restart'; readonly aliases?: Readonly<Record<string, string>>; readonly maxObservations?: number }
   | { readonly kind: 'claim'; readonly startMs?: number }
@@ -123,7 +123,7 @@ export class ReplayedStore {
       if (reports.length > 0) this.adder.add(reports.map(({ row }) => row));
       return;
     }
-    if (event.kind === 'expire') this.expire(event.beforeMs);
+    if (event.kind === 'expire') this.expire(event.beforeMs, event.onlyIds);
     if (event.kind === 'policy') this.sign(event.models);
     if (event.kind === 'restart') this.open(event.maxObservations, event.aliases);
     if (event.kind === 'claim') this.claim(event.startMs);
@@ -159,9 +159,10 @@ export class ReplayedStore {
     this.tables.sample.setSignedPairs(this.createLayout(!this.variant.hasSharedStore).pairs);
   }
 
-  private expire(beforeMs: number): void {
+  private expire(beforeMs: number, onlyIds = false): void {
     const { maxRememberedRequests = Infinity } = this.history.settings;
-    const retention = { observationRetentionHours: 0, requestWindowHours: 24, maxRememberedRequests };
+    const [observationRetentionHours, requestWindowHours] = onlyIds ? [168, 0] : [0, 24];
+    const retention = { observationRetentionHours, requestWindowHours, maxRememberedRequests };
     releaseExpiredRows(this.tables, retention, beforeMs);
     while (!deleteExpiredChunk(this.tables, retention, beforeMs).isDone);
   }
@@ -192,6 +193,8 @@ export class ReplayedStore {
   private settle(outcome: ClaimOutcome): void {
     if (!this.claimed) return;
     while (!this.tables.claims.settleNextChunk('c/1', outcome));
+    this.adder.sample.reset();
+    while (outcome === 'unused' && !this.tables.sample.sampler.shrink());
     if (outcome !== 'unused') this.published.push(this.claimed);
     this.claimed = undefined;
   }

@@ -211,6 +211,20 @@ describe.each([true, false])('when a policy switches quotas to %s', (quotas) => 
   });
 });
 
+it('stays within its limits if only aborts follow the reports', async () => {
+  await open(sign(true), { maxObservations: 450 });
+  const settle = jest.spyOn(store.service, 'settleClaim').mockResolvedValue();
+  for (let attempt = 0; attempt < 8; attempt++) {
+    await report('a', 110);
+    startMs = store.nowMs;
+    await runRound('unused');
+  }
+  const claims = settle.mock.calls.map(([claim]) => claim);
+  settle.mockRestore();
+  for (const claim of claims) await store.service.settleClaim(claim);
+  expect(await store.service.status()).toMatchObject({ waiting: 100, sampling: { reported: 880 } });
+});
+
 it('returns nothing from a claim that preceded a switch', async () => {
   await open(sign(true));
   await report('a', 10);

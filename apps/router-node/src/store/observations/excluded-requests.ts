@@ -43,12 +43,15 @@ export class ExcludedRequests {
     return this.database.run('UPDATE unsampled_request SET comparison = ? WHERE id = ?', comparison, id) > 0;
   }
 
-  /** Passes the state of a request on to `kept`, which has turned out to be the same call. */
+  /**
+   * Passes the state of a request on to `kept`, which has turned out to be the same call. A request that precedes a claim
+   * always excludes the call. A round may have counted it, and only an eviction decides whether its state is still known.
+   */
   merge(id: number, kept: number): void {
     const comparison = this.findComparison(id);
     if (comparison !== undefined && this.replace(kept, comparison)) return;
     if (comparison !== undefined) this.observations.withdraw(comparison);
-    if (this.has(id) || (this.precedesClaim(id) && this.findComparison(kept) !== undefined)) this.add(kept);
+    if (this.precedesClaim(id) || this.has(id)) this.add(kept);
   }
 
   /**

@@ -52,9 +52,10 @@ export function deleteExpiredChunk(
     tables.account.deleteExpired(nowMs);
     let deferred = 0;
     const isDone = [
-      requests.deleteChunkOlderThan(reportedBeforeMs),
       requests.deleteChunkBeforeId(oldestRememberedId),
-      observations.unsampled.deleteChunkOlderThan(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
+      // An evicted request must remain for as long as a name can find it, as its row would have.
+      requests.deleteChunkOlderThan(reportedBeforeMs) &&
+        observations.unsampled.deleteChunkOlderThan(Math.max(observedBeforeMs, reportedBeforeMs), oldestRememberedId),
       observations.deleteChunkOlderThan(observedBeforeMs, (roundKey, rows) => {
         if (tables.periods.deferExpiry(roundKey, rows)) deferred += rows;
       }),

@@ -48,7 +48,8 @@ it.each([1, 2, 3])('finds the latest stored row of each name (seed %i)', (seed) 
     const [beforeMs, beforeId] = [nowMs + 5 - random.below(60), latest - random.below(150)];
     while (!log.deleteChunkOlderThan(beforeMs, 5));
     while (log.takeChunkBefore(beforeId, 5).length > 0);
-    model = model.filter(({ atMs, observation }) => atMs >= beforeMs && observation >= beforeId);
+    const expired = new Set(model.filter(({ atMs }) => atMs < beforeMs).map(({ observation }) => observation));
+    model = model.filter(({ observation }) => !expired.has(observation) && observation >= beforeId);
   }
   function compare(): void {
     log.trimIndex();

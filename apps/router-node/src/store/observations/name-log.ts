@@ -102,10 +102,14 @@ export class NameLog {
     this.database.run(`DELETE FROM ${this.table} WHERE observation = ?`, observation);
   }
 
-  /** Deletes up to `limit` rows that were written before `beforeMs`. @returns whether none remain */
+  /**
+   * Forgets some of the requests that have a row from before `beforeMs`. Their later rows go too, because those must not
+   * outlive what the store knows about an evicted request.
+   * @returns whether none remain
+   */
   deleteChunkOlderThan(beforeMs: number, limit: number): boolean {
-    const sql = `DELETE FROM ${this.table} WHERE id IN (SELECT id FROM ${this.table} WHERE at_ms < ? LIMIT ?)`;
-    return this.database.run(sql, beforeMs, limit) < limit;
+    const expired = `SELECT observation FROM ${this.table} WHERE at_ms < ? LIMIT ?`;
+    return this.database.run(`DELETE FROM ${this.table} WHERE observation IN (${expired})`, beforeMs, limit) < limit;
   }
 
   /** Deletes and returns up to `limit` rows of the observations below `beforeId`, starting with the lowest. */

@@ -83,14 +83,21 @@ export class QuotaSampler implements Sampler {
   }
 
   addBatch({ firstId, rows }: StoredBatch): number {
-    const waiting = this.countWaiting();
+    // Count the places before the batch has any.
+    this.countWaiting();
     const idsByPair = this.groupByPair(firstId);
     const idsByList = new Map([...idsByPair].map(([pair, ids]) => [this.openPair(pair).list, ids]));
     if (idsByList.size > 0) this.tables.places.add(idsByList);
     for (const [pair, { length }] of idsByPair) this.countAdded(pair, length);
-
-    if (waiting.trimmed > EVICTION_SLACK * waiting.ranked) waiting.evictedUntil ??= 0;
     return this.continueEviction(rows.length + CHUNK);
+  }
+
+  /** A retry can follow without any report in between, and its send slot allows only for full places. */
+  shrink(): boolean {
+    const waiting = this.countWaiting();
+    for (const pair of waiting.pairs.keys()) this.countAdded(pair, 0);
+    this.continueEviction(CHUNK);
+    return waiting.evictedUntil === undefined;
   }
 
   evictSpareRows(): void {
@@ -200,10 +207,11 @@ export class QuotaSampler implements Sampler {
     this.reset();
   }
 
-  /** An eviction proceeds in the order of ids, and over several commits. Returns the number of evicted rows. */
+  /** Starts an eviction if one is due. It proceeds in the order of ids, and over several commits. Returns the number of evicted rows. */
   private continueEviction(rows: number): number {
     const { observations, discards, places } = this.tables;
     const waiting = this.countWaiting();
+    if (waiting.trimmed > EVICTION_SLACK * waiting.ranked) waiting.evictedUntil ??= 0;
     const after = waiting.evictedUntil;
     if (after === undefined) return 0;
     waiting.evictedUntil = observations.waiting.findLaterId(after, EXAMINED_PER_EVICTED * rows);

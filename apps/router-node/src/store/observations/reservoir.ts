@@ -100,6 +100,11 @@ export class Reservoir implements Sampler {
     return evicted;
   }
 
+  /** Only {@link addBatch} evicts, which it does in proportion to each batch. */
+  shrink(): boolean {
+    return true;
+  }
+
   evictSpareRows(): void {
     this.tables.discards.evict(listIds(this.findExcess(this.countSpareRows())));
     this.reset();

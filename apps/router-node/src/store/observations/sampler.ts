@@ -35,6 +35,12 @@ export interface Sampler {
    */
   addBatch(batch: StoredBatch, size: number): number;
 
+  /**
+   * Evicts some of the rows by which an aborted round has made the sample too large.
+   * @returns whether the sample is within its limits, or has to wait for the next batch
+   */
+  shrink(): boolean;
+
   /** Evicts every waiting row that no round can select. The time of earlier evictions then has no effect. */
   evictSpareRows(): void;
 

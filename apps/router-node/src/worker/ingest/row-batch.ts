@@ -17,7 +17,7 @@ export class RowBatch {
   readonly sampled: StoredRow[] = [];
   /** The id of the batch's first row. */
   readonly firstId: number;
-  private unwritten: (StoredRow | UnsampledRequest)[] = [];
+  private unwritten: (StoredRow | UnsampledRequest | null)[] = [];
   private unannounced: AddedRequest[] = [];
   private readonly callerHashes = new Map<string, string>();
   /** The id that the next entry of `unwritten` will receive. */
@@ -55,6 +55,9 @@ export class RowBatch {
     } else if (ids) {
       // A later report or score must still find the request.
       this.queue(row, { key, quality: observation.quality, caller, isExcluded: staysExcluded(row, fate) });
+    } else if (fate.kind === 'sampled_out') {
+      // Ids measure `maxRememberedRequests`, so the time of an eviction must not decide whether a report uses one.
+      this.queue(row, null);
     }
   }
 
@@ -74,7 +77,7 @@ export class RowBatch {
     this.names.write(nowMs);
   }
 
-  private queue({ ids }: Pick<ReportedRow, 'ids'>, row: StoredRow | UnsampledRequest): void {
+  private queue({ ids }: Pick<ReportedRow, 'ids'>, row: StoredRow | UnsampledRequest | null): void {
     this.unwritten.push(row);
     if (ids) this.names.put(ids, this.nextId);
     this.nextId += 1;

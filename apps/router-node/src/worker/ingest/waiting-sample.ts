@@ -17,7 +17,7 @@ export class WaitingSample {
   private cached: WaitingCounts | undefined;
 
   constructor(
-    private readonly tables: Pick<ObservationTables, 'observations' | 'sample'>,
+    private readonly tables: Pick<ObservationTables, 'observations' | 'sample' | 'transaction'>,
     private readonly limits: WaitingLimits,
   ) {}
 
@@ -70,6 +70,20 @@ export class WaitingSample {
       return isDone ? { done: undefined } : undefined;
     };
     return jobs.do(urgency, runStep, options);
+  }
+
+  /** Runs a job that brings the sample back within its limits, after an aborted round has returned its rows. */
+  shrink(jobs: Jobs, options: JobOptions): Promise<void> {
+    const runStep = (): { done: undefined } | undefined => {
+      this.forgetCounts();
+      try {
+        return this.tables.transaction(() => this.tables.sample.sampler.shrink()) ? { done: undefined } : undefined;
+      } catch (error) {
+        this.reset();
+        throw error;
+      }
+    };
+    return jobs.do('claim', runStep, options);
   }
 
   private count(): WaitingCounts {

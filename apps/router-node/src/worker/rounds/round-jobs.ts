@@ -79,7 +79,7 @@ export class RoundJobs {
   }
 
   /** Deletes the data of a round, or returns it to the waiting state. The call is idempotent. */
-  settleClaim({ roundKey, outcome }: Settlement): Promise<void> {
+  async settleClaim({ roundKey, outcome }: Settlement): Promise<void> {
     const { jobs, tables, sample, account } = this.parts;
     const step = (): boolean => {
       const isDone = tables.claims.settleNextChunk(roundKey, outcome, () => account.settle(roundKey, outcome));
@@ -87,8 +87,11 @@ export class RoundJobs {
       if (isDone && outcome !== 'unused') tables.checkpoint();
       return isDone;
     };
+    const sharesTime = hasLongClaims(this.parts);
+    if (outcome !== 'unused') return sample.changeInSteps(jobs, 'claim', step, { sharesTime });
     // Reports wait for returning rows, because the end of a chunk must not decide which rows a score can reach.
-    return sample.changeInSteps(jobs, 'claim', step, { sharesTime: hasLongClaims(this.parts) && outcome !== 'unused' });
+    await sample.changeInSteps(jobs, 'claim', step);
+    await sample.shrink(jobs, { sharesTime });
   }
 
   /** Cancels the claims of all other rounds, which the node never answered, so that their data can be used again. */
