@@ -2,8 +2,11 @@
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol';
-import { createSignedLayout, type SignedLayout } from '@secagg/schema/internal';
+import { createSignedLayout, HOUR_MS, type SignedLayout } from '@secagg/schema/internal';
+import { ObservationTable } from '../../src/store/observations/observations';
+import { countOutcomes } from '../../src/store/observations/outcomes';
 import { PairBuckets } from '../../src/store/observations/pair-buckets';
+import { PlaceTable } from '../../src/store/observations/place-table';
 import { QuotaSampler } from '../../src/store/observations/quota-sampler';
 import { type ObservationSettings } from '../../src/worker/messages';
 import { RowSum } from '../../src/worker/rounds/sum-rows';
@@ -12,6 +15,7 @@ import { createLayout, sumRound } from '../support/summed-rounds';
 import { useTestFolder } from '../support/test-directory';
 
 const PERIOD_MS = 60_000;
+const RETENTION_MS = 168 * HOUR_MS;
 const LIMIT = 100;
 /** The policy's quota is 800. */
 const PLACES = 1000;
@@ -83,6 +87,21 @@ async function listOutcomes(): Promise<object[]> {
 }
 
 const listNotes = async (): Promise<string[]> => (await store.service.status()).notes.map(({ reason }) => reason);
+
+/** Runs `act` between the contribution and the abort. */
+async function abortRoundAfter(act: () => Promise<unknown>): Promise<void> {
+  const settle = jest.spyOn(store.service, 'settleClaim').mockResolvedValueOnce();
+  await runRound('unused');
+  const [[settlement]] = settle.mock.calls;
+  settle.mockRestore();
+  await act();
+  await store.service.settleClaim(settlement);
+}
+
+async function expireAfter(elapsedMs: number): Promise<void> {
+  store.nowMs += elapsedMs;
+  await store.service.deleteExpired(store.nowMs);
+}
 
 describe('with a busy pair', () => {
   beforeEach(async () => {
@@ -160,6 +179,10 @@ describe('while a round reads its rows', () => {
     sequence = 10;
     const { sums } = await interrupt(() => report('b', 20, { ranking_id: 'private' }));
     expect(sums['b:general'].samples).toBe(20);
+  });
+
+  it('reports the claimed rows as taken', async () => {
+    expect((await interrupt(() => store.service.status())).answer).toMatchObject({ waiting: 0, taken: 30 });
   });
 
   it('shows each request once in the account', async () => {
@@ -320,4 +343,84 @@ it('divides maxRequestsPerRound equally among the pairs, and reports the effect'
   expect(warnings).toMatchObject([
     { reason: 'node_limit_reached', detail: expect.stringContaining('left out 70') as string },
   ]);
+});
+
+describe('when every round aborts while reports arrive', () => {
+  it('retains no more lists than pairs after all rows have expired', async () => {
+    const addList = jest.spyOn(PlaceTable.prototype, 'addList');
+    await open(sign(true));
+    for (let round = 0; round < 10; round++) await abortRoundAfter(() => report('a', 1));
+    await expireAfter(RETENTION_MS + HOUR_MS);
+    const places = addList.mock.contexts[0] as PlaceTable;
+    expect(places.countWaiting().length).toBeLessThanOrEqual(1);
+  });
+});
+
+describe('when a policy adds a model during a round that aborts', () => {
+  it('forecasts only the requests that the next round counts', async () => {
+    await open(sign(true, ['a', 'c']), {}, false);
+    await report('b', 10);
+    await abortRoundAfter(() => adopt(sign(true), false));
+    await report('b', 3);
+    const { counted } = await store.service.forecast({});
+    // The harness announces all rounds under one layout, so the next round needs a new harness.
+    await store.service.close();
+    await open(sign(true), {}, false);
+    const sums = await runRound();
+    expect(counted).toBe(sums['b:general'].samples);
+  });
+});
+
+describe('when retention deletes the rows of a quiet pair during a stall', () => {
+  it('leaves the later requests of a busy pair in the current period', async () => {
+    await open(sign(true));
+    await report('b', 900);
+    store.nowMs += RETENTION_MS - HOUR_MS;
+    // A change of the signed tasks starts a new period, as a missed round does.
+    const terms = { minMs: PERIOD_MS, layout: sign(true), tasks: ['code'], tasksSinceMs: store.nowMs };
+    await store.service.setPeriodTerms(terms);
+    for (let batch = 0; batch < 10; batch++) await report('a', 500);
+    const countCurrent = async () => countOutcomes((await store.service.describeAccount()).current.outcomes);
+    expect(await countCurrent()).toBe(5000);
+    await expireAfter(2 * HOUR_MS);
+    expect(await countCurrent()).toBe(5000);
+  });
+});
+
+describe('after a switch of quotas', () => {
+  it('describes only the new sample in the status', async () => {
+    await open(sign(true));
+    for (let batch = 0; batch < 10; batch++) await report('a', 500);
+    store.nowMs += PERIOD_MS;
+    await adopt(sign(false));
+    await report('a', 3);
+    expect((await store.service.status()).sampling).toEqual({ reported: 3, sampled: 3, rate: 1 });
+  });
+
+  it('accounts for the requests of an aborted round without a period', async () => {
+    await open(sign(true), {}, false);
+    await report('a', 10);
+    await abortRoundAfter(() => adopt(sign(false), false));
+    const { current, finished } = await store.service.describeAccount();
+    expect([current, ...finished].reduce((sum, { outcomes }) => sum + countOutcomes(outcomes), 0)).toBe(10);
+  });
+
+  it('counts each unlisted request once if the first attempt failed', async () => {
+    await open(sign(true));
+    await report('private', 10);
+    jest.spyOn(PairBuckets.prototype, 'set').mockImplementationOnce(() => {
+      throw new Error('disk full');
+    });
+    await expect(adopt(sign(false))).rejects.toThrow('disk full');
+    await adopt(sign(false));
+    expect((await store.service.status()).unlistedSkipped).toBe(10);
+  });
+});
+
+it('does not read the rows of a large store for a forecast with requestsPerRequester', async () => {
+  await open(sign(true), { requestsPerRequester: 5 });
+  await report('a', 50, { requester: 'one' });
+  expect(await store.service.forecast({})).toMatchObject({ counted: 5 });
+  jest.spyOn(ObservationTable.prototype, 'counts').mockReturnValue({ waiting: 200_001, taken: 0 });
+  expect(await store.service.forecast({})).toMatchObject({ counted: 50 });
 });

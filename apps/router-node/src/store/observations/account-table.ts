@@ -48,6 +48,8 @@ export interface OpenClaim {
   readonly comparisons: number;
   /** The reports that the store had no space for. */
   readonly omitted: number;
+  /** The rows that a claim without a period has lost to retention or a switch of quotas. */
+  readonly deleted: number;
   readonly period: (ClaimedPeriod & { readonly deleted?: number }) | undefined;
 }
 
@@ -125,15 +127,24 @@ export class AccountTable {
     return this.database.get(sql, sinceMs, this.findStepStart(untilMs))?.[0] as number;
   }
 
-  /** Call this when retention counts the omitted requests before this time as `unsampled`. */
-  forgetOmitted(beforeMs: number): void {
-    this.database.run(`DELETE FROM account_count WHERE at_ms < ? AND outcome = '${OMITTED}'`, beforeMs);
+  /** Gives the outcome `unsampled` to those requests before this time that no claim covers, and returns their number. */
+  settleOmitted(beforeMs: number): number {
+    const omitted = `FROM account_count WHERE outcome = '${OMITTED}' AND at_ms < ?
+                       AND at_ms >= (SELECT coalesce(max(round_time_ms), 0) FROM claim)`;
+    const requests = this.database.get(`SELECT total(requests) ${omitted}`, beforeMs)?.[0] as number;
+    const onConflict = 'ON CONFLICT DO UPDATE SET requests = requests + excluded.requests';
+    this.database.run(
+      `INSERT INTO account_count SELECT at_ms, 'unsampled', requests ${omitted} ${onConflict}`,
+      beforeMs,
+    );
+    this.database.run(`DELETE ${omitted}`, beforeMs);
+    return requests;
   }
 
   /** Returns the oldest claim first. */
   listOpenClaims(): OpenClaim[] {
     const rows = this.database.rows<Omit<OpenClaim, 'period'> & { period: string | null }>(
-      `SELECT round_key AS roundKey, coalesce(round_time_ms, 0) AS timeMs, observations, comparisons, omitted, period
+      `SELECT round_key AS roundKey, coalesce(round_time_ms, 0) AS timeMs, observations, comparisons, omitted, deleted, period
        FROM claim WHERE NOT is_accounted ORDER BY round_time_ms`,
     );
     return rows.map(({ period, ...claim }) => ({

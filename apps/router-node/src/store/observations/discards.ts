@@ -10,7 +10,7 @@ interface Tables {
   readonly observations: ObservationTable;
   readonly buckets: Pick<PairBuckets, 'isUnlisted'>;
   readonly periods: Pick<PeriodTable, 'terms' | 'countExpired'>;
-  readonly account: Pick<AccountTable, 'count' | 'countOmitted' | 'stepMs'>;
+  readonly account: Pick<AccountTable, 'count' | 'countOmitted' | 'settleOmitted' | 'stepMs'>;
 }
 
 /** Why rows leave the sample: the store is full, they match another pair than before, or the period has restarted. */
@@ -32,6 +32,14 @@ export class Discards {
 
   addOmitted(change: number): void {
     if (change !== 0) this.database.run('UPDATE state SET omitted = max(0, omitted + ?)', change);
+  }
+
+  /** Stops counting the reports before this time as omitted, because the rows that were sampled with them are gone. */
+  settleOmitted(beforeMs: number): void {
+    const { account, periods } = this.tables;
+    const unsampled = account.settleOmitted(beforeMs);
+    this.addOmitted(-unsampled);
+    if (periods.terms) periods.countExpired({ unsampled });
   }
 
   /** Counts the reports that were never stored, given their keys. */

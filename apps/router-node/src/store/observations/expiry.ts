@@ -65,14 +65,11 @@ export function deleteExpiredChunk(
     const after = observations.counts();
     const expired = before.waiting - after.waiting;
     const deleted = expired + before.taken - after.taken - deferred;
-    // The sample is uniform, so about the same fraction of the omitted reports has expired.
-    const unsampled = expired > 0 ? Math.round((discards.omitted * expired) / before.waiting) : 0;
-    discards.addOmitted(-unsampled);
-    tables.account.forgetOmitted(observedBeforeMs);
-    if (tables.periods.terms) tables.periods.countExpired({ retention: deleted, unsampled });
+    discards.settleOmitted(observedBeforeMs);
+    if (tables.periods.terms) tables.periods.countExpired({ retention: deleted });
     if (divide) {
       const { listed, unlisted } = divide([...waiting, ...signals]);
-      tables.account.count({ expired: listed, unlisted, unsampled }, observedBeforeMs);
+      tables.account.count({ expired: listed, unlisted }, observedBeforeMs);
     }
     return { observations: deleted, waiting, isDone };
   });

@@ -351,5 +351,8 @@ export const observationMigrations: readonly Migration[] = [
       CREATE INDEX retained_names_by_age ON retained_names (at_ms);
       CREATE INDEX retained_names_by_observation ON retained_names (observation);
       ALTER TABLE waiting_score ADD COLUMN has_found_row INTEGER NOT NULL DEFAULT 0;
+
+      -- deleted: the rows that a claim without a period has lost before its outcome.
+      ALTER TABLE claim ADD COLUMN deleted INTEGER NOT NULL DEFAULT 0;
     `,
 ].map((sql, before) => ({ number: before + 1, sql }));

@@ -159,7 +159,9 @@ export class PeriodTable {
   deferExpiry(roundKey: string, rows: number): boolean {
     const sql = `UPDATE claim SET period = json_set(period, '$.deleted', coalesce(period ->> 'deleted', 0) + ?)
                  WHERE round_key = ? AND period IS NOT NULL`;
-    return this.database.run(sql, rows, roundKey) > 0;
+    if (this.database.run(sql, rows, roundKey) > 0) return true;
+    this.database.run('UPDATE claim SET deleted = deleted + ? WHERE round_key = ?', rows, roundKey);
+    return false;
   }
 
   /** Counts the rows that an unused claim cannot return, because retention has deleted them. */

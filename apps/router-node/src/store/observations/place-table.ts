@@ -128,6 +128,8 @@ export class PlaceTable {
 
   deleteOlderThan(beforeMs: number): void {
     this.database.run('DELETE FROM place WHERE at_ms < ?', beforeMs);
+    // Each aborted round can add a list to every pair.
+    this.database.run('DELETE FROM place_list WHERE NOT EXISTS (SELECT 1 FROM place WHERE list = place_list.id)');
   }
 
   /** Lets places follow the rows that have received new ids. */

@@ -58,12 +58,15 @@ export class QuotaSampler implements Sampler {
   readonly isFull = false;
   /** Undefined if the places have to be counted again. */
   private cached: WaitingPlaces | undefined;
+  /** True if a claim may have rows that no longer match their pair. A restart or a policy creates a new sampler. */
+  private hasUnreviewedClaims: boolean;
 
   /** Call this in a transaction, because it applies a change of the number of places. */
   constructor(
     private readonly tables: Tables,
     readonly quota: PairQuota,
   ) {
+    this.hasUnreviewedClaims = tables.places.listGroups().some(({ claim }) => claim !== null);
     const previous = tables.places.placesPerPair;
     if (previous === quota.places) return;
     if (previous !== undefined) this.trimAll(previous);
@@ -94,6 +97,7 @@ export class QuotaSampler implements Sampler {
 
   /** A retry can follow without any report in between, and its send slot allows only for full places. */
   shrink(): boolean {
+    if (this.hasUnreviewedClaims) this.reviewPairs();
     const waiting = this.countWaiting();
     for (const pair of waiting.pairs.keys()) this.countAdded(pair, 0);
     this.continueEviction(CHUNK);
@@ -115,12 +119,13 @@ export class QuotaSampler implements Sampler {
   /** A row cannot move to another pair, because one exchange in its old pair would then change two pairs. */
   reviewPairs(): void {
     const { observations, buckets, discards, places } = this.tables;
-    for (const group of places.listGroups()) {
-      if (group.claim !== null) continue;
+    const groups = places.listGroups();
+    for (const group of groups.filter(({ claim }) => claim === null)) {
       const rows = observations.waiting.listByIds(places.list(group).map(({ id }) => id));
       const moved = rows.filter(({ key }) => buckets.getBucket(key) !== group.pair).map(({ id }) => id);
       discards.evict(moved, 'unlisted');
     }
+    this.hasUnreviewedClaims = groups.some(({ claim }) => claim !== null);
   }
 
   reset(): void {

@@ -55,13 +55,15 @@ export class Sample {
 
   /** Adopts the policy's pairs. A switch of quotas discards all rows, because they were sampled under the other rules. */
   setSignedPairs(signed: SignedPairs | undefined): void {
-    const { buckets } = this.tables;
+    const { buckets, discards } = this.tables;
     if (isDeepStrictEqual(signed, buckets.signed)) return;
     const { sampler } = this;
+    const { unlistedSinceStart } = discards;
     try {
       this.database.transaction(() => this.changePairs(signed));
     } catch (error) {
       this.sampler = sampler;
+      discards.unlistedSinceStart = unlistedSinceStart;
       buckets.reload();
       throw error;
     } finally {
@@ -117,6 +119,7 @@ export class Sample {
     const deferExpiry = (roundKey: string, rows: number): void => void periods.deferExpiry(roundKey, rows);
     while (!observations.deleteChunkOlderThan(Number.MAX_SAFE_INTEGER, deferExpiry));
     places.clear();
+    discards.settleOmitted(Number.MAX_SAFE_INTEGER);
     periods.recordSwitch();
   }
 

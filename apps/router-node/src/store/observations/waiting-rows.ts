@@ -134,6 +134,13 @@ export class WaitingRows {
     return JSON.parse(this.database.get(sql, startMs, afterId)?.[0] as string) as number[];
   }
 
+  /** Returns how many of the rows without a round belong to a claim, given the number of all those rows. */
+  countUnassigned(withoutRound: number): number {
+    if (this.database.get(`SELECT ${LAST_CLAIMED_ID}`)?.[0] === 0) return 0;
+    const sql = `SELECT count(*) FROM observation INDEXED BY observation_waiting WHERE ${IS_UNCLAIMED}`;
+    return withoutRound - (this.database.get(sql)?.[0] as number);
+  }
+
   countEarlier(startMs: number): number {
     return this.database.get(`SELECT count(*) FROM (${selectEarlier('?')})`, startMs)?.[0] as number;
   }

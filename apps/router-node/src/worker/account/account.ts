@@ -175,8 +175,8 @@ export class Account {
 }
 
 /** Divides the rows that retention deleted while an unused claim held them, in the proportions of the whole claim. */
-function describeDeletedRows({ period }: OpenClaim): Outcomes {
-  if (!period?.deleted) return {};
+function describeDeletedRows({ period, deleted }: OpenClaim): Outcomes {
+  if (!period?.deleted) return { expired: deleted };
   const claimed = Object.values(period.expired).reduce((sum, requests) => sum + requests, period.requests);
   const unlisted = Math.round((period.deleted * (period.expired.unlisted ?? 0)) / Math.max(1, claimed));
   return { expired: period.deleted - unlisted, unlisted };

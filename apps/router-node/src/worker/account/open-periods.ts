@@ -110,7 +110,11 @@ export class OpenPeriods {
     if (!claim.period) {
       const contributed = Math.round(report?.counted ?? claim.observations - claim.comparisons);
       const { listed, unlisted } = this.stored.divide(rows);
-      return { in_round: contributed, unlisted, unsampled: listed + sum(signals.values()) - contributed };
+      return {
+        in_round: contributed,
+        unlisted,
+        unsampled: listed + claim.deleted + sum(signals.values()) - contributed,
+      };
     }
     const { unlisted = 0, displaced = 0, unsampled = 0 } = claim.period.expired;
     const offered = claim.period.requests - claim.comparisons;

@@ -10,6 +10,9 @@ import { type Account } from './account';
 import { type WaitingNames } from '../diagnostics/waiting-names';
 import { StoredRequests } from './stored-requests';
 
+/** A larger store ignores the limit per requester, because reading all its rows would delay the reports. */
+const MAX_SCANNED_ROWS = 200_000;
+
 /** The numbers of requests that left no row in the store, by reason. */
 type Discarded = Record<'unlisted' | 'stale' | 'later_attempt' | 'unverified_mark', number>;
 
@@ -89,7 +92,7 @@ export class RequestForecast {
   private countWaiting(startMs: number | undefined): WaitingRequests {
     const { observations, buckets, claims } = this.tables;
     const { requestsPerRequester } = this;
-    const hasRequesterLimit = requestsPerRequester < Infinity;
+    const hasRequesterLimit = requestsPerRequester < Infinity && observations.counts().waiting <= MAX_SCANNED_ROWS;
     const hasSignedPairs = buckets.signed !== undefined;
     const { after: lastClaimedId } = claims.findUnclaimedRange();
     // The dashboard polls the status, so read individual rows only if the stored totals are not enough.

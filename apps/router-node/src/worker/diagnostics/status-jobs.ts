@@ -59,11 +59,13 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
   const { observations, claims, discards, periods } = tables;
   const { counts } = writer.rows;
   const { unknownNames, misnamed, tracers } = writer.rows.diagnostics;
-  const { waiting, taken } = observations.counts();
+  // The stored totals count a claim's rows as waiting until they are assigned.
+  const totals = observations.counts();
+  const unassigned = observations.waiting.countUnassigned(totals.waiting);
   const { warnings, notes } = ownRounds.review(verified.rounds);
   return {
-    waiting,
-    taken,
+    waiting: totals.waiting - unassigned,
+    taken: totals.taken + unassigned,
     sampling: tables.sample.describe(),
     isStoreFull: tables.sample.sampler.isFull,
     trial: tables.trial.describe(),
