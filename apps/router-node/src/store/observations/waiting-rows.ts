@@ -21,10 +21,6 @@ export const LAST_CLAIMED_ID = "(SELECT coalesce(max(until_id), 0) FROM claim WH
 /** An SQL condition on a row of the table `observation`. */
 export const IS_UNCLAIMED = `taken_by IS NULL AND id > ${LAST_CLAIMED_ID}`;
 
-/** An SQL query for the waiting rows that arrived before a time. It reads only an index. */
-const selectEarlier = (time: string): string =>
-  `SELECT id FROM observation INDEXED BY observation_by_age WHERE ${IS_UNCLAIMED} AND received_at_ms < ${time}`;
-
 /**
  * Returns an SQL condition for the rows that a round with these keys may use. Releases before 0.5 accepted requests
  * under the reserved keys. Such rows wait until they expire, because a round would count them as verdicts.
@@ -42,6 +38,11 @@ export function matchUsableRows(claimed: NonNullable<ClaimedKeys>): { sql: strin
 
 export class WaitingRows {
   constructor(private readonly database: Database) {}
+
+  /** The value of {@link LAST_CLAIMED_ID}. */
+  get lastClaimedId(): number {
+    return this.database.get(`SELECT ${LAST_CLAIMED_ID}`)?.[0] as number;
+  }
 
   /**
    * Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws.
@@ -61,7 +62,7 @@ export class WaitingRows {
     const [json] = this.database.get(
       `SELECT json_group_array(json_object('id', id, 'requester', requester)) FROM (
          SELECT id, requester FROM observation INDEXED BY observation_waiting
-         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3 AND (?6 IS NULL OR id NOT IN (${selectEarlier('?6')}))
+         WHERE taken_by IS NULL AND ${usable.sql} AND id > ?3 AND (?6 IS NULL OR id NOT IN (${this.selectEarlier('?6')}))
            AND (draw <= ?4 OR (?4 >= ${MIN_ORDINARY_DRAW} AND ?6 IS NULL AND EXISTS (SELECT 1 FROM catalogue) AND key NOT IN (SELECT key FROM catalogue)))
          ORDER BY draw LIMIT ?5
        )`,
@@ -130,19 +131,19 @@ export class WaitingRows {
 
   /** Lists the ids above `afterId` of the waiting rows that arrived before `startMs`. */
   listEarlier(afterId: number, startMs: number): number[] {
-    const sql = `SELECT json_group_array(id) FROM (${selectEarlier('?')}) WHERE id > ?`;
+    const sql = `SELECT json_group_array(id) FROM (${this.selectEarlier('?')}) WHERE id > ?`;
     return JSON.parse(this.database.get(sql, startMs, afterId)?.[0] as string) as number[];
   }
 
   /** Returns how many of the rows without a round belong to a claim, given the number of all those rows. */
   countUnassigned(withoutRound: number): number {
-    if (this.database.get(`SELECT ${LAST_CLAIMED_ID}`)?.[0] === 0) return 0;
+    if (this.lastClaimedId === 0) return 0;
     const sql = `SELECT count(*) FROM observation INDEXED BY observation_waiting WHERE ${IS_UNCLAIMED}`;
     return withoutRound - (this.database.get(sql)?.[0] as number);
   }
 
   countEarlier(startMs: number): number {
-    return this.database.get(`SELECT count(*) FROM (${selectEarlier('?')})`, startMs)?.[0] as number;
+    return this.database.get(`SELECT count(*) FROM (${this.selectEarlier('?')})`, startMs)?.[0] as number;
   }
 
   /**
@@ -158,7 +159,7 @@ export class WaitingRows {
     const columns = `${span} AS span, ${usesServedKeys ? 'coalesce(served_key, key)' : 'key'} AS name`;
     const rows =
       roundKey === null
-        ? `SELECT ${columns} FROM observation INDEXED BY observation_by_age WHERE ${IS_UNCLAIMED} AND received_at_ms < ?1`
+        ? `SELECT ${columns} ${this.fromEarlier('?1')}`
         : `SELECT ${columns} FROM observation WHERE taken_by = ?1 UNION ALL
            SELECT ${columns} FROM claim CROSS JOIN observation NOT INDEXED
            WHERE round_key = ?1 AND unmarked_keys = 'null' AND id > after_id AND id <= until_id AND taken_by IS NULL`;
@@ -173,7 +174,7 @@ export class WaitingRows {
     startMs: number,
   ): Record<'earlier' | 'listed' | 'unlisted', number> {
     const usable = matchUsableRows(keys);
-    const isEarlier = `id IN (${selectEarlier('?3')})`;
+    const isEarlier = `id IN (${this.selectEarlier('?3')})`;
     const [listed, earlier, all] = this.database.get(
       `SELECT total(${usable.sql} AND NOT ${isEarlier}), total(${isEarlier}), count(*)
        FROM observation INDEXED BY observation_waiting WHERE taken_by IS NULL AND id > ?4`,
@@ -182,5 +183,18 @@ export class WaitingRows {
       afterId,
     ) as [number, number, number];
     return { earlier, listed, unlisted: all - earlier - listed };
+  }
+
+  private selectEarlier(time: string): string {
+    return `SELECT id ${this.fromEarlier(time)}`;
+  }
+
+  /**
+   * Returns the SQL that follows SELECT, for the waiting rows that arrived before a time. The index by age still has a
+   * claim's unassigned rows, so it is then faster to read the few rows that have followed the claim.
+   */
+  private fromEarlier(time: string): string {
+    const index = this.lastClaimedId === 0 ? 'INDEXED BY observation_by_age' : 'NOT INDEXED';
+    return `FROM observation ${index} WHERE ${IS_UNCLAIMED} AND received_at_ms < ${time}`;
   }
 }

@@ -60,9 +60,11 @@ export class StoredRequests {
   countClaimed(roundKey: string, timesMs: readonly number[]): Arrivals[] {
     const cache = this.claimed.get(roundKey) ?? new LastResult<Arrivals[]>();
     this.claimed.set(roundKey, cache);
-    // A failed write can leave rows unassigned until the settlement, which must then count them again.
-    const isAssigned = this.tables.claims.findUnclaimedRange().after === 0;
-    return cache.get([timesMs, isAssigned], () => {
+    // A failed write can leave rows unassigned until the settlement, which must then count them again. The unassigned
+    // rows of a claim that covers every key are always counted.
+    const { claims, observations } = this.tables;
+    const isComplete = claims.findUnclaimedRange().after === observations.waiting.lastClaimedId;
+    return cache.get([timesMs, isComplete], () => {
       const signals = this.countSignals(roundKey, timesMs);
       return this.countRows(roundKey, timesMs).map((rows, span) => ({ rows, signals: signals[span] }));
     });
