@@ -37,7 +37,7 @@ export function describeOwnLimits({ layout }: ClusterPolicy, settings: NodeSetti
 export function warnAboutOwnLimits({ layout }: ClusterPolicy, settings: NodeSettings): string[] {
   const signed = findPairQuota(layout?.pairs);
   if (!signed) return [];
-  return Object.entries(readOwnLimits(settings)).flatMap(([name, value]) => {
+  return Object.entries<number | undefined>({ ...readOwnLimits(settings) }).flatMap(([name, value]) => {
     const { places, requests } = findPairQuota(layout?.pairs, { [name]: value }) ?? signed;
     const effects = [
       ...(places < signed.places ? [`stores ${places} requests per pair instead of ${signed.places}`] : []),

@@ -117,9 +117,9 @@ export class PlaceTable {
   /** Deletes the trimmed places that wait in a range of ids, and returns their ids. */
   deleteTrimmed({ after, until }: IdRange): number[] {
     const trimmed = `FROM place WHERE ${IS_WAITING} AND id > ? AND id <= ? AND draw IS NULL`;
-    const ids = JSON.parse(this.database.get(`SELECT json_group_array(id) ${trimmed}`, after, until)?.[0] as string);
+    const [json] = this.database.get(`SELECT json_group_array(id) ${trimmed}`, after, until) as [string];
     this.database.run(`DELETE ${trimmed}`, after, until);
-    return ids as number[];
+    return JSON.parse(json) as number[];
   }
 
   hasOlderThan(beforeMs: number): boolean {
