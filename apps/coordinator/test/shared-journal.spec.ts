@@ -18,6 +18,7 @@ import { type Config } from '../src/config';
 import { openReplica } from '../src/replicas';
 import { openPool } from '../src/replicas/connect';
 import { PostgresLog } from '../src/replicas/postgres-log';
+import { RolledBack } from '../src/store/checkpoint';
 
 type Replica = Awaited<ReturnType<typeof openReplica>>;
 
@@ -322,6 +323,16 @@ function history(fleet: LocalFleet): { key: string; events: CoordinatorEvent[] }
         { id: 3, type: 'restored' },
         { id: 4, type: 'epoch-started' },
       ]);
+    });
+
+    it('does not recover if only a stale read lacks the commits', async () => {
+      const replica = await open();
+      await startNext(replica);
+      const replay = jest.spyOn(PostgresLog.prototype, 'everything').mockRejectedValueOnce(new RolledBack());
+      jest.spyOn(PostgresLog.prototype, 'runTransaction').mockRejectedValueOnce(new RolledBack());
+      expect(await startNext(replica)).toBe(2);
+      expect(replay).toHaveBeenCalled();
+      expect(await countRecoveries()).toBe(0);
     });
 
     it('continues above a lost recovery', async () => {

@@ -16,7 +16,7 @@ import {
 import { type JournalLog, type JournalTransaction, type Newer } from '../store/journal-log';
 import { type CoordinatorRole, JournalBatch, type Memory } from './journal-batch';
 import { decodeEntry } from './journal-entries';
-import { recoverFromRollback } from './journal-recovery';
+import { recoverFromRollback, replayUnderLock } from './journal-recovery';
 import { type ReplayedJournal, replayJournal } from './journal-replay';
 
 export interface JournalOptions {
@@ -136,6 +136,10 @@ export class JournalFollower {
     const { log, role, onRestored } = this.options;
     const { memory, position } = await log
       .everything((entries, snapshot) => replayJournal(role, entries, snapshot), this.checkpoint)
+      .catch((error: unknown) => {
+        if (error instanceof RolledBack) return replayUnderLock(log, role, this.checkpoint);
+        throw error;
+      })
       .catch((error: unknown) => {
         if (error instanceof RolledBack) return this.recover();
         throw error;

@@ -15,7 +15,7 @@ import { unlessRefused } from '@secagg/schema';
 import { type CoordinatorRole, type Decide, JournalBatch } from './journal-batch';
 import { parseEpochKey } from './journal-entries';
 import { type ReplayedJournal, replayJournal } from './journal-replay';
-import { advancePosition } from '../store/checkpoint';
+import { advancePosition, type Checkpoint } from '../store/checkpoint';
 import { type JournalLog, type JournalTransaction, readPages } from '../store/journal-log';
 
 interface Recovery extends ReplayedJournal {
@@ -35,6 +35,18 @@ export const recoverFromBackup = (log: JournalLog, role: CoordinatorRole): Promi
     const steps: Decide<undefined>[] = [(state) => resumeFromBackup(state, backup, nowMs)];
     return (await appendSteps(role, transaction, await replay(role, transaction), steps, nowMs)).events;
   });
+
+/**
+ * Replays the journal under its lock. Other reads may be stale, for example if a proxy sends them to a standby, so only
+ * this one proves that the database has lost commits.
+ * @throws RolledBack if the database lacks a commit in the checkpoint
+ */
+export const replayUnderLock = (
+  log: JournalLog,
+  role: CoordinatorRole,
+  checkpoint: Checkpoint,
+): Promise<ReplayedJournal> =>
+  log.runTransaction(checkpoint.id, (transaction) => replay(role, transaction), checkpoint);
 
 /**
  * Recovers a database that has lost commits while this process was running.
