@@ -9,7 +9,6 @@ import { forwardUnixSocket } from '@secagg/fixtures/postgres-socket';
 import {
   type Bytes,
   type Decision,
-  epochMessage,
   type OpenRound,
   roundConfigMessage,
   SecaggError,
@@ -115,12 +114,8 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     signal: await client.signal(fleet.cluster),
     evidence: await client.evidenceList(),
     scores: await client.suspicion(fleet.cluster),
-    epoch: await client.currentEpoch(),
   });
   const getRoundNumber = ({ announcement }: OpenRound): number => roundConfigMessage.decode(announcement.body).round;
-  /** Waits until the members have formed the epoch that a restored coordinator starts. */
-  const waitForNewEpoch = ({ client }: TestCoordinator): Promise<unknown> =>
-    until(async () => epochMessage.decode((await client.currentEpoch())?.body as Bytes).epoch > 4096);
 
   it('backs up in the middle of a round while both replicas run', async () => {
     const first = await startRound(replicas[0]);
@@ -238,7 +233,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
 
   it('resumes with all stored data, skipping possibly used round numbers', async () => {
     await Promise.all(replicas.map((replica) => replica.kill()));
-    // A restored coordinator replaces its epoch immediately. Delay that, so that the stored epoch can be compared.
+    // A restored coordinator replaces its epoch immediately. Delay that, to check that it has none until then.
     for (const member of members) member.ignores.add('seat');
     const onTarget = { ...config, databaseUrl: target };
     replicas = await Promise.all([TestCoordinator.spawn(fleet, onTarget), TestCoordinator.spawn(fleet, onTarget)]);
@@ -247,6 +242,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     const resumed = replicas.flatMap(({ log }) => log).filter(({ msg }) => msg.includes('restored from a backup'));
     expect(resumed).toHaveLength(1);
     expect(await shown(replicas[0])).toEqual(before);
+    expect(await client.currentEpoch()).toBeUndefined();
     for (const member of members) member.ignores.delete('seat');
     // The open round is dropped with a reason. Only contributions that already had a receipt get one again.
     expect(await client.latestRound(fleet.cluster)).toMatchObject({
@@ -265,7 +261,7 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
       reason: 'coordinator_restored',
     });
 
-    await waitForNewEpoch(replicas[1]);
+    await replicas[1].waitForEpoch();
     third = await startRound(replicas[1]);
     expect(getRoundNumber(third)).toBeGreaterThan(4096);
     await contributeTo(third, 0);
@@ -296,8 +292,11 @@ const getErrorCode = (promise: Promise<unknown>): Promise<string> =>
     await Promise.all(replicas.map((replica) => replica.kill()));
     replicas = [await TestCoordinator.spawn(fleet, { ...config, databaseUrl: again })];
     const [{ client }] = replicas;
+    // Both restores may choose the same epoch. Unlike nodes, these members send no proof, so pass that number by hand.
+    for (let i = 0; i < 2; i++)
+      await client.startEpoch(operatorRequest(fleet, fleet.operator, { action: 'start-epoch' }));
     expect((await client.roundStatus(fleet.cluster, 2, { waitMs: 50_000 }))?.phase).toBe('aborted');
-    await waitForNewEpoch(replicas[0]);
+    await replicas[0].waitForEpoch();
     const next = await startRound(replicas[0]);
     expect(getRoundNumber(next)).toBeGreaterThan(getRoundNumber(third));
     await contributeTo(next, 0);

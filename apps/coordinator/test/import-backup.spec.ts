@@ -73,6 +73,7 @@ describeOnPostgres('with a round in progress', () => {
       await importBackup(databaseUrl, join(fleet.folder, 'data/coordinator.db'));
       current = await TestCoordinator.start(fleet, fleet.config({ databaseUrl }));
       expect(await auditRound(current, 1)).toBe(outcome);
+      await current.waitForEpoch();
       const next = await fillRound(current);
       expect(next).toBeGreaterThan(4096);
       expect(await auditRound(current, next)).toBe('opened');

@@ -4,7 +4,7 @@ export { auditAfterPresence, auditPresence } from './auditor/audit-round';
 export { findQuotaConflict, listNoiseByKey } from './cohorts/cohort-sums';
 export { listEligibleCandidates, proposeWithEmptySeat } from './core/coordinator/epochs';
 export { createDecayAllocation, type DecayAllocation } from './core/coordinator/ledger';
-export { hasSkipped, listUsedNumbers, resumeAfterRollback } from './core/coordinator/numbering';
+export { hasSkipped, isSkippedEpoch, listUsedNumbers, resumeAfterRollback } from './core/coordinator/numbering';
 export { isAsLong, type PairTraffic, type Traffic, wouldOpen } from './core/coordinator/pair-traffic';
 export { receiveProgressProof } from './core/coordinator/progress-proofs';
 export { type VerifiedReader, verifyReader } from './core/coordinator/readers';
@@ -23,7 +23,7 @@ export {
   recommendTerms,
 } from './core/fleet/recommended-terms';
 export { type ReaderKeys, signRead } from './core/fleet/signed-read';
-export { minCommitteeSize } from './core/epoch/verified-epoch';
+export { MAX_FIRST_NUMBER, minCommitteeSize } from './core/epoch/verified-epoch';
 export { DEFAULT_NODE_LIMITS, whileCounted } from './core/round/budget';
 export { isCheaperThanPad } from './core/round/choose-suite';
 export { isSameDecision } from './core/round/decision';

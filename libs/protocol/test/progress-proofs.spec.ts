@@ -8,6 +8,7 @@ import {
   learnOfAnnouncement,
   LocalCoordinator,
   MAX_NUMBER_GAP,
+  resumeFromBackup,
   runCommittee,
   startEpoch,
 } from '../src';
@@ -103,6 +104,38 @@ describe('when a rollback has lost a round but not its epoch', () => {
 
   it('also skips the epochs that may have followed', () =>
     expect(readNumbers(rollBack()).epoch).toBeGreaterThan(10 + 4096));
+});
+
+describe('when the backup predates another recovery', () => {
+  function restoreEarlierBackup() {
+    const own = quietFleet(4, 2, 4);
+    const { identity, timings } = own.coordinator.context;
+    const restored = new LocalCoordinator(own.view, identity, timings);
+    own.coordinator.onEvent = (event) => restored.commit({ events: [event], reply: undefined });
+    own.startEpoch(now);
+    own.coordinator.onEvent = () => undefined;
+    own.coordinator.commit(resumeFromBackup(own.coordinator.state, { assumedNumbers: 100_000 }, now));
+    own.startEpoch(now);
+    restored.commit(resumeFromBackup(restored.state, { madeAtMs: now }, now));
+    return { own, restored, later: own.coordinator.state.epoch!.certificate };
+  }
+
+  it("continues above the members' certificate", () => {
+    const { restored, later } = restoreEarlierBackup();
+    prove(restored, later);
+    expect(nextEpochNumber(restored.state)).toBeGreaterThan(100_002 + 4096);
+  });
+
+  it('ignores a distant certificate again once a new epoch has completed', () => {
+    const { own, restored, later } = restoreEarlierBackup();
+    prove(restored, later);
+    restored.commit(startEpoch(restored.state, DAY_MS, now));
+    runCommittee(restored, own.members, now);
+    own.coordinator.commit(resumeFromBackup(own.coordinator.state, { assumedNumbers: 900_000 }, now));
+    own.startEpoch(now);
+    expect(own.coordinator.state.epoch?.body.epoch).toBeGreaterThan(1_000_000);
+    expect(prove(restored, own.coordinator.state.epoch!.certificate)).toBe(0);
+  });
 });
 
 describe('an invalid proof', () => {

@@ -6,11 +6,13 @@ import { openRoundMessage, roundConfigMessage, type RoundNumber, type Signed } f
 import {
   announceRound,
   type CoordinatorEvent,
+  epochInForce,
   evidenceOfSecondAnnouncement,
   learnOfAnnouncement,
   LocalCoordinator,
   type LocalFleet,
   resumeFromBackup,
+  runCommittee,
   signDocument,
   type RestoredFrom,
   startEpoch,
@@ -43,7 +45,12 @@ function journaled(fleet: LocalFleet) {
   return { journal, rebuilt, restored };
 }
 
+/** Forms an epoch first if none is active, as after a recovery. */
 const announce = (coordinator: LocalCoordinator, fleet: LocalFleet, nowMs: number): number => {
+  if (!epochInForce(coordinator.state, nowMs)) {
+    coordinator.commit(startEpoch(coordinator.state, HOUR_MS, nowMs));
+    runCommittee(coordinator, fleet.members, nowMs);
+  }
   coordinator.commit(
     announceRound(coordinator.state, coordinator.context, { ...plan, cluster: fleet.cluster }, nowMs, true),
   );
@@ -116,6 +123,14 @@ it('starts epochs above any that it may have set up', () => {
   for (const member of fleet.members) member.work(again, now + 1000);
   for (const member of fleet.members) member.work(again, now + 1000);
   expect(again.state.epoch?.body.epoch).toBe(epoch);
+});
+
+it("announces no round in the backup's epoch, which the members may have erased", () => {
+  const { fleet, journal, restored } = fleetWithEpoch();
+  const { state, context } = restored([...journal], { madeAtMs: now }, now + 1000);
+  expect(catchCode(() => announceRound(state, context, { ...plan, cluster: fleet.cluster }, now + 2000))).toBe(
+    'committee_unavailable',
+  );
 });
 
 describe('rounds that were in progress', () => {
@@ -276,6 +291,7 @@ it('allocates the same numbers when the journal is replayed over a snapshot', ()
   const again = restored([...journal], { madeAtMs: now }, now + 1000);
   const entries: CoordinatorEvent[] = [...journal];
   entries.push(...resumeFromBackup(rebuilt(entries).state, { madeAtMs: now }, now + 1000).events);
+  again.onEvent = (event) => event.type !== 'round-announced' && entries.push(event);
   const number = announce(again, fleet, now + 5000);
   // The snapshot has the latest number. The entries that produced it are gone, but earlier entries remain.
   const fromSnapshot = rebuilt([]);

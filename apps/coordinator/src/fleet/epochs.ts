@@ -11,7 +11,7 @@ import {
   startEpoch,
   verifyEpoch,
 } from '@secagg/protocol';
-import { proposeWithEmptySeat } from '@secagg/protocol/internal';
+import { isSkippedEpoch, proposeWithEmptySeat } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
 import { type RuntimeState } from '../runtime-state';
 import { type MemberLiveness } from './member-liveness';
@@ -28,8 +28,6 @@ interface EpochSettings {
   readonly setupTimeoutMs: number;
 }
 
-const wasSkipped = ({ numbering }: CoordinatorState, epoch: number): boolean => epoch <= numbering.epochsSkippedTo;
-
 /** Returns the reason that a new epoch is needed at `nowMs`, or undefined if none is needed. */
 export function epochNeeded(
   state: CoordinatorState,
@@ -38,7 +36,7 @@ export function epochNeeded(
 ): string | undefined {
   const { epoch, view } = state;
   if (!epoch) return 'no epoch exists';
-  if (wasSkipped(state, epoch.body.epoch)) return 'the database was restored, so the nodes may know a later epoch';
+  if (isSkippedEpoch(state, epoch.body.epoch)) return 'the database was restored, so the nodes may know a later epoch';
   if (epoch.body.policy_version !== view.policy.version) return 'the policy has changed';
   // If the policy shortens the lifetime, a longer lead time would replace every epoch as soon as it has formed.
   const renewBeforeMs = Math.min(settings.renewBeforeMs, view.policy.committee.max_epoch_ms / 2);
@@ -168,7 +166,7 @@ const hasEmptySeat = ({ epoch, view }: CoordinatorState): boolean =>
 /** Returns the latest setup if it is incomplete and can still complete. */
 function findPendingSetup(state: CoordinatorState, nowMs: number): EpochState | undefined {
   const pending = state.epochs.get(newestEpoch(state));
-  if (!pending || pending.verified || wasSkipped(state, pending.terms.epoch)) return undefined;
+  if (!pending || pending.verified || isSkippedEpoch(state, pending.terms.epoch)) return undefined;
   const { policy, roster } = state.view;
   // Members accept seats only under the latest documents.
   const isLatest = pending.terms.policy_version === policy.version && pending.terms.roster_version === roster.version;

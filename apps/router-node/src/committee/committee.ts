@@ -23,6 +23,7 @@ import { auditAfterPresence, auditPresence, type VerifiedPresence } from '@secag
 import {
   type EpochCertificate,
   epochCertificateMessage,
+  epochMessage,
   roundConfigMessage,
   SecaggError,
   type Signed,
@@ -32,6 +33,8 @@ import {
 } from '@secagg/schema';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
+import { type RejectedSeat } from '../conditions/number-conditions';
+import { applyReach, findGap } from '../fleet/reach';
 import { AuditCache } from './audit-cache';
 import { EpochManager, type Item, seat, sign } from './epochs';
 import { type Member, memberState } from './member';
@@ -50,6 +53,8 @@ export class Committee {
   private readonly seen = new SeenWork();
   /** Rejections that have been logged as warnings. The coordinator repeats a rejected item while it waits for it. */
   private readonly loggedRejections = new Set<string>();
+  /** The latest request for a seat, if this member rejected it. */
+  private rejectedSeat: RejectedSeat | undefined;
 
   constructor(private readonly member: Member) {
     this.rounds = new OpenedRounds(member);
@@ -57,9 +62,18 @@ export class Committee {
     this.epochs = new EpochManager(member);
   }
 
+  /** Returns the seat that this member last rejected, unless the policy no longer names it as a candidate. */
+  findRejectedSeat(): RejectedSeat | undefined {
+    const { member, rejectedSeat } = this;
+    if (!rejectedSeat) return undefined;
+    const { candidates } = memberState(member).view.policy.committee;
+    return candidates.includes(member.context.identity.id) ? rejectedSeat : undefined;
+  }
+
   async run(signal: AbortSignal): Promise<void> {
     const { member } = this;
     await member.fleet.untilKnown(signal);
+    applyReach(member, member.store.journal);
     try {
       let failures = 0;
       for (;;) {
@@ -117,10 +131,11 @@ export class Committee {
   private async handleAll(work: Work, signal: AbortSignal): Promise<boolean> {
     const certificates = work.epoch_certificates.map((bytes) => epochCertificateMessage.decode(bytes));
     for (const certificate of certificates) this.epochs.observeCertificate(certificate);
+    if (certificates.some((certificate) => this.resolvesRejectedSeat(certificate))) this.rejectedSeat = undefined;
     let transientError: SecaggError | undefined;
     for (const item of work.items) {
       try {
-        if (item.kind === 'seat') await seat(this.member, item, signal);
+        if (item.kind === 'seat') await this.takeSeat(item, signal);
         else if (item.kind === 'sign-epoch') await sign(this.member, item, signal);
         else {
           const fromMs = this.member.now();
@@ -136,6 +151,28 @@ export class Committee {
     if (transientError) this.member.tasks.recordFailure(TASKS.committeeWork, transientError);
     else this.member.tasks.recordSuccess(TASKS.committeeWork);
     return !transientError;
+  }
+
+  /** Returns whether the coordinator and this member now agree on a full committee, which needs no further seat. */
+  private resolvesRejectedSeat({ body }: EpochCertificate): boolean {
+    if (!this.rejectedSeat) return false;
+    const { epoch, members } = epochMessage.decode(body);
+    const { view, highestEpoch } = memberState(this.member);
+    return epoch === highestEpoch && epoch >= this.rejectedSeat.epoch && members.length === view.policy.committee.size;
+  }
+
+  private async takeSeat(item: Item<'seat'>, signal: AbortSignal): Promise<void> {
+    try {
+      await seat(this.member, item, signal);
+      this.rejectedSeat = undefined;
+    } catch (error) {
+      if (error instanceof SecaggError && !isTransient(error)) {
+        const { epoch } = item;
+        const gap = findGap('epoch', epoch, memberState(this.member).highestEpoch, this.member.config);
+        this.rejectedSeat = { epoch, problem: error.message, code: error.code, gap };
+      }
+      throw error;
+    }
   }
 
   private logRejection(item: WorkItem, error: SecaggError): void {

@@ -3,6 +3,7 @@ import { type RouterNodeStatus as Status } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
 import { type Feature } from '@secagg/node-feature/main';
 import { describeMissingPeriods } from '@secagg/protocol/internal';
+import { type Committee } from '../committee/committee';
 import { checkNames } from './name-problems';
 import { listSymptoms } from './symptoms';
 import { type AccountReport } from '../worker/account/account';
@@ -14,6 +15,7 @@ import { type StoreStatus } from '../worker/messages';
 import { checkBudgetMode } from '../conditions/budget-mode';
 import { clockOff, writesFailing } from '../conditions/machine-conditions';
 import { checkMonitorExposure } from '../conditions/monitor-exposure';
+import { describeGaps, seatRejected } from '../conditions/number-conditions';
 import { checkPeriods } from '../conditions/period-problems';
 import {
   laterAttempts,
@@ -40,6 +42,7 @@ const MIN_UNMATCHED_SCORES = 20;
 interface Sources {
   readonly router: RouterParts;
   readonly participant: Participant;
+  readonly committee?: Committee;
   readonly features: readonly Feature[];
 }
 
@@ -54,7 +57,8 @@ interface Findings {
 }
 
 /** Conditions of the same severity are shown in this order. */
-export function listConditions({ router, participant, features }: Sources, findings: Findings): Condition[] {
+export function listConditions(sources: Sources, findings: Findings): Condition[] {
+  const { router, participant, committee, features } = sources;
   const { status, held } = findings;
   const { config } = router;
   const state = router.store.journal.hasBegun ? getRouterState(router) : undefined;
@@ -71,6 +75,7 @@ export function listConditions({ router, participant, features }: Sources, findi
     // The warning about vector rounds has the same reason, and is more precise.
     ...(router.vectors.findExhaustedBudget() ? [] : checkBudget(router, status, state?.restoredAtMs)),
     ...(losses ? [reportsLost(losses)] : []),
+    ...listNumberConditions(participant, committee),
     ...checkLastRejection(status, participant, findings.account),
     ...checkMembership(status),
     ...(state ? checkForgottenRounds(state, config.cluster, router.now()) : []),
@@ -94,6 +99,13 @@ export function listConditions({ router, participant, features }: Sources, findi
     ...checkWeakerPolicy(state?.view, config, { nowMs: router.now(), createdAtMs: router.periods.findCreationTime() }),
     ...features.flatMap((feature) => feature.listConditions?.(status) ?? []),
   ];
+}
+
+/** The router and the member can be locked out for the same reason, so this lists only the larger gap of each kind. */
+function listNumberConditions(participant: Participant, committee: Committee | undefined): Condition[] {
+  const seat = committee?.findRejectedSeat();
+  const gaps = [participant.gap, seat?.gap].flatMap((gap) => gap ?? []);
+  return [...describeGaps(gaps), ...(seat && !seat.gap ? [seatRejected(seat)] : [])];
 }
 
 /** @param restoredAtMs when the node was last restored from a backup */

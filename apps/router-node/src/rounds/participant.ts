@@ -12,10 +12,18 @@
  */
 import { type RouterNodeStatus } from '@secagg/client';
 import { failureFields } from '@secagg/host';
-import { authorityKeysOf, checkOf, evidenceOfSecondAnnouncement, isAnnounced } from '@secagg/protocol';
-import { type OpenRound, type RoundConfig, roundConfigMessage, SecaggError } from '@secagg/schema';
+import {
+  authorityKeysOf,
+  checkOf,
+  evidenceOfSecondAnnouncement,
+  isAnnounced,
+  openAnnouncement,
+} from '@secagg/protocol';
+import { type OpenRound, type RoundConfig, roundConfigMessage, SecaggError, unlessRefused } from '@secagg/schema';
 import { assertSecaggError } from '../connection/coordinator-contact';
 import { untilOnRoster } from '../fleet/enrolment';
+import { type NumberGap } from '../conditions/number-conditions';
+import { applyReach, findGap } from '../fleet/reach';
 import { RoundCursor } from '../fleet/unsigned-responses';
 import { TASKS } from '../tasks';
 import { updateBudgetGauges } from './budget';
@@ -60,6 +68,8 @@ export class Participant {
    * preparation must not change it, because the time of that change would depend on the amount of data.
    */
   declined: Rejection | undefined;
+  /** Set if the last checked round, or its epoch, has a number that this node cannot accept. */
+  private rejectedGap: NumberGap | undefined;
   /** The numbers of the rounds whose contributions are being prepared. */
   private readonly preparing = new Set<number>();
   private readonly cursor = new RoundCursor();
@@ -79,10 +89,16 @@ export class Participant {
     return { reportedRound: latest, isCatchingUp: isIncomplete, undecided: this.undecided };
   }
 
+  /** The difference in numbers that locks this node out of rounds, if there is one. */
+  get gap(): NumberGap | undefined {
+    return this.rejectedGap ?? this.resultFollower.reminder.gap;
+  }
+
   /** Runs until the signal is aborted, and then waits for all tasks to stop. */
   async run(signal: AbortSignal): Promise<void> {
     const { router } = this;
     await router.fleet.untilKnown(signal);
+    applyReach(router, router.store.journal);
     updateBudgetGauges(router);
     await this.syncPeriods();
     this.resumeUnsettledRounds(signal);
@@ -174,6 +190,7 @@ export class Participant {
       this.preparing.add(round);
       this.lastRejection = undefined;
       this.declined = undefined;
+      this.rejectedGap = undefined;
       this.tasks.start(`round ${round}`, () => this.participate(round, entered, signal), signal);
       return true;
     } catch (error) {
@@ -196,13 +213,15 @@ export class Participant {
   }
 
   /** Handles a round that failed the checks. If the coordinator really announced it, the node follows its result. */
-  private skipRound(open: OpenRound, { cluster, round }: RoundConfig, error: SecaggError, signal: AbortSignal): void {
+  private skipRound(open: OpenRound, config: RoundConfig, error: SecaggError, signal: AbortSignal): void {
     const { router } = this;
+    const { cluster, round } = config;
     const rejection = this.recordRejection(round, error);
     const isOwnLimit = OWN_LIMIT_CHECKS.includes(rejection.check ?? '');
     this.declined = isOwnLimit ? rejection : undefined;
 
     const state = getRouterState(router);
+    this.rejectedGap = this.findRoundGap(open, config);
     const isAuthentic = cluster === router.config.cluster && isAnnounced(state, open.announcement);
     this.cursor.recordRejected(round, isAuthentic);
     if (!isAuthentic) return;
@@ -210,6 +229,22 @@ export class Participant {
     const evidence = evidenceOfSecondAnnouncement(state, open);
     if (evidence) router.misbehaviour.record(authorityKeysOf(state.view), evidence);
     this.tasks.start(`result ${round}`, () => this.resultFollower.follow(round, signal), signal);
+  }
+
+  /** Only a signed announcement counts, because the remedy asks the node's owner to trust its numbers. */
+  private findRoundGap({ announcement }: OpenRound, { cluster, round, epoch }: RoundConfig): NumberGap | undefined {
+    const { config } = this.router;
+    const { view, highestRound, highestEpoch } = getRouterState(this.router);
+    if (cluster !== config.cluster || !unlessRefused(() => openAnnouncement(view, announcement))) return undefined;
+    const answered = highestRound.get(cluster) ?? 0;
+    // Anyone can replay an old announcement.
+    if (round <= answered) return undefined;
+    const gaps = [
+      findGap('round', round, answered, config),
+      // Many rounds share one epoch.
+      epoch === highestEpoch ? undefined : findGap('epoch', epoch, highestEpoch, config),
+    ];
+    return gaps.flatMap((gap) => gap ?? []).sort((a, b) => b.offered - a.offered)[0];
   }
 
   /** Runs the three steps of a round. If the preparation fails, the node only follows the result. */

@@ -60,7 +60,7 @@ export class ResultFollower {
   /** The time of the next such attempt, on the monotonic clock. */
   private nextCatchUpAtMs = 0;
   private hasLoggedAdmission = false;
-  private readonly reminder: RollbackReminder;
+  readonly reminder: RollbackReminder;
   /** The last rejected transcript. It is not fetched again immediately, because transcripts can be large. */
   private lastRejection: { readonly round: number; readonly times: number; readonly untilMs: number } | undefined;
   /** The latest round whose result was rejected while this node's clock was wrong. */

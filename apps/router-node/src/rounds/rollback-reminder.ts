@@ -6,12 +6,17 @@
 import { type Participation } from '@secagg/protocol';
 import { type Signed } from '@secagg/schema';
 import { MINUTE_MS } from '@secagg/schema/internal';
+import { type NumberGap } from '../conditions/number-conditions';
 import { assertSecaggError, isTransient } from '../connection/coordinator-contact';
 import { getRouterState, type RouterParts } from './router-parts';
 
 const REMIND_EVERY_MS = MINUTE_MS;
 
 export class RollbackReminder {
+  /** Set if the coordinator has announced another round below the highest answered one, despite the reminders. */
+  gap: NumberGap | undefined;
+  /** The coordinator's latest round when this node first found it to be behind. */
+  private firstLatest: number | undefined;
   private remindAtMs = 0;
   private lastLoggedRound = 0;
 
@@ -34,7 +39,13 @@ export class RollbackReminder {
     signal: AbortSignal,
   ): Promise<void> {
     const { log } = this.router;
-    if (!answered || answered.round <= latest) return;
+    if (!answered || answered.round <= latest) {
+      this.gap = undefined;
+      this.firstLatest = undefined;
+      return;
+    }
+    this.firstLatest = Math.min(this.firstLatest ?? latest, latest);
+    this.gap = latest > this.firstLatest ? { kind: 'round', offered: latest, highest: answered.round } : undefined;
     // Use the monotonic clock, which changes to the system time do not affect.
     if (!isUrgent && performance.now() < this.remindAtMs) return;
     this.remindAtMs = performance.now() + REMIND_EVERY_MS;

@@ -18,13 +18,13 @@ export interface Monitoring extends Pick<OpenedService<unknown>, 'checkReadiness
 
 export function createMonitoring(
   router: RouterParts,
-  { freshness, participant, member }: Roles,
+  { freshness, participant, member, committee }: Roles,
   features: readonly Feature[],
 ): Monitoring {
   const readiness = new Readiness(router, member !== undefined, participant);
   router.tasks.ignoreOutages((error) => readiness.explains(error));
   router.tasks.onFailure(({ error }) => readiness.checkStoreAfter(error));
-  const statusSources = { router, participant, readiness, member, features };
+  const statusSources = { router, participant, readiness, member, committee, features };
   const gauges = new Gauges(router);
   const verdict = new VerdictGauge(router.metrics, router.now);
   for (const source of INGEST_SOURCES.values()) router.reports.initialiseMetrics(source);

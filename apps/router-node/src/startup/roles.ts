@@ -20,6 +20,7 @@ export interface Roles {
   readonly participant: Participant;
   /** The state of a committee member. Undefined if the node has no store key, which a seat requires. */
   readonly member: Member | undefined;
+  readonly committee: Committee | undefined;
   /** The loops that contact the coordinator. A standalone node does not run them. */
   readonly loops: readonly Loop[];
 }
@@ -38,7 +39,7 @@ export function createRoles(node: Node, { seats }: Stores, router: RouterParts):
     (signal) => router.budgetForecast.poll(signal),
     (signal) => (committee ? committee.run(signal) : warnWithoutStoreKey(node, signal)),
   ];
-  return { freshness, participant, member, loops };
+  return { freshness, participant, member, committee, loops };
 }
 
 /** Loads the fleet's documents from the journal and from `documentsDir`, and returns the poller for later versions. */

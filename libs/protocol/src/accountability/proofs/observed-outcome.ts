@@ -2,7 +2,7 @@
 import { type AttestedOutcome, type RoundConfig, roundConfigMessage, SecaggError } from '@secagg/schema';
 import { ensure } from '../../core/checks/check';
 import { type CheckName } from '../../core/checks/names';
-import { isWithinReach, verifyEpoch } from '../../core/epoch/verified-epoch';
+import { canReach, type ExtendedReach, verifyEpoch } from '../../core/epoch/verified-epoch';
 import { type FleetView } from '../../core/fleet/fleet-view';
 import { type OpenedSums } from '../../core/result/audited-round';
 import { verifyAnnouncement } from '../../core/round/verified-round';
@@ -14,7 +14,7 @@ export interface ObservedRound {
 }
 
 /** An observer's knowledge of the fleet. */
-export interface Observer {
+export interface Observer extends Readonly<ExtendedReach> {
   readonly view: FleetView;
   readonly highestEpoch: number;
   /** The highest round number known for each cluster. */
@@ -76,7 +76,7 @@ export function checkReach(
   config: RoundConfig,
   { cluster, round }: ObservedRound,
 ): void {
-  const { view, highestEpoch } = state;
+  const { view } = state;
   if (config.fleet !== view.fleet || config.cluster !== cluster || config.round !== round)
     throw new SecaggError('wrong_config', 'the outcome is for a different round', { round });
   const at = { round };
@@ -84,10 +84,10 @@ export function checkReach(
   const rejectUnless = (check: CheckName, allowed: boolean, what: string) => ensure(check, allowed, 'policy', what, at);
   rejectUnless(
     'round.once',
-    isWithinReach(round, highest),
+    canReach(state, round, highest),
     `round ${round} is too far above the highest known round (${highest})`,
   );
-  checkEpochSeen(highestEpoch, config.epoch, at);
+  checkEpochSeen(state, config.epoch, at);
   const isPast = config.round_time_ms <= nowMs + view.policy.clock_tolerance_ms;
   rejectUnless('round.times', isPast, 'the round time is in the future');
 }
@@ -96,8 +96,9 @@ export function checkReach(
  * Checks an epoch number against the highest one seen.
  * @throws SecaggError `policy` if it is too far above, or `wrong_epoch` if it is below.
  */
-export function checkEpochSeen(highest: number, epoch: number, at: { readonly round: number }): void {
-  const isNear = isWithinReach(epoch, highest);
+export function checkEpochSeen(state: Observer, epoch: number, at: { readonly round: number }): void {
+  const highest = state.highestEpoch;
+  const isNear = canReach(state, epoch, highest);
   ensure('epoch.newer', isNear, 'policy', `epoch ${epoch} is too far above the highest epoch seen (${highest})`, at);
   ensure(
     'epoch.not_older',

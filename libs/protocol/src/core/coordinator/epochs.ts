@@ -18,8 +18,9 @@ import { certificateOf } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
 import { type Step } from '../role';
 import { isSignedBy, openDocument, sameBytes } from '../wire/documents';
-import { newestEpoch, nextEpochNumber } from './numbering';
+import { isSkippedEpoch, newestEpoch, nextEpochNumber } from './numbering';
 import { noChange } from './round-helpers';
+import { countSetup } from './setup-limit';
 import { checkStanding, isExcluded } from './standing';
 import { type CoordinatorEvent, type CoordinatorState, epochOf, type EpochState, type EpochTerms } from './state';
 
@@ -27,7 +28,7 @@ import { type CoordinatorEvent, type CoordinatorState, epochOf, type EpochState,
  * Starts a new epoch under the current policy and asks the candidates for seats. Candidates that took a seat but failed
  * to sign since the last complete epoch are skipped if enough others remain. Otherwise a single candidate could block
  * every epoch.
- * @throws SecaggError `stale_documents`.
+ * @throws SecaggError `stale_documents`, or `overloaded` if the rate limit for setups is exceeded.
  */
 export function startEpoch(
   state: CoordinatorState,
@@ -45,7 +46,7 @@ export function startEpoch(
     not_after_ms: nowMs + Math.min(lifetimeMs, policy.committee.max_epoch_ms),
     candidates: omitLastNonSigner(state, selectCandidates(state)),
   };
-  return { events: [{ type: 'epoch-started', terms }], reply: terms };
+  return { events: [{ type: 'epoch-started', terms, busyUntilMs: countSetup(state, nowMs) }], reply: terms };
 }
 
 /**
@@ -196,10 +197,13 @@ export function receiveEpochSignature(
 
 /**
  * Returns the latest complete epoch if it is currently valid. Routers and members reject an epoch that has expired or
- * that was created while the clocks were ahead.
+ * that was created while the clocks were ahead. An epoch from before a recovery does not count either, because its
+ * members may have replaced it and erased its secrets.
  */
-export function epochInForce({ epoch, view }: CoordinatorState, nowMs: number): VerifiedEpoch | undefined {
-  return epoch && isCurrent(view, epoch.body, nowMs) ? epoch : undefined;
+export function epochInForce(state: CoordinatorState, nowMs: number): VerifiedEpoch | undefined {
+  const { epoch, view } = state;
+  if (!epoch || isSkippedEpoch(state, epoch.body.epoch)) return undefined;
+  return isCurrent(view, epoch.body, nowMs) ? epoch : undefined;
 }
 
 /** The number of recent epochs to retain, complete or not, because they record which candidates failed to sign. */

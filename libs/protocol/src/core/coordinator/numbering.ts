@@ -2,7 +2,7 @@
  * Allocates round and epoch numbers, each of which a coordinator may sign only once (docs/design/protocol.md,
  * "Numbers and backups"). A coordinator restored from a backup does not know which numbers were used after the backup.
  * Announcements are therefore rate-limited per cluster, so that a restored coordinator can skip past every number that
- * could have been used.
+ * could have been used. Epoch setups have their own, lower limit (setup-limit.ts), and therefore a shorter skip.
  *
  * Only a coordinator without a backup relies on the fleet for the highest number (progress-proofs.ts), because routers
  * may be unreachable. Numbers derived from the time would break quarantines, which count rounds.
@@ -10,8 +10,10 @@
 import { identityPublicKey } from '@secagg/crypto';
 import { type AbortReason, type RoundConfig, roundConfigMessage, SecaggError, type Signed } from '@secagg/schema';
 import { MAX_NUMBER_GAP } from '../epoch/verified-epoch';
+import { type FleetView } from '../fleet/fleet-view';
 import { type Step } from '../role';
 import { isSignedBy, openDocument } from '../wire/documents';
+import { hasUnlimitedSetups, SETUP_BURST, SETUP_INTERVAL_MS } from './setup-limit';
 import { type CoordinatorContext, type CoordinatorEvent, type CoordinatorState } from './state';
 
 /** The burst size of each cluster's announcement rate limit. The sustained rate is one round per second. */
@@ -45,6 +47,10 @@ export const highestRoundNumber = ({ latestRound, numbering }: CoordinatorState,
 
 export const nextEpochNumber = (state: CoordinatorState): number =>
   Math.max(newestEpoch(state), state.numbering.epochsSkippedTo) + 1;
+
+/** Returns whether a recovery has skipped an epoch number, in which case the nodes may know a later epoch. */
+export const isSkippedEpoch = ({ numbering }: CoordinatorState, epoch: number): boolean =>
+  epoch <= numbering.epochsSkippedTo;
 
 /** Returns the highest epoch number in memory, whether or not that epoch is complete, or 0 if there is none. */
 export function newestEpoch({ epochs }: CoordinatorState): number {
@@ -82,6 +88,8 @@ export function applyRestored(
   const busyMs = event.atMs + BURST_MS;
   numbering.busyFromMs = Math.max(numbering.busyFromMs, busyMs);
   for (const [cluster, ms] of numbering.busyUntilMs) numbering.busyUntilMs.set(cluster, Math.max(ms, busyMs));
+  // Refill the bucket for setups instead, because no round can start until a new epoch has formed.
+  if (numbering.setupsBusyUntilMs !== undefined) numbering.setupsBusyUntilMs = 0;
   numbering.restoredAtMs = event.atMs;
   // Restart the timeouts, because members are asked again and need the usual time to respond.
   for (const round of rounds.values()) {
@@ -116,8 +124,12 @@ export interface RestoredFrom {
  * gave no bound.
  */
 export function resumeFromBackup(state: CoordinatorState, from: RestoredFrom, nowMs: number): Step<CoordinatorEvent> {
-  const skip = from.assumedNumbers ?? requireSkipSince(from.madeAtMs ?? findLatestTime(state), nowMs);
-  return resumeAbove(state, skip, nowMs);
+  const { assumedNumbers: assumed, madeAtMs = findLatestTime(state) } = from;
+  const skip: Skip =
+    assumed === undefined
+      ? { rounds: requireSkipSince(madeAtMs, nowMs), epochs: computeOwnEpochSkip(state, madeAtMs, nowMs) }
+      : { rounds: assumed, epochs: assumed };
+  return resumeAt(state, nowMs, addSkip(listUsedNumbers(state), skip));
 }
 
 /**
@@ -140,11 +152,34 @@ export function learnOfAnnouncement(
   if (coordinator !== identity.id)
     throw new SecaggError('bad_signature', 'the announcement names a different coordinator', { round });
   if (round <= highestRoundNumber(state, cluster)) return { events: [], reply: undefined };
-  const since = cappedSkipSince(round_time_ms, nowMs);
-  const shown = { cluster, round: round + since, epoch: epoch + since };
   // An earlier recovery has covered the time before it. Two long skips would exceed the gap that parties accept.
   const coveredMs = Math.max(findLatestTime(state), state.numbering.restoredAtMs ?? 0);
-  return resumeAbove(state, cappedSkipSince(coveredMs, nowMs), nowMs, shown);
+  const own: Skip = {
+    rounds: cappedSkipSince(coveredMs, nowMs),
+    // A state without a complete epoch has no history that later setups could have continued.
+    epochs: state.epoch ? computeOwnEpochSkip(state, coveredMs, nowMs) : 0,
+  };
+  const skipped = addSkip(listUsedNumbers(state), own);
+  const highestRound = Math.max(
+    round + cappedSkipSince(round_time_ms, nowMs),
+    highestRoundNumber(state, cluster) + own.rounds,
+  );
+  return resumeAt(state, nowMs, {
+    rounds: [...new Map(skipped.rounds).set(cluster, highestRound)],
+    otherRounds: skipped.otherRounds,
+    // The round's epoch had not expired, and failed setups may have followed it before the round was announced.
+    epochs: Math.max(skipped.epochs, epoch + computeEpochSkip(findEarliestStart(state.view, round_time_ms), nowMs)),
+  });
+}
+
+/** Returns the earliest start of an epoch that was still valid at `validAtMs` (check `epoch.lifetime`). */
+export const findEarliestStart = ({ policy }: FleetView, validAtMs: number): number =>
+  validAtMs - policy.committee.max_epoch_ms - policy.clock_tolerance_ms;
+
+/** How many round numbers per cluster, and how many epoch numbers, a recovery skips. */
+interface Skip {
+  readonly rounds: number;
+  readonly epochs: number;
 }
 
 /** The highest round and epoch numbers that may have been used. `otherRounds` applies to all unlisted clusters. */
@@ -184,31 +219,15 @@ export function resumeAfterRollback(
   const rounds = known.rounds.map(([cluster, round]) => ({ cluster, round }));
   const used = listUsedNumbers(state, rounds, [known.epochs]);
   const otherRounds = Math.max(used.otherRounds, known.otherRounds);
-  return resumeAt(state, nowMs, addSkip({ ...used, otherRounds }, cappedSkipSince(0, unseenMs)));
+  const skip: Skip = { rounds: cappedSkipSince(0, unseenMs), epochs: computeOwnEpochSkip(state, 0, unseenMs) };
+  return resumeAt(state, nowMs, addSkip({ ...used, otherRounds }, skip));
 }
 
-const addSkip = ({ rounds, otherRounds, epochs }: UsedNumbers, skip: number): UsedNumbers => ({
-  rounds: rounds.map(([cluster, round]) => [cluster, round + skip]),
-  otherRounds: otherRounds + skip,
-  epochs: epochs + skip,
+const addSkip = ({ rounds, otherRounds, epochs }: UsedNumbers, skip: Skip): UsedNumbers => ({
+  rounds: rounds.map(([cluster, round]) => [cluster, round + skip.rounds]),
+  otherRounds: otherRounds + skip.rounds,
+  epochs: epochs + skip.epochs,
 });
-
-/**
- * Builds the events that skip `skip` numbers ahead.
- * @param shown Round and epoch numbers that must also be skipped.
- */
-function resumeAbove(
-  state: CoordinatorState,
-  skip: number,
-  nowMs: number,
-  shown?: { readonly cluster: string; readonly round: number; readonly epoch: number },
-): Step<CoordinatorEvent> {
-  const skipped = addSkip(listUsedNumbers(state), skip);
-  if (!shown) return resumeAt(state, nowMs, skipped);
-  const rounds = new Map(skipped.rounds);
-  rounds.set(shown.cluster, Math.max(shown.round, highestRoundNumber(state, shown.cluster) + skip));
-  return resumeAt(state, nowMs, { ...skipped, rounds: [...rounds], epochs: Math.max(skipped.epochs, shown.epoch) });
-}
 
 /** Builds the events that continue above these numbers, and abort the rounds that the coordinator cannot continue. */
 export function resumeAt(state: CoordinatorState, nowMs: number, numbers: UsedNumbers): Step<CoordinatorEvent> {
@@ -249,6 +268,18 @@ export const cappedSkipSince = (fromMs: number, nowMs: number): number =>
 
 const skipSince = (fromMs: number, nowMs: number): number =>
   ROUND_BURST + Math.ceil((nowMs - fromMs) / ROUND_INTERVAL_MS) + MARGIN;
+
+/**
+ * Returns an upper bound on the epochs that were set up since `fromMs`, with the same cap as {@link cappedSkipSince}.
+ */
+export function computeEpochSkip(fromMs: number, nowMs: number): number {
+  if (nowMs < fromMs) return MAX_SKIP;
+  return Math.min(MAX_SKIP, SETUP_BURST + Math.ceil((nowMs - fromMs) / SETUP_INTERVAL_MS) + MARGIN);
+}
+
+/** Like {@link computeEpochSkip}, but skips as many epochs as rounds if the state's history had no limit on setups. */
+const computeOwnEpochSkip = (state: CoordinatorState, fromMs: number, nowMs: number): number =>
+  hasUnlimitedSetups(state) ? cappedSkipSince(fromMs, nowMs) : computeEpochSkip(fromMs, nowMs);
 
 const iso = (ms: number): string => new Date(ms).toISOString();
 

@@ -20,7 +20,14 @@ import { epochHash } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView } from '../fleet/fleet-view';
 import { type Step } from '../role';
 import { isSignedBy, sameBytes } from '../wire/documents';
-import { cappedSkipSince, highestRoundNumber, resumeAt } from './numbering';
+import {
+  cappedSkipSince,
+  computeEpochSkip,
+  findEarliestStart,
+  highestRoundNumber,
+  isSkippedEpoch,
+  resumeAt,
+} from './numbering';
 import { noChange } from './round-helpers';
 import { type CoordinatorEvent, type CoordinatorState } from './state';
 
@@ -39,14 +46,13 @@ export function receiveProgressProof(
   const epoch = epochMessage.decode(certificate.body);
   const signers = verifySigners(view, epoch, certificate, nowMs);
   const opened = decision && verifyOpening(view, epoch, certificate, signers, decision);
-  // No round of an epoch can be announced earlier than this (check `epoch.lifetime`).
-  const earliestMs = epoch.not_after_ms - view.policy.committee.max_epoch_ms - view.policy.clock_tolerance_ms;
+  const earliestMs = findEarliestStart(view, epoch.not_after_ms);
   const skip = cappedSkipSince(earliestMs, nowMs);
 
   const isRoundLost = opened && isUnknownRound(state, opened);
   if (!isRoundLost && !isLostEpoch(state, epoch, certificate)) return noChange;
   // The state may also lack later epochs and rounds of any cluster, unless a recovery has already skipped them.
-  const isFirstRecovery = epoch.epoch > numbering.epochsSkippedTo;
+  const isFirstRecovery = !isSkippedEpoch(state, epoch.epoch);
   const reached = new Map(isFirstRecovery ? latestRound : []);
   if (isRoundLost) reached.set(opened.cluster, opened.round);
   return resumeAt(state, nowMs, {
@@ -55,18 +61,19 @@ export function receiveProgressProof(
       Math.max(round + skip, highestRoundNumber(state, cluster)),
     ]),
     otherRounds: Math.max(numbering.skipped, skip),
-    epochs: isFirstRecovery ? epoch.epoch + skip : numbering.epochsSkippedTo,
+    epochs: isFirstRecovery ? epoch.epoch + computeEpochSkip(earliestMs, nowMs) : numbering.epochsSkippedTo,
   });
 }
 
 function isLostEpoch(state: CoordinatorState, { epoch }: Epoch, { body }: EpochCertificate): boolean {
   // Requests for seats are unsigned, so an attacker who once impersonated the coordinator may have a distant epoch that
-  // never completed. It would move a working coordinator beyond the numbers that the members accept.
-  if (state.epoch) return false;
+  // never completed. It would move a working coordinator beyond the numbers that the members accept. A coordinator is
+  // not working until it has completed an epoch since its latest recovery, because its backup may predate another one.
+  if (state.epoch && !isSkippedEpoch(state, state.epoch.body.epoch)) return false;
   // A new coordinator counts its failed setups from 1, so an equal number alone does not identify an epoch.
   const proposed = state.epochs.get(epoch)?.body;
   if (proposed && sameBytes(proposed, body)) return false;
-  return epoch > state.numbering.epochsSkippedTo;
+  return !isSkippedEpoch(state, epoch);
 }
 
 const isUnknownRound = ({ latestRound, numbering }: CoordinatorState, { cluster, round }: VoteBody): boolean =>

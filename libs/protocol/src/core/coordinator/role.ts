@@ -100,6 +100,7 @@ export function evolveCoordinator(state: CoordinatorState, event: CoordinatorEve
       return;
     case 'epoch-started':
       state.epochs.set(event.terms.epoch, { terms: event.terms, seats: new Map(), members: [], signatures: new Map() });
+      state.numbering.setupsBusyUntilMs = event.busyUntilMs;
       return;
     case 'seat-taken': {
       const seat = seatMessage.decode(event.seat.body);

@@ -137,8 +137,8 @@ export interface CheckedContribution {
 }
 
 /**
- * Tracks the round and epoch numbers that may have been used before a restore, and the announcement rate limit (see
- * numbering.ts).
+ * Tracks the round and epoch numbers that may have been used before a restore, and the rate limits (see
+ * numbering.ts and setup-limit.ts).
  */
 export interface Numbering {
   /** For each cluster, the highest round number that may have been used but is not recorded in this state. */
@@ -153,6 +153,8 @@ export interface Numbering {
   readonly busyUntilMs: Map<string, number>;
   /** The fallback for clusters that are not in `busyUntilMs`. */
   busyFromMs: number;
+  /** The token bucket for epoch setups, in the same form. Undefined if the latest setup did not record it. */
+  setupsBusyUntilMs?: number | undefined;
   /** When this state was last restored from a backup. */
   restoredAtMs?: number;
 }
@@ -280,7 +282,12 @@ export type CoordinatorEvent =
       readonly otherRounds: number;
       readonly epochs: number;
     }
-  | { readonly type: 'epoch-started'; readonly terms: EpochTerms }
+  | {
+      readonly type: 'epoch-started';
+      readonly terms: EpochTerms;
+      /** The token bucket for setups after this one. Absent in the events of release 0.12.0 and earlier. */
+      readonly busyUntilMs?: number;
+    }
   | { readonly type: 'seat-taken'; readonly seat: Signed }
   | { readonly type: 'epoch-proposed'; readonly epoch: number; readonly body: Bytes }
   | { readonly type: 'epoch-signed'; readonly epoch: number; readonly member: PartyId; readonly signature: Bytes }

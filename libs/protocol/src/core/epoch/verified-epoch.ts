@@ -34,13 +34,29 @@ export interface VerifiedEpoch {
  */
 export const MAX_NUMBER_GAP = 2 ** 20;
 /** The highest number accepted by a party that has not seen any yet. It allows one number per second for 136 years. */
-const MAX_FIRST_NUMBER = 2 ** 32;
+export const MAX_FIRST_NUMBER = 2 ** 32;
 
 /**
  * Returns whether a round or epoch number is close enough to the highest known one. `highest` is 0 if none is known.
  */
 export const isWithinReach = (number: number, highest: number): boolean =>
   number <= (highest === 0 ? MAX_FIRST_NUMBER : highest + MAX_NUMBER_GAP);
+
+/** The part of a party's state in which its owner has extended its reach. */
+export interface ExtendedReach {
+  /** The party also accepts the numbers that are within reach of this one. Absent or 0 if the owner has set none. */
+  reachFrom?: number;
+}
+
+/** Records the number from which the party's owner allows it to measure its reach, or 0 to withdraw that. */
+export interface ReachExtended {
+  readonly type: 'reach-extended';
+  readonly from: number;
+}
+
+/** Like {@link isWithinReach}, but also accepts the numbers that the party's owner has allowed. */
+export const canReach = ({ reachFrom = 0 }: ExtendedReach, number: number, highest: number): boolean =>
+  isWithinReach(number, highest) || (reachFrom > 0 && isWithinReach(number, reachFrom));
 
 export const epochHash = (body: Bytes): Bytes => {
   checkBytes('body', body);

@@ -16,7 +16,7 @@ import {
 } from '@secagg/schema';
 import { checkBytes } from '@secagg/schema/internal';
 import { ensure } from '../checks/check';
-import { checkEpochTerms, isWithinReach, type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
+import { canReach, checkEpochTerms, type VerifiedEpoch, verifyEpoch } from '../epoch/verified-epoch';
 import { type FleetView, ownKey } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
 import { type Step } from '../role';
@@ -42,11 +42,9 @@ function findHighestEpoch({ highestEpoch, seats }: MemberState, nowMs: number): 
 }
 
 /** Throws `policy` if an epoch number is too far above the highest certified epoch that this member has seen. */
-export function checkEpochReach({ highestEpoch }: MemberState, epoch: number): void {
-  const isNear = isWithinReach(epoch, highestEpoch);
-  ensure('epoch.newer', isNear, 'policy', `epoch ${epoch} is too far above the highest known epoch (${highestEpoch})`, {
-    epoch,
-  });
+export function checkEpochReach(state: MemberState, epoch: number): void {
+  const problem = `epoch ${epoch} is too far above the highest known epoch (${state.highestEpoch})`;
+  ensure('epoch.newer', canReach(state, epoch, state.highestEpoch), 'policy', problem, { epoch });
 }
 
 type SeatTerms = Extract<WorkItem, { kind: 'seat' }>;

@@ -22,6 +22,7 @@ interface MemberSnapshot {
   /** The encoded freshness proof. Absent if there is none, and in snapshots from earlier releases. */
   freshness?: Uint8Array;
   highestEpoch: number;
+  reachFrom?: number;
   /** Absent in snapshots from earlier releases. */
   epochCertificate?: EpochCertificate;
   seats: [number, { seat: Signed; signedBody?: Uint8Array; madeAtMs?: number }][];
@@ -45,6 +46,7 @@ export function memberRole(authorityKey: Uint8Array): Role<MemberState, MemberEv
       documents: storedView(state.view),
       ...storedProof(state),
       highestEpoch: state.highestEpoch,
+      ...(state.reachFrom !== undefined && { reachFrom: state.reachFrom }),
       ...(state.epochCertificate && { epochCertificate: state.epochCertificate }),
       seats: [...state.seats].map(([epoch, { secrets: _secrets, ...seat }]) => [epoch, seat]),
       usedEpochs: [...state.usedEpochs],
@@ -59,6 +61,7 @@ export function memberRole(authorityKey: Uint8Array): Role<MemberState, MemberEv
         view: restoreView(authorityKey, snapshot.documents),
         ...restoredProof(snapshot),
         highestEpoch: snapshot.highestEpoch,
+        ...(snapshot.reachFrom !== undefined && { reachFrom: snapshot.reachFrom }),
         ...(snapshot.epochCertificate && { epochCertificate: snapshot.epochCertificate }),
         usedEpochs: new Set(snapshot.usedEpochs),
         seats: new Map(snapshot.seats),
@@ -98,6 +101,9 @@ export function evolveMember(state: MemberState, event: MemberEvent): void {
     case 'fleet-updated':
     case 'freshness-taken':
       evolveDocuments(state, event);
+      return;
+    case 'reach-extended':
+      state.reachFrom = event.from;
       return;
     case 'epoch-seen':
       if (event.certificate && event.epoch > state.highestEpoch) state.epochCertificate = event.certificate;

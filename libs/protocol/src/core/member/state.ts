@@ -3,6 +3,7 @@
  * sent. In particular, a member's single vote in a round is durable before it is sent.
  */
 import { type Bytes, type EpochCertificate, type Report, type Signed, type Vote } from '@secagg/schema';
+import { type ExtendedReach, type ReachExtended } from '../epoch/verified-epoch';
 import { type FleetView } from '../fleet/fleet-view';
 import { type FreshnessTaken, type VerifiedFreshness } from '../fleet/freshness';
 import { type FleetUpdated } from '../fleet/update-fleet';
@@ -39,7 +40,7 @@ export interface MemberRound {
   readonly answered?: Bytes;
 }
 
-export interface MemberState {
+export interface MemberState extends ExtendedReach {
   view: FleetView;
   /** The latest freshness statement for the policy and roster. */
   freshness?: VerifiedFreshness;
@@ -60,6 +61,7 @@ export interface MemberState {
 export type MemberEvent =
   | FleetUpdated
   | FreshnessTaken
+  | ReachExtended
   | { readonly type: 'epoch-seen'; readonly epoch: number; readonly certificate?: EpochCertificate }
   | {
       readonly type: 'seat-made';

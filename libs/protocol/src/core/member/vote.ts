@@ -24,7 +24,7 @@ import {
 import { checkBytes } from '@secagg/schema/internal';
 import { refuseSecond } from '../../accountability/evidence/verify-evidence';
 import { type CheckName, ensure, openUnder, reject, under } from '../checks/check';
-import { isWithinReach } from '../epoch/verified-epoch';
+import { canReach } from '../epoch/verified-epoch';
 import { type Step } from '../role';
 import {
   checkDecided,
@@ -215,7 +215,7 @@ function checkCanParticipate(state: MemberState, { config, key: own, at }: Verif
     const { cluster, round } = ofRoundKey(key);
     if (cluster === config.cluster && state.seats.has(epoch)) highest = Math.max(highest, round);
   }
-  const isNear = isWithinReach(config.round, highest);
+  const isNear = canReach(state, config.round, highest);
   ensure(
     'round.once',
     isNear,

@@ -27,7 +27,7 @@ import {
 } from '../../accountability/proofs/observed-outcome';
 import { auditTranscript } from '../../auditor/audit-round';
 import { ensure, openUnder, reject, under } from '../checks/check';
-import { isWithinReach, verifyEpoch } from '../epoch/verified-epoch';
+import { canReach, verifyEpoch } from '../epoch/verified-epoch';
 import { certificateOf, checkClusterMember } from '../fleet/fleet-view';
 import { checkFresh } from '../fleet/freshness';
 import { type AuditedRound } from '../result/audited-round';
@@ -105,8 +105,8 @@ export function checkUnanswered(
   const demand = (holds: boolean, code: ProblemCode, how: string): void =>
     ensure('round.once', holds, code, `round ${round} is ${how} the highest round contributed to (${highest})`, at);
   demand(round > highest, 'stale_round', 'not above');
-  demand(isWithinReach(round, highest), 'policy', 'too far above');
-  checkEpochSeen(state.highestEpoch, epoch, at);
+  demand(canReach(state, round, highest), 'policy', 'too far above');
+  checkEpochSeen(state, epoch, at);
 }
 
 /**
@@ -158,9 +158,10 @@ export function decideRoundCharge(
  * Returns whether a coordinator on the latest roster signed the announcement, and its round number is not too far above
  * the highest that this router contributed to in the cluster.
  */
-export function isAnnounced({ view, highestRound }: RouterState, announcement: Signed): boolean {
+export function isAnnounced(state: RouterState, announcement: Signed): boolean {
+  const { view, highestRound } = state;
   const { cluster, round } = roundConfigMessage.decode(announcement.body);
-  if (!isWithinReach(round, highestRound.get(cluster) ?? 0)) return false;
+  if (!canReach(state, round, highestRound.get(cluster) ?? 0)) return false;
   return unlessRefused(() => openAnnouncement(view, announcement)) !== undefined;
 }
 

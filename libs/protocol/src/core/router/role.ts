@@ -25,6 +25,7 @@ interface RouterSnapshot {
   /** The encoded freshness proof. Absent if there is none, and in snapshots from earlier releases. */
   freshness?: Uint8Array;
   highestEpoch: number;
+  reachFrom?: number;
   highestRound: [string, number][];
   participations: [string, Participation][];
   /** Absent in snapshots from earlier releases. */
@@ -54,6 +55,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         documents: storedView(state.view),
         ...storedProof(state),
         highestEpoch: state.highestEpoch,
+        ...(state.reachFrom !== undefined && { reachFrom: state.reachFrom }),
         highestRound: [...state.highestRound],
         participations: [...state.participations],
         quarantines: [...state.quarantines],
@@ -71,6 +73,7 @@ export function routerRole(authorityKey: Uint8Array): Role<RouterState, RouterEv
         view: restoreView(authorityKey, snapshot.documents),
         ...restoredProof(snapshot),
         highestEpoch: snapshot.highestEpoch,
+        ...(snapshot.reachFrom !== undefined && { reachFrom: snapshot.reachFrom }),
         highestRound: new Map(snapshot.highestRound),
         participations: new Map(snapshot.participations),
         ledger: restoredLedger(snapshot.ledger),
@@ -104,6 +107,9 @@ export function evolveRouter(state: RouterState, event: RouterEvent): void {
     case 'fleet-updated':
     case 'freshness-taken':
       evolveDocuments(state, event);
+      return;
+    case 'reach-extended':
+      state.reachFrom = event.from;
       return;
     case 'epoch-seen':
       state.highestEpoch = Math.max(state.highestEpoch, event.epoch);

@@ -7,6 +7,7 @@
  */
 import { emptyLedger, type LedgerEvent, type LedgerState } from '@secagg/dp-noise';
 import { type Bytes, type EpochCertificate, type Signed } from '@secagg/schema';
+import { type ExtendedReach, type ReachExtended } from '../epoch/verified-epoch';
 import { type FleetView } from '../fleet/fleet-view';
 import { type FreshnessTaken, type VerifiedFreshness } from '../fleet/freshness';
 import { type FleetUpdated } from '../fleet/update-fleet';
@@ -51,7 +52,7 @@ export interface ToldQuarantine {
   readonly untilRound: number;
 }
 
-export interface RouterState {
+export interface RouterState extends ExtendedReach {
   view: FleetView;
   /** The latest freshness statement for the policy and roster. */
   freshness?: VerifiedFreshness;
@@ -79,6 +80,7 @@ export interface RouterState {
 export type RouterEvent =
   | FleetUpdated
   | FreshnessTaken
+  | ReachExtended
   | { readonly type: 'epoch-seen'; readonly epoch: number }
   /** The state was restored from a backup. Up to `units` of budget may have been spent since the backup was made. */
   | {

@@ -3,10 +3,10 @@ import { type MemberEvent, type RouterEvent } from '@secagg/protocol';
 import { around, type CrashPoint, type Need, points, serving } from './crash-point';
 
 /**
- * These events need several malicious rounds, a backup or a rollback. They are persisted in the same way as the events
+ * These events need several malicious rounds, a backup, a rollback or a recovery. They are persisted in the same way as the events
  * that have crash points.
  */
-type ExcludedEvent = 'quarantine-told' | 'restored' | 'forgotten-round-charged';
+type ExcludedEvent = 'quarantine-told' | 'restored' | 'forgotten-round-charged' | 'reach-extended';
 
 const routerEvents: Readonly<Record<Exclude<RouterEvent['type'], ExcludedEvent>, Need>> = {
   'fleet-updated': 'fleet',
@@ -17,7 +17,7 @@ const routerEvents: Readonly<Record<Exclude<RouterEvent['type'], ExcludedEvent>,
   'opening-shown': 'round',
   'round-settled': 'round',
 };
-const memberEvents: Readonly<Record<MemberEvent['type'], Need>> = {
+const memberEvents: Readonly<Record<Exclude<MemberEvent['type'], ExcludedEvent>, Need>> = {
   'fleet-updated': 'fleet',
   'freshness-taken': 'fleet',
   'epoch-seen': 'epoch',
