@@ -96,6 +96,33 @@ export const noEpoch = defineCondition({
   ],
 });
 
+interface RejectedSeats {
+  readonly count: number;
+  /** Empty if the caller may not see the names. */
+  readonly names: readonly string[];
+  readonly hasCommittee: boolean;
+}
+
+export const seatsRejected = defineCondition({
+  reason: 'seats_rejected',
+  summary: 'Committee candidates are running, but reject their seats. The status of each node has the cause.',
+  severity: ({ hasCommittee }: RejectedSeats) => (hasCommittee ? 'due' : 'broken'),
+  detail: ({ count, names, hasCommittee }) =>
+    (count === 1
+      ? '1 committee candidate is running but rejects its seat'
+      : `${count} committee candidates are running but reject their seats`) +
+    formatList(names) +
+    (hasCommittee ? '' : '; there is no committee, so no round can start'),
+  remedies: () => [
+    {
+      actor: 'node_owner',
+      text:
+        "apply the remedy in each candidate's own status, which names the cause; the coordinator offers the seats " +
+        'again automatically',
+    },
+  ],
+});
+
 interface FailingMembers {
   readonly count: number;
   /** Empty if the caller may not see the names. */

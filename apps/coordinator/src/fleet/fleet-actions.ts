@@ -14,6 +14,7 @@ import {
   noEpoch,
   renewalsMissing,
   seatEmpty,
+  seatsRejected,
 } from '../conditions/fleet-conditions';
 
 /** The fractions of a statement's lifetime after which its age is reported. The maintainer renews it after a seventh. */
@@ -27,6 +28,8 @@ export interface FleetFacts {
   readonly approvals: readonly string[];
   /** The committee candidates that are not polling for work. */
   readonly absentCandidates?: readonly string[];
+  /** The committee candidates that are polling for work, but reject their seats. */
+  readonly rejectingCandidates?: readonly string[];
   readonly freshness: FreshnessStatus;
   readonly nowMs: number;
 }
@@ -35,6 +38,7 @@ export interface FleetFacts {
 export function checkFleet(facts: FleetFacts, withNames: boolean): Condition[] {
   const { view, approvals, nowMs } = facts;
   return [
+    ...checkRejectedSeats(facts, withNames),
     ...checkCommittee(facts, withNames),
     ...checkEmptySeat(facts),
     ...checkFreshness(facts),
@@ -47,11 +51,20 @@ export function checkFleet(facts: FleetFacts, withNames: boolean): Condition[] {
 const selectCertified = (candidates: readonly string[], { view, nowMs }: FleetFacts): string[] =>
   candidates.filter((id) => unlessRefused(() => certificateOf(view, id, 'committee', nowMs)));
 
+function checkRejectedSeats({ epoch, rejectingCandidates: names = [] }: FleetFacts, withNames: boolean): Condition[] {
+  if (names.length === 0) return [];
+  return [seatsRejected({ count: names.length, names: withNames ? names : [], hasCommittee: epoch !== null })];
+}
+
 function checkCommittee(facts: FleetFacts, withNames: boolean): Condition[] {
-  const { view, epoch, absentCandidates: absent = [] } = facts;
+  const { view, epoch, absentCandidates: absent = [], rejectingCandidates: rejecting = [] } = facts;
   if (!epoch) {
-    const missing = withNames ? selectCertified(absent, facts) : [];
-    return [noEpoch({ missing, needed: minCommitteeSize(view.policy.committee) })];
+    const needed = minCommitteeSize(view.policy.committee);
+    const missing = selectCertified(absent, facts);
+    const running = selectCertified(view.policy.committee.candidates, facts).length - missing.length;
+    // Enough candidates are running, so the rejections are the cause.
+    if (rejecting.length > 0 && running >= needed) return [];
+    return [noEpoch({ missing: withNames ? missing : [], needed })];
   }
   const silent = epoch.members.filter(({ answers }) => answers === false).map(({ party }) => party);
   const idle = epoch.members.filter((member) => member.idle).map(({ party }) => party);
@@ -77,9 +90,11 @@ function checkEmptySeat(facts: FleetFacts): Condition[] {
   if (!epoch || epoch.members.length !== seats - 1) return [];
   const seated = new Set(epoch.members.map(({ party }) => party));
   const missing = view.policy.committee.candidates.filter((id) => !seated.has(id));
-  return [
-    seatEmpty({ seats, missing, certified: selectCertified(missing, facts), isAtQuorum: seated.size === quorum }),
-  ];
+  const certified = selectCertified(missing, facts);
+  const startable = certified.filter((id) => !facts.rejectingCandidates?.includes(id));
+  // `seats_rejected` explains the empty seat.
+  if (certified.length > 0 && startable.length === 0) return [];
+  return [seatEmpty({ seats, missing, certified: startable, isAtQuorum: seated.size === quorum })];
 }
 
 /** Warns before the freshness statement stops the rounds. Afterwards, the readiness check reports the problem. */

@@ -66,6 +66,7 @@ export function assessHealth(state: CoordinatorState, sources: Sources, query: H
     nowMs,
     approvals: waitingEnrolments(state, nowMs).map(({ enrolment }) => enrolment.id),
     absentCandidates: candidates.filter((id) => !sources.memberLiveness.get(id, nowMs).isAnswering),
+    rejectingCandidates: sources.memberLiveness.listRejectingCandidates(state, nowMs),
     freshness: freshnessOf(state, nowMs),
   };
   // A wrong clock comes first, because it also makes documents and epochs appear expired.

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type CoordinatorState, LocalFleet } from '@secagg/protocol';
+import { type CoordinatorState, LocalFleet, startEpoch } from '@secagg/protocol';
 import { defaultFields, type FleetPolicy } from '@secagg/schema';
 import { MemberLiveness } from './member-liveness';
 
@@ -54,6 +54,19 @@ it('marks a committee without spare members as lost if replacements exist', () =
   expect(isLost(state, [0, 4, 5])).toBe(true);
   expect(isLost(state, [0, 5])).toBe(false);
   expect(isLost(createState(4), [0, 1, 2])).toBe(false);
+});
+
+it('shares a rejected seat with other replicas, until the candidate takes one', () => {
+  const fleet = new LocalFleet({ routers: 4, committee: { size: 4, threshold: 2 }, random: randomBytes, nowMs: start });
+  const { coordinator } = fleet;
+  const [one, other] = [new MemberLiveness(start), new MemberLiveness(start)];
+  one.recordPoll('router-0', start);
+  one.recordRejectedSeat('router-0', coordinator.commit(startEpoch(coordinator.state, MINUTE_MS, start)).epoch);
+  other.merge(one.serialize());
+  expect(other.listRejectingCandidates(coordinator.state, start)).toEqual(['router-0']);
+  coordinator.commit(startEpoch(coordinator.state, MINUTE_MS, start));
+  fleet.members[0].work(coordinator, start);
+  expect(other.listRejectingCandidates(coordinator.state, start)).toEqual([]);
 });
 
 it('reports when a member last polled and whether it is responsive', () => {

@@ -25,6 +25,8 @@ interface Idle {
 export class MemberLiveness {
   private readonly lastMs = new Map<string, number>();
   private readonly idle = new Map<string, Idle>();
+  /** The latest epoch in which each candidate has handled the request for a seat without taking one. */
+  private readonly rejectedSeats = new Map<string, number>();
   /** The epoch that was active at the last update. */
   private epoch = 0;
 
@@ -35,14 +37,34 @@ export class MemberLiveness {
     this.lastMs.set(member, nowMs);
   }
 
+  recordRejectedSeat(member: string, epoch: number): void {
+    this.rejectedSeats.set(member, epoch);
+  }
+
+  /** Returns the candidates that are polling, and have taken no seat since they rejected one. */
+  listRejectingCandidates(state: CoordinatorState, nowMs: number): string[] {
+    const { epoch: active, epochs } = state;
+    return listEligibleCandidates(state, nowMs).filter((id) => {
+      const rejected = this.rejectedSeats.get(id);
+      if (rejected === undefined || !epochs.has(rejected) || !this.isAnswering(id, nowMs)) return false;
+      // A full committee has formed without this candidate.
+      if (active && active.body.epoch >= rejected && active.size === state.view.policy.committee.size) return false;
+      return ![...epochs].some(([number, { seats }]) => number >= rejected && seats.has(id));
+    });
+  }
+
   /** Serialises the poll times for other replicas, because each replica sees only the polls that it serves. */
   serialize(): string[] {
-    return [...this.lastMs].map((entry) => JSON.stringify(entry));
+    return [...this.lastMs].map(([member, lastMs]) => {
+      const rejected = this.rejectedSeats.get(member);
+      return JSON.stringify(rejected === undefined ? [member, lastMs] : [member, lastMs, rejected]);
+    });
   }
 
   merge(entries: readonly string[]): void {
     for (const entry of entries) {
-      const [member, lastMs] = JSON.parse(entry) as [string, number];
+      const [member, lastMs, rejected = 0] = JSON.parse(entry) as [string, number, number?];
+      if (rejected > (this.rejectedSeats.get(member) ?? 0)) this.recordRejectedSeat(member, rejected);
       if (lastMs > (this.lastMs.get(member) ?? 0)) this.recordPoll(member, lastMs);
     }
   }

@@ -57,6 +57,32 @@ it('names the candidate whose seat is empty', () => {
   ]);
 });
 
+describe('when running candidates reject their seats', () => {
+  it('does not advise starting them if there is no committee', () =>
+    expect(found({ epoch: null, rejectingCandidates: ['router-0', 'router-1'] })).toEqual([
+      ['seats_rejected', 'broken'],
+    ]));
+
+  it('also reports the stopped candidates if too few are running', () =>
+    expect(
+      found({ epoch: null, rejectingCandidates: ['router-0'], absentCandidates: ['router-1', 'router-2'] }),
+    ).toEqual([
+      ['seats_rejected', 'broken'],
+      ['no_epoch', 'broken'],
+    ]));
+
+  it('does not advise starting the candidate whose seat is empty', () =>
+    expect(found({ epoch: createEpoch(true, true, true), rejectingCandidates: ['router-3'] })).toEqual([
+      ['seats_rejected', 'due'],
+    ]));
+
+  it('names them only to a caller that may see the parties', () => {
+    const facts = fleet({ epoch: null, rejectingCandidates: ['router-0'] });
+    expect(listFleetActions(facts, true)[0].detail).toContain('router-0');
+    expect(listFleetActions(facts, false)[0].detail).not.toContain('router-0');
+  });
+});
+
 describe('when a candidate is revoked', () => {
   const revoked = { ...view, revoked: new Set([Number(view.certificates.get('router-2' as PartyId)?.serial)]) };
   const epoch = { epoch: 1, not_after: '', members: [0, 1, 3].map((i) => member(`router-${i}`, true)) };
