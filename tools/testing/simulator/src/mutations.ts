@@ -41,6 +41,31 @@ export const HIDDEN_ENCRYPTION: Mutation = {
   scene: 'status-healthy',
 };
 
+/** Each of these bugs needs a coordinator that has lost its database. */
+export const RECOVERY_BUGS: readonly Mutation[] = [
+  {
+    name: "a restored coordinator ignores the members' certificates",
+    file: 'libs/protocol/src/core/coordinator/progress-proofs.ts',
+    find: 'if (state.epoch && !isSkippedEpoch(state, state.epoch.body.epoch)) return false;',
+    replace: 'if (state.epoch) return false;',
+    scene: 'recoveries',
+  },
+  {
+    name: 'a recovery skips as many epochs as rounds',
+    file: 'libs/protocol/src/core/coordinator/numbering.ts',
+    find: '(nowMs - fromMs) / SETUP_INTERVAL_MS',
+    replace: '(nowMs - fromMs) / ROUND_INTERVAL_MS',
+    scene: 'recoveries',
+  },
+  {
+    name: "a restored coordinator announces rounds in its backup's epoch",
+    file: 'libs/protocol/src/core/coordinator/epochs.ts',
+    find: 'if (!epoch || isSkippedEpoch(state, epoch.body.epoch)) return undefined;',
+    replace: 'if (!epoch) return undefined;',
+    scene: 'recoveries',
+  },
+];
+
 export const mutations: readonly Mutation[] = [
   {
     name: 'a node commits without syncing to disk',
@@ -264,6 +289,7 @@ export const mutations: readonly Mutation[] = [
   },
   ...SYMPTOMS.map(disableSymptom),
   HIDDEN_ENCRYPTION,
+  ...RECOVERY_BUGS,
 ];
 
 export const listPatches = (mutation: Mutation): Patch[] =>

@@ -11,7 +11,17 @@ export interface NewFleet {
   readonly plan: object;
 }
 
+/** The command takes about a second, and scenarios replace everything in its output that differs between runs. */
+const cache = new Map<string, NewFleet>();
+
 export function readNewFleet(directory: string, nodes: readonly string[], models: readonly string[]): NewFleet {
+  const key = JSON.stringify([nodes, models]);
+  const fleet = cache.get(key) ?? initialiseFleet(directory, nodes, models);
+  cache.set(key, fleet);
+  return fleet;
+}
+
+function initialiseFleet(directory: string, nodes: readonly string[], models: readonly string[]): NewFleet {
   const cli = fileURLToPath(new URL('../cli/main.js', import.meta.url));
   const command = `fleet init new --cluster default --coordinator http://127.0.0.1:8400 --models ${models.join()}`;
   execFileSync(process.execPath, [cli, ...command.split(' '), '--owners', 'several', '--nodes', nodes.join()], {

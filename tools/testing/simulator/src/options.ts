@@ -41,7 +41,7 @@ const command = () =>
     )
     .option(
       '--scene <name>',
-      'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts, periods and status)',
+      'scene that every seed runs after the faults stop (see tools/testing/simulator/src/scenes.ts, periods, status and recoveries)',
     )
     .option('--verified', 'make every fleet verify inputs, and attack it (default: every fifth seed without a scene)')
     .option(

@@ -18,6 +18,7 @@ import { UnsafeDraw } from '@secagg/test-support/random';
 import { runDeadNode } from './dead-node';
 import { InputAttacks } from './input-attacks';
 import { periodScenes } from './periods';
+import { RECOVERIES, runRecoveries } from './recoveries';
 import { scenes } from './scenes';
 import { SCENE_EVERY } from './seed-plan';
 import { type Stage } from './stage';
@@ -66,6 +67,7 @@ export async function runScenario(stage: Stage): Promise<ScenarioResult> {
   const { workload, chaos, platform } = stage;
   const scene = selectScene(stage);
   if (scene === DEAD_NODE) return { rounds: { published: await runDeadNode(stage) }, epochChanges: 0 };
+  if (scene === RECOVERIES) return { rounds: await runRecoveries(stage), epochChanges: 0 };
   const periodScene = periodScenes[workload.scene ?? ''];
   if (periodScene) return periodScene(stage).then(() => ({ rounds: {}, epochChanges: 0 }));
   const statusScene = statusScenes[workload.scene ?? ''];

@@ -67,6 +67,8 @@ export class Stage {
   reportFilter: ReportFilter = (honest) => honest;
   /** Observes the traffic between the nodes and the coordinator. */
   witness: Witness | undefined;
+  /** The beginnings of the error messages that the scene causes on purpose. */
+  readonly plannedErrors: string[] = [];
   private readonly addresses = new Map<string, string>();
   private readonly networkFaults: NetworkFaults;
 
@@ -80,6 +82,7 @@ export class Stage {
     const { scheduler } = platform;
     this.kind = selectKind(Number(seed), workload);
     const onError = (party: string, text: string) => {
+      if (this.plannedErrors.some((start) => text.startsWith(start))) return;
       if (!(hasProofs(this.kind) && text.startsWith(EVIDENCE_LOGGED))) this.trouble(party, `logged an error: ${text}`);
     };
     this.log = new EventLog(scheduler, onError, print);
@@ -121,13 +124,13 @@ export class Stage {
    * Takes a snapshot of a machine's disk. The returned function restores the snapshot, optionally marked as a backup,
    * and returns its age in milliseconds. The machine must be stopped first.
    */
-  readonly image = (name: string): ((isBackup: boolean) => number) => {
+  readonly image = (name: string): ((isBackup: boolean, assumedRounds?: number) => number) => {
     const readClock = (): number => this.platform.scheduler.nowMs + this.chaos.getClockOffset(name);
     const madeAtMs = readClock();
     const restore = (this.machines.get(name) as Machine).image();
-    return (isBackup) => {
+    return (isBackup, assumedRounds) => {
       const folder = restore();
-      if (isBackup) flagAsBackup(folder, Math.floor(BEGINNING_MS + madeAtMs));
+      if (isBackup) flagAsBackup(folder, Math.floor(BEGINNING_MS + madeAtMs), assumedRounds);
       return readClock() - madeAtMs;
     };
   };

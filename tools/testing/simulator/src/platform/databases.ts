@@ -13,10 +13,11 @@ export type Disk = (party: Party) => boolean;
 const COMMITS = /^\s*commit/i;
 const WRITES = /^\s*(insert|update|delete|replace|create)/i;
 
-/** Marks a coordinator database as a backup, in the same way as `secagg backup`. */
-export function flagAsBackup(directory: string, madeAtMs: number): void {
+/** Marks a coordinator database as a backup, in the same way as `secagg backup` and `secagg restore`. */
+export function flagAsBackup(directory: string, madeAtMs: number, assumedRounds?: number): void {
   const database = new Libsql(join(directory, 'coordinator.db'));
-  database.prepare('INSERT INTO backup_mark (id, made_at_ms) VALUES (1, ?)').run([madeAtMs]);
+  const insert = database.prepare('INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (1, ?, ?)');
+  insert.run([madeAtMs, assumedRounds ?? null]);
   database.close();
 }
 

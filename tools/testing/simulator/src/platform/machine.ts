@@ -1,5 +1,5 @@
 /** A simulated machine with a disk and one service, which a supervisor restarts whenever it exits. */
-import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { formatStack } from '@secagg/sandbox/report';
 import { type EventLog } from './event-log';
@@ -37,6 +37,7 @@ export class Machine {
   private known: Contents = { bytes: 0, rows: {} };
   private party: Party | undefined;
   private runs = 0;
+  private images = 0;
   private isWanted = false;
   private readonly started = new Set<() => void>();
 
@@ -101,13 +102,13 @@ export class Machine {
    * @returns a function that restores the snapshot; the service must be stopped first
    */
   image(): () => string {
-    const copy = join(this.options.folder, `image-${this.runs}`);
+    const copy = join(this.options.folder, `image-${this.images++}`);
     copyFiles(this.dataDir, copy);
     return () => {
       if (this.party) throw new Error(`cannot restore the disk of ${this.name} while it is running`);
       rmSync(this.dataDir, { recursive: true });
       this.runs += 1;
-      renameSync(copy, this.dataDir);
+      copyFiles(copy, this.dataDir);
       this.log.add(this.name, 'disk restored from a snapshot');
       return this.dataDir;
     };

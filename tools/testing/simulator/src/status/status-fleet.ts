@@ -45,7 +45,7 @@ export class StatusFleet {
   readonly history: FleetHistory;
   /** The number of the last finished round. */
   latestRound = 0;
-  private readonly api: CoordinatorClient;
+  readonly api: CoordinatorClient;
 
   /** @param skippedMs the time by which all clocks are ahead of the simulation's own clock */
   constructor(
