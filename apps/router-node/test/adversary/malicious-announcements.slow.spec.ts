@@ -155,7 +155,8 @@ const announcements: Record<string, Attack> = {
     run: lure(() => ({ groups: 2 })),
   },
   'pairs that the policy does not sign': {
-    layers: ['policy.layout'],
+    // With quotas, the store also rejects a round whose pairs differ from its own.
+    layers: ['policy.layout', 'fleet.newest'],
     run: lure(() => ({ layout: { ...fair.config.layout, keys: ['m2:general'] } })),
   },
   'a round without a period': { layers: ['period.length'], run: lure(() => ({ start_ms: undefined })) },
