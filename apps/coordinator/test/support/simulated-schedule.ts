@@ -103,6 +103,7 @@ export class SimulatedSchedule {
         get: () => ({ isAnswering: true }),
         hasObservedFullWindow: () => true,
         isIdle: () => false,
+        listRejectingCandidates: () => [],
       },
       readiness: { listConditions: () => [] },
       routerActivity: new RouterActivity(),
