@@ -54,7 +54,7 @@ describe('with the guarantee of a recommended policy', () => {
     expect(String([privacy, privacySummary])).not.toMatch(/busy|12\.1|at a limit/);
   });
 
-  it('states the higher figures without quotas', () => {
+  it('states the higher epsilon without quotas', () => {
     const { privacy, privacySummary } = record(false, { maxRequestsPerRound: 100_000 });
     for (const text of [privacy, privacySummary]) expect(String(text)).toContain('0.73 per round and 12.1 in any 30');
     expect(String(privacy)).toContain('at most 100000 observations');

@@ -25,7 +25,7 @@ it('states no second figure with quotas', () => {
   expect(summarise({})).not.toMatch(/busy|epsilon of up to/);
 });
 
-it("replaces the ledger's figures with a higher bound", () => {
+it("replaces the ledger's values with a higher bound", () => {
   const epsilon = { budget: 45.81, spent: 4.5, remaining: 45, request: 1.9, round: 2.211 };
   const text = summarise({}, { quotas: false, factor: 16, reason: 'The store is full.', epsilon });
   expect(text).toMatch(/at most 4\.50\..*at most 1\.90\..*up to 2\.22 in a round, and 45\.9 if .* The store is full/);

@@ -39,7 +39,7 @@ describe('jobs', () => {
 });
 
 describe('a job that shares its time', () => {
-  /** Runs six steps of 10 ms beside an endless supply of other jobs, and returns the order of all steps. */
+  /** Runs six steps of 10 ms while other jobs keep arriving, and returns the order of all steps. */
   async function listSteps(urgency: 'routine' | 'maintenance' | 'claim', otherMs: number): Promise<string> {
     let [clockMs, seen] = [0, ''];
     const jobs = new Jobs(() => clockMs);

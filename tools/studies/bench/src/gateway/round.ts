@@ -1,4 +1,4 @@
-/** Runs a round with the gateway's node, measures how it responds meanwhile, and checks what it contributed. */
+/** Runs a round with the gateway's node, measures its responses during the round, and checks its contribution. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type RoundConfig, roundConfigMessage } from '@secagg/schema';
 import { findPairQuota, GENERAL_TASK, type PairQuota, SCORES_PER_PAIR } from '@secagg/schema/internal';

@@ -25,7 +25,7 @@ export interface Score {
   readonly quality: number;
 }
 
-/** What the gateway has sent for one model. */
+/** The totals of the gateway's reports for one model. */
 export interface ModelTraffic {
   readonly model: string;
   requests: number;

@@ -6,7 +6,7 @@ export interface Loss {
   readonly kind: 'empty-start' | 'new-key' | 'restore';
   /** The index of the backup to restore. Backup 0 precedes the first round, and one more follows each step. */
   readonly backup: number;
-  /** What happens between the recovery and the next loss. */
+  /** The events between the recovery and the next loss. */
   readonly then: 'nothing' | 'round' | 'day';
 }
 
