@@ -132,11 +132,13 @@ describe('with a random mix of reports on every route', () => {
     const reasons = {
       stale,
       routed,
+      // Each score has an id of its own, so it finds no request.
+      unmatched_score: total.scores,
       unlisted: period.unlisted + earlier.unlisted,
       unsampled: period.valid - sampled + earlier.unsampled,
     };
     const omitted = Object.fromEntries(Object.entries(reasons).filter(([, count]) => count > 0));
-    const counted = total.scores + total.published + sampled;
+    const counted = total.published + sampled;
     expect(reports?.outcomes).toEqual({ counted, omitted, skipped, rejected });
     expect(Object.values(omitted).reduce((sum, count) => sum + count, counted + skipped + rejected)).toBe(total.sent);
     expect(requests?.received).toBe(period.valid + period.unlisted + period.stale);
