@@ -28,8 +28,8 @@ export class SessionCheck {
     for (const pool of this.pools) {
       if (this.hasLostSettings || pool.idleCount === 0 || (await checkConnection(pool))) continue;
       this.hasLostSettings = true;
-      const { detail, ...fields } = summarise(sessionSettingsLost());
-      this.logger.error(fields, detail);
+      const { reason, detail, action } = summarise(sessionSettingsLost());
+      this.logger.error({ reason, action }, detail);
     }
   }
 

@@ -18,7 +18,8 @@ export function applyReach({ config, log }: Pick<Node, 'config' | 'log'>, journa
   const { reachFrom: from = 0 } = config;
   if (from === (journal.state.reachFrom ?? 0)) return;
   journal.append([{ type: 'reach-extended', from }]);
-  if (from > 0) log.warn({ from }, `accepting distant round and epoch numbers, because ${named('reachFrom')} is set`);
+  if (from > 0)
+    log.warn({ reach_from: from }, `accepting distant round and epoch numbers, because ${named('reachFrom')} is set`);
 }
 
 /**
