@@ -5,6 +5,7 @@
 import { auditTranscript } from '@secagg/protocol';
 import { type RoundConfig, transcriptMessage } from '@secagg/schema';
 import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import * as fc from 'fast-check';
 import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
@@ -52,7 +53,8 @@ beforeAll(async () => {
   for (const { common, extra, tasks } of pairs)
     await Promise.all([report(nodes[0], common, tasks[0]), report(nodes[1], [extra, ...common], tasks[1])]);
   await eventually('an epoch', () => coordinator.local.state.epoch !== undefined);
-  const key = await coordinator.publishRound(nodes);
+  // With quotas, a node allows time for the places of every pair, however few requests it has.
+  const key = await coordinator.publishRound(nodes, { durationMs: HELD_ROUND_MS + 30_000 });
 
   ({ config } = coordinator.round(key).verified);
   const transcript = transcriptMessage.decode(coordinator.local.publish(key));
