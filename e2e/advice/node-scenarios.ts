@@ -1,4 +1,4 @@
-/** The commands that a node's status advises. Only the node that has the conditions runs. */
+/** The commands that a node's status advises. Usually, only the node that has the conditions runs. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort } from '@secagg/test-support/ports';
@@ -173,6 +173,8 @@ export const NODE_SCENARIOS: readonly Scenario[] = [
       await fleet.startCoordinator();
       await fleet.enrol();
       await restartNode(fleet, { SECAGG_MAX_OBSERVATIONS: '100' });
+      // The switch to quotas checks the version of every node.
+      await fleet.startNodes();
     },
     cases: [
       {
