@@ -9,7 +9,8 @@ const state = (phases: readonly ReturnType<typeof round>[], hasEpoch = true) =>
   ({
     rounds: new Map(phases.map((each, index) => [`${index}`, each])),
     view: { policy: { committee: { max_epoch_ms: 1000 }, clock_tolerance_ms: 0 } },
-    ...(hasEpoch ? { epoch: { body: { not_after_ms: nowMs + 1 } } } : {}),
+    numbering: { epochsSkippedTo: 0 },
+    ...(hasEpoch ? { epoch: { body: { epoch: 1, not_after_ms: nowMs + 1 } } } : {}),
   }) as unknown as CoordinatorState;
 interface Next {
   readonly trigger?: Trigger['kind'];
