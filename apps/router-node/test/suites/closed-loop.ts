@@ -9,6 +9,7 @@ import { auditTranscript } from '@secagg/protocol';
 import { type RouteRequest } from '@secagg/routing';
 import { uniform } from '@secagg/test-support/random';
 import { eventually } from '@secagg/test-support/wait';
+import { HELD_ROUND_MS } from '@secagg/testbed/held-round';
 import { accumulate, defaultFields, type RewardObservation, type RoundConfig, transcriptMessage } from '@secagg/schema';
 import * as undici from 'undici';
 import { TrialService } from '../../src/rounds/trial-service';
@@ -190,7 +191,9 @@ async function runControl(): Promise<void> {
 
 async function publishRound(): Promise<void> {
   const keys = ALL.flatMap((scenario) => [0, 1].flatMap((side) => listKeys(scenario, side))).sort();
-  const key = await coordinator.publishRound(nodes, { keys, fields: defaultFields({ quality: true }) });
+  // With quotas, a node allows time for the places of every pair, however few requests it has.
+  const plan = { keys, fields: defaultFields({ quality: true }), durationMs: 2 * HELD_ROUND_MS };
+  const key = await coordinator.publishRound(nodes, plan);
   ({ config } = coordinator.round(key).verified);
   const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
   if (!('sums' in audited)) throw new Error('the round has no sums');
@@ -215,6 +218,8 @@ async function runScenarios(preset: Preset): Promise<void> {
     pairs: {
       models: ALL.flatMap(listModels),
       tasks: ALL.flatMap((scenario) => [0, 1].map((side) => getTask(scenario, side))),
+      // This exceeds every history. With so many pairs, the default makes the send slot much longer.
+      maxRequests: 2 * LATER_REQUESTS,
     },
   });
   coordinator = new CoordinatorDouble(fleet);
@@ -223,8 +228,6 @@ async function runScenarios(preset: Preset): Promise<void> {
   const settings = {
     SECAGG_SCORED_SHARE: String(SCORED_SHARE),
     SECAGG_MAX_COST_RATIO: '2',
-    // This exceeds every history. With so many pairs, the default makes the send slot too long for a held round.
-    ...(isRecommended && { SECAGG_MAX_REQUESTS_PER_ROUND: '2000' }),
     SECAGG_LOG_LEVEL: 'warn',
   };
   await coordinator.listen();
