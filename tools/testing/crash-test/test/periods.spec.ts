@@ -17,7 +17,8 @@ it('starts the first period at the last round before the upgrade', async () => {
   await fleet.report();
   await fleet.kill();
   processes.findProgram = findShippedProgram;
-  fleet.signPolicy('recommended');
+  // An upgrade does not add quotas, because that switch discards the current period.
+  fleet.signPolicy('without-quotas');
   await fleet.start();
   const { config, requests } = await processes.publishRound();
   expect(config.start_ms).toBe(before.config.round_time_ms);

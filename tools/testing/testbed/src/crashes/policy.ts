@@ -15,6 +15,8 @@ interface AttributionOptions {
   readonly maxRequests?: number;
   /** Closes each router's own pairs, so that only their presence shows its requests. Defaults to none. */
   readonly minimum?: PairMinimum | undefined;
+  /** Defaults to true. */
+  readonly quotas?: boolean;
 }
 
 /**

@@ -29,12 +29,12 @@ const LIMIT_MS = 600_000;
 const ONCE = { attempts: 1, timeoutMs: 10_000 };
 
 /**
- * - `recommended` has signed pairs, proofs and periods, and only members can read results.
- * - `without-periods` differs from it only in the periods.
+ * - `recommended` has signed pairs, proofs, quotas and periods, and only members can read results.
+ * - `without-quotas` and `without-periods` differ from it only in that respect.
  * - `without-pairs` has periods and a signed layout for signals, but the coordinator chooses the catalogue.
  * - `basic` has neither periods nor a signed layout.
  */
-export type PeriodPolicy = 'recommended' | 'without-periods' | 'without-pairs' | 'basic';
+export type PeriodPolicy = 'recommended' | 'without-quotas' | 'without-periods' | 'without-pairs' | 'basic';
 
 export interface PeriodFleetOptions {
   readonly policy: PeriodPolicy;
@@ -56,8 +56,9 @@ function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<Clus
   if (policy === 'basic') return {};
   if (policy === 'without-pairs')
     return { periods: { min_ms: periodMs }, layout: createSignedLayout({ input: 'signals', measures: MEASURES }) };
-  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs });
-  return policy === 'recommended' ? { ...terms, periods } : terms;
+  const quotas = policy !== 'without-quotas';
+  const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs, quotas });
+  return policy === 'without-periods' ? terms : { ...terms, periods };
 }
 
 export class PeriodFleet extends FleetFiles {
