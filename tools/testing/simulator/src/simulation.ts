@@ -62,10 +62,14 @@ export async function simulate(platform: Platform<typeof Scenario>, { seed, trac
   const { problems, log, coverage, sizes } = stage;
   const events = problems.length > 0 ? log.last(undefined, EVENTS_SHOWN) : [];
   const machines = [...stage.machines.values()];
-  driver.die();
-  for (const machine of machines) await machine.kill();
-  await scheduler.finish();
-  process.off('unhandledRejection', onRejection);
+  try {
+    driver.die();
+    for (const machine of machines) await machine.kill();
+    await scheduler.finish();
+  } finally {
+    // The listener would otherwise swallow this function's own failure, and the caller would wait forever.
+    process.off('unhandledRejection', onRejection);
+  }
   rmSync(stage.folder, { recursive: true, force: true });
   const { user, system } = process.cpuUsage(before);
   return {

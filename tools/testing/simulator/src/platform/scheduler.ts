@@ -77,7 +77,8 @@ export class Scheduler {
 
   /** Runs the pending cleanup, such as closing files, after all parties have exited. */
   async finish(): Promise<void> {
-    for (let entry = this.queue.pop(); entry && entry.atMs <= this.nowMs; entry = this.queue.pop()) entry.act?.();
+    for (let entry = this.queue.pop(); entry && entry.atMs <= this.nowMs; entry = this.queue.pop())
+      if (entry.owner.isAlive) entry.act?.();
     this.queue = [];
     await yieldToEventLoop();
   }
