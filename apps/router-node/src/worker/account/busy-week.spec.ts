@@ -7,6 +7,7 @@ describe('over a week at 1/500 of the rate and the limits', () => {
   it('follows a change within one round, with flat disk use', async () => {
     const records = await simulateBusyWeek(directory(), 500, 4);
     expect(measureWorstError(records)).toBeLessThan(6.5);
-    expect(measureGrowth(records, 'diskMb')).toBeLessThan(1.15);
+    // The records of rounds and the account do not shrink with the scale, and add about 15% to this small store.
+    expect(measureGrowth(records, 'diskMb')).toBeLessThan(1.25);
   });
 });
