@@ -18,7 +18,7 @@ it('starts the first period at the last round before the upgrade', async () => {
   await fleet.kill();
   processes.findProgram = findShippedProgram;
   // An upgrade does not add quotas, because that switch discards the current period.
-  fleet.signPolicy('without-quotas');
+  fleet.signPolicy('recommended', { quotas: false });
   await fleet.start();
   const { config, requests } = await processes.publishRound();
   expect(config.start_ms).toBe(before.config.round_time_ms);

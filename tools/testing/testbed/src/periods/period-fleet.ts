@@ -30,11 +30,11 @@ const ONCE = { attempts: 1, timeoutMs: 10_000 };
 
 /**
  * - `recommended` has signed pairs, proofs, quotas and periods, and only members can read results.
- * - `without-quotas` and `without-periods` differ from it only in that respect.
+ * - `without-periods` differs from it only in the periods.
  * - `without-pairs` has periods and a signed layout for signals, but the coordinator chooses the catalogue.
  * - `basic` has neither periods nor a signed layout.
  */
-export type PeriodPolicy = 'recommended' | 'without-quotas' | 'without-periods' | 'without-pairs' | 'basic';
+export type PeriodPolicy = 'recommended' | 'without-periods' | 'without-pairs' | 'basic';
 
 export interface PeriodFleetOptions {
   readonly policy: PeriodPolicy;
@@ -52,11 +52,10 @@ export interface PublishedCounts {
   readonly latencies?: readonly number[];
 }
 
-function createPeriodTerms(policy: PeriodPolicy, periodMs: number): Partial<ClusterPolicy> {
+function createPeriodTerms(policy: PeriodPolicy, periodMs: number, quotas: boolean): Partial<ClusterPolicy> {
   if (policy === 'basic') return {};
   if (policy === 'without-pairs')
     return { periods: { min_ms: periodMs }, layout: createSignedLayout({ input: 'signals', measures: MEASURES }) };
-  const quotas = policy !== 'without-quotas';
   const { periods, ...terms } = createAttributionTerms({ routers: ROUTERS, tasks: [], periodMs, quotas });
   return policy === 'without-periods' ? terms : { ...terms, periods };
 }
@@ -88,8 +87,8 @@ export class PeriodFleet extends FleetFiles {
     this.signPolicy(policy);
   }
 
-  signPolicy(policy: PeriodPolicy): void {
-    const terms = createPeriodTerms(policy, this.periodMs);
+  signPolicy(policy: PeriodPolicy, { quotas = true }: { readonly quotas?: boolean } = {}): void {
+    const terms = createPeriodTerms(policy, this.periodMs, quotas);
     this.signDocuments({
       ...(terms.layout && (terms.layout.pairs ? RECOMMENDED_FLEET_TERMS : { protocol_versions: [1, 3] })),
       clusters: [
