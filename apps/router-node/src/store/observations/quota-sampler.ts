@@ -86,7 +86,7 @@ export class QuotaSampler implements Sampler {
   }
 
   addBatch({ firstId, rows }: StoredBatch): number {
-    // Count the places before the batch has any.
+    // Load the counts first. A later load would include this batch, which would then count twice.
     this.countWaiting();
     const idsByPair = this.groupByPair(firstId);
     const idsByList = new Map([...idsByPair].map(([pair, ids]) => [this.openPair(pair).list, ids]));
