@@ -37,6 +37,9 @@ describe('with signalMeasures', () => {
   it.each([
     [{ quality_score: 0, quality_samples: 0 }, []],
     [{ quality_score: NaN }, [expect.stringContaining(`quality_score of "${PAIR}" was NaN`)]],
+    [{ quality_score: null }, [expect.stringContaining(`quality_score of "${PAIR}" was NaN, null`)]],
+    [{ quality_score: undefined }, [expect.stringContaining(`quality_score of "${PAIR}" was NaN, null or absent`)]],
+    [{ quality_score: null, quality_samples: 0 }, []],
   ])('counts a pair without its empty quality %p', (values, warnings) => {
     const { node, entry } = runRound(EXACT, { signalMeasures: ALL }, plain(values));
     expect([entry.total_samples, entry.quality_score]).toEqual([15_000, undefined]);

@@ -149,7 +149,7 @@ export const REPORTED_CONDITIONS = [
   defineReported(
     'signal_mean_nan',
     'due',
-    'In the last day, a signal lost [a quality or cost that was NaN](connect-your-router.md#check-what-counts).',
+    'In the last day, a signal lost [a quality or cost that was NaN, null or absent](connect-your-router.md#check-what-counts).',
   ),
   defineReported(
     'signal_values_clamped',

@@ -5,7 +5,7 @@ import { OPTIONAL_MEASURES } from './measures';
 type Fields = Record<string, unknown>;
 type OptionalMeasure = (typeof OPTIONAL_MEASURES)[number];
 
-/** A mean of NaN that should have had a value, according to its count or to the owner's declaration. */
+/** A mean that should have had a value, according to its count or to the owner's declaration. */
 export interface LostMean {
   readonly key: string;
   readonly field: OptionalMeasure['mean'];
@@ -22,6 +22,13 @@ const isPositive = (value: unknown): boolean => typeof value === 'number' && val
 const isEmpty = (entry: Fields, { mean, count }: OptionalMeasure): boolean =>
   entry[count] === 0 || isNotANumber(entry[mean]);
 
+function isLost(entry: Fields, { mean, count }: OptionalMeasure, isDeclared: boolean): boolean {
+  // JavaScript's JSON.stringify writes NaN as null, and other libraries omit a field that is null.
+  const isNullOrNaN = entry[mean] === null || isNotANumber(entry[mean]);
+  if (isDeclared) return entry[count] !== 0 && (isNullOrNaN || entry[mean] === undefined);
+  return isNullOrNaN && isPositive(entry[count]);
+}
+
 /**
  * Removes the mean and the count of each empty measure from an unvalidated signal, which it does not modify. The mean
  * must not remain, because a declaration would give a placeholder such as 0 the weight of all requests.
@@ -35,15 +42,10 @@ export function removeEmptyMeasures(
   const changed: [string, Fields][] = [];
   for (const [key, entry] of Object.entries(value.reward_signals)) {
     if (!isRecord(entry)) continue;
-    // JavaScript's JSON.stringify writes NaN as null. The parsers already treat null as absent.
-    for (const { mean, count } of OPTIONAL_MEASURES)
-      if (entry[mean] === null && isPositive(entry[count])) lost.push({ key, field: mean });
+    for (const measure of OPTIONAL_MEASURES)
+      if (isLost(entry, measure, declared.includes(measure.policyName))) lost.push({ key, field: measure.mean });
     const empty = OPTIONAL_MEASURES.filter((measure) => isEmpty(entry, measure));
     if (empty.length === 0) continue;
-    for (const { mean, count, policyName } of empty) {
-      const isExpected = isPositive(entry[count]) || declared.includes(policyName);
-      if (isExpected && isNotANumber(entry[mean])) lost.push({ key, field: mean });
-    }
     const removed = new Set<string>(empty.flatMap(({ mean, count }) => [mean, count]));
     changed.push([key, Object.fromEntries(Object.entries(entry).filter(([name]) => !removed.has(name)))]);
   }

@@ -10,7 +10,7 @@ export interface ParsedSignal {
   readonly signal: RequestSignal;
   /** Present if requests were dropped because of their names. */
   readonly warning: SignalWarning | undefined;
-  /** Present if a mean was NaN although requests should have had its measure. */
+  /** Present if a mean was NaN, null or absent although requests should have had its measure. */
   readonly nanWarning: SignalWarning | undefined;
   readonly notes: readonly SignalWarning[];
 }
@@ -64,10 +64,11 @@ const describeLostMeans = (lost: readonly LostMean[]): SignalWarning => ({
   code: 'signal_mean_nan',
   detail:
     `the ${[...new Set(lost.map(({ field }) => field))].join(' and ')} of ` +
-    `${formatNames([...new Set(lost.map(({ key }) => key))])} was NaN or null and did not count, although its count ` +
-    'or a declaration promises a value; epsilon does not cover a request that makes a mean NaN',
+    `${formatNames([...new Set(lost.map(({ key }) => key))])} was NaN, null or absent, although its count ` +
+    'or a declaration promises a value; epsilon does not cover a request that removes a mean',
   action:
-    'make the router average only the requests that have a value, and send their number in quality_samples or cost_samples',
+    'make the router average only the requests that have a value, and send their number, even 0, in quality_samples ' +
+    'or cost_samples; list a measure in signalMeasures only if every request has it',
 });
 
 const describeInvalidNames = (keys: readonly string[], requests: number): SignalWarning => ({

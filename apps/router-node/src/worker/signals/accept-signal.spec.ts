@@ -300,10 +300,17 @@ describe('with an unmodified GAP-371 router', () => {
       ['NaN', '4', false, true],
       ['null', '4', false, true],
       ['NaN', 'null', true, true],
+      ['null', 'absent', true, true],
+      ['absent', 'absent', true, true],
+      ['absent', '4', true, true],
+      ['null', 'absent', false, false],
+      ['NaN', '0', true, false],
+      ['null', '0', true, false],
+      ['absent', '0', true, false],
     ])('counts the rest (mean %s, count %s, declared: %s)', (value, samples, isDeclared, warns) => {
       const text = JSON.stringify(createPlainSignal(1, { empty: 0 })).replace(
-        '"empty":0',
-        `"${mean}":${value},"${count}":${samples}`,
+        ',"empty":0',
+        [`,"${mean}":${value}`, `,"${count}":${samples}`].filter((field) => !field.endsWith('absent')).join(''),
       );
       const declared = isDeclared && { signalMeasures: [measure as 'cost'], signalMaxCostUsdPerToken: 1e-4 };
       expect(acceptSignal(store, { body: Buffer.from(text) }, { ...RULES, ...declared }, nowMs)).toBe(10);
