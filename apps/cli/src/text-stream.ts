@@ -1,18 +1,21 @@
-/** Decompresses and decodes a file of prompts, one chunk at a time. */
+/** Decompresses and decodes a text file, one chunk at a time. */
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { toFields } from '@secagg/comparison';
 import { InvalidValueError } from '@secagg/host';
 
-const MAX_FILE_BYTES = 256 * 1024 * 1024;
 const SIGNATURE_BYTES = 4;
 /** Each conversion of a Windows file to Windows line endings adds a carriage return. */
 const LINE_BREAK = /\r{1,8}\n|\r/g;
 const FINAL_LINE_BREAK = /\r{0,8}\n?$/;
 const MAX_LINE_BREAK_LENGTH = 9;
 
-export function checkFileSize(bytes: number): void {
-  if (bytes > MAX_FILE_BYTES) throw new InvalidValueError('is larger than 256 MiB; a few thousand prompts are enough');
+export interface TextRules {
+  /** Receives the number of bytes that have been decompressed so far, and throws if they are too many. */
+  readonly checkSize: (bytes: number) => void;
+  /** The fix for a ZIP file. */
+  readonly archiveAdvice: string;
+  /** The fix for a file in another encoding. */
+  readonly encodingAdvice: string;
 }
 
 /** Returns the first chunks, which have at least `length` elements unless the stream is shorter, and the whole stream. */
@@ -39,11 +42,11 @@ export async function peek<T extends string | Buffer>(
  * Yields the text with `\n` as its line separator.
  * @throws InvalidValueError if the content is too large, damaged or not text
  */
-export async function* readText(file: AsyncIterable<Buffer>): AsyncGenerator<string> {
+export async function* streamText(file: AsyncIterable<Buffer>, rules: TextRules): AsyncGenerator<string> {
   // Files that were joined have a byte order mark at the start of a line.
   const normalise = (text: string): string => text.replace(LINE_BREAK, '\n').replaceAll('\n\uFEFF', '\n');
   let pending = '';
-  for await (const chunk of decode(decompress(file))) {
+  for await (const chunk of decode(decompress(file), rules)) {
     const text = pending + chunk;
     [pending] = FINAL_LINE_BREAK.exec(text.slice(-MAX_LINE_BREAK_LENGTH))!;
     yield normalise(text.slice(0, text.length - pending.length));
@@ -58,16 +61,26 @@ async function* decompress(file: AsyncIterable<Buffer>): AsyncGenerator<Buffer> 
     // The iteration throws any error that the callback receives.
     yield* isCompressed ? pipeline(chunks, createGunzip(), () => undefined) : chunks;
   } catch (error) {
-    throw String(toFields(error).code).startsWith('Z_') ? new InvalidValueError('is a damaged gzip file') : error;
+    const { code } = error as NodeJS.ErrnoException;
+    throw String(code).startsWith('Z_') ? new InvalidValueError('is a damaged gzip file') : error;
   }
 }
 
-async function* decode(bytes: AsyncIterable<Buffer>): AsyncGenerator<string> {
+/**
+ * PowerShell and Excel's "Unicode text" write UTF-16 with a byte order mark. Without that mark, the zero bytes of ASCII
+ * characters reveal the byte order.
+ * @param signature the first four bytes, in hexadecimal
+ */
+function detectEncoding(signature: string): string {
+  if (/^(fffe|(?!00)..00(?!00)..00)/.test(signature)) return 'utf-16le';
+  return /^(feff|00(?!00)..00(?!00))/.test(signature) ? 'utf-16be' : 'utf-8';
+}
+
+async function* decode(bytes: AsyncIterable<Buffer>, rules: TextRules): AsyncGenerator<string> {
   const [head, chunks] = await peek(bytes, SIGNATURE_BYTES);
   const signature = Buffer.concat(head).toString('hex', 0, SIGNATURE_BYTES);
-  if (signature === '504b0304') throw new InvalidValueError('is a spreadsheet or an archive; save it as CSV');
-  // PowerShell and Excel's "Unicode text" write UTF-16 with a byte order mark.
-  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[signature.slice(0, 4)] ?? 'utf-8';
+  if (signature === '504b0304') throw new InvalidValueError(`is a spreadsheet or an archive; ${rules.archiveAdvice}`);
+  const encoding = detectEncoding(signature);
   const decoder = new TextDecoder(encoding, { fatal: encoding === 'utf-8' });
   let size = 0;
   let line = 1;
@@ -83,13 +96,13 @@ async function* decode(bytes: AsyncIterable<Buffer>): AsyncGenerator<string> {
         .replace(/^\uFFFD+/, '')
         .split('\uFFFD', 1);
       throw new InvalidValueError(
-        `is not saved as UTF-8 (invalid byte at line ${line + countLineBreaks(valid)}); in Excel, save it as "CSV UTF-8"`,
+        `is not saved as UTF-8 (invalid byte at line ${line + countLineBreaks(valid)}); ${rules.encodingAdvice}`,
       );
     }
   };
   for await (const chunk of chunks) {
     size += chunk.length;
-    checkFileSize(size);
+    rules.checkSize(size);
     yield decodeChunk(chunk);
   }
   yield decodeChunk();
