@@ -3,4 +3,4 @@ export { checkLength } from './check-length';
 export { loadAtRestImplementation, loadSignatureImplementation } from './implementation';
 export { checkPacked } from './pad/words';
 export { getSumExcess } from './verified-inputs/bounds';
-export { getPairTruncationProbability, listRanges } from './verified-inputs/pair-ranges';
+export { getPairTruncationProbability, listRanges, MAX_PROVEN_PAIRS } from './verified-inputs/pair-ranges';

@@ -35,7 +35,7 @@ export interface Range extends Interval {
 }
 
 /** The truncation probability and the soundness error are derived for these two limits. */
-const MAX_PAIRS = 512;
+export const MAX_PROVEN_PAIRS = 512;
 const MAX_KEYS = 768;
 /** A constraint that stays below this magnitude is zero modulo p only if it is zero over the integers. */
 const MAX_MAGNITUDE = 2 ** 47;
@@ -142,9 +142,9 @@ export const getCoordinateExcess = (tail: number): number =>
 export function findRangesProblem(layout: PairLayout, tail: number): string | undefined {
   const { keys, fields } = layout;
   const pairs = keys.filter((key) => !isWatchKey(key)).length;
-  if (pairs > MAX_PAIRS)
+  if (pairs > MAX_PROVEN_PAIRS)
     return (
-      `proofs support up to ${MAX_PAIRS} model–task pairs, got ${pairs}; ` +
+      `proofs support up to ${MAX_PROVEN_PAIRS} model–task pairs, got ${pairs}; ` +
       'list fewer models or tasks, or use --verified-inputs off'
     );
   if (keys.length > MAX_KEYS)

@@ -3,6 +3,7 @@
  * no round can run. A round has two limits: its transcript must have space for every router's contribution, and its
  * words must be wide enough for their sum.
  */
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
 import { suiteHasRoom } from '@secagg/crypto';
 import { unitsToRho } from '@secagg/dp-noise';
 import { type PolicyTerms } from '@secagg/protocol';
@@ -65,7 +66,9 @@ function estimateContributionBytes({ committee }: SizeTerms, { layout }: PairClu
     return estimateProvenBytes(layout, keys, committee);
   } catch (error) {
     if (!(error instanceof SecaggError)) throw error;
-    throw new UsageError(`${error.message}; list fewer models or tasks, or use --verified-inputs off`);
+    // The error for too many pairs has its own advice.
+    const advice = keys > MAX_PROVEN_PAIRS ? '' : '; list fewer models or tasks, or use --verified-inputs off';
+    throw new UsageError(error.message + advice);
   }
 }
 
