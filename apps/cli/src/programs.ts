@@ -1,6 +1,6 @@
 /** The package's other executables, which the build places next to this one. */
 import { existsSync, realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CommandError } from './output';
 
@@ -27,6 +27,10 @@ const IN_USE = 75;
 
 export const locateProgram = (name: ProgramName): string =>
   join(dirname(realpathSync(process.argv[1])), '../..', programs[name][0], 'main.js');
+
+/** Returns the path of a shipped example, relative to the working directory. */
+export const locateExample = (name: string): string =>
+  relative('.', join(dirname(locateProgram('router-node')), '../../../examples', name));
 
 export function requireProgram(name: ProgramName): string {
   const path = locateProgram(name);

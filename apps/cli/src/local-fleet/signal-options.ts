@@ -1,4 +1,4 @@
-/** The `--signal-*` options of `fleet up --local`, which it passes to `join` for each of its nodes. */
+/** The declarations of `fleet up --local`, which it passes to `join` for each of its nodes. */
 import { isDeepStrictEqual } from 'node:util';
 import { DEFAULT_MEASURES } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
@@ -19,11 +19,11 @@ export function splitSignalOptions({
   signalClusterHash,
   signalPeriodsDisjoint,
   signalRateDecimals,
+  severalSenders,
   ...options
 }: InitOptions & NodeDeclarations): { readonly options: InitOptions; readonly declarations?: NodeDeclarations } {
-  const given = Object.entries({ signalMeasures, signalClusterHash, signalPeriodsDisjoint, signalRateDecimals }).filter(
-    ([, value]) => value !== undefined,
-  );
+  const declarations = { signalMeasures, signalClusterHash, signalPeriodsDisjoint, signalRateDecimals, severalSenders };
+  const given = Object.entries(declarations).filter(([, value]) => value !== undefined);
   return { options, ...(given.length > 0 && { declarations: Object.fromEntries(given) }) };
 }
 
@@ -35,7 +35,7 @@ export function checkSignalOptions(options: InitOptions, declarations: NodeDecla
     : { input: options.input ?? 'requests', measures: options.measures ?? DEFAULT_MEASURES };
   if (layout?.input !== 'signals')
     throw new UsageError(
-      `the --signal options require --input signals${exists ? '; pass another --dir to start such a fleet' : ''}`,
+      `--several-senders and the --signal options require --input signals${exists ? '; pass another --dir to start such a fleet' : ''}`,
     );
   checkDeclarations(layout, declarations);
 }

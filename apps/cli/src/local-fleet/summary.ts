@@ -1,5 +1,4 @@
 /** Describes a running local fleet, and the commands to try next. */
-import { dirname, join, relative } from 'node:path';
 import { detectShell, formatWithVariable, shellQuote } from '@secagg/host';
 import { findPairQuota } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
@@ -7,7 +6,7 @@ import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
 import { LOCAL_DEFAULTS } from '../authority/init/init-options';
 import { createLoginLink } from '../authority/signing/login-link';
 import { alignColumns } from '../output';
-import { locateProgram } from '../programs';
+import { locateExample } from '../programs';
 import { chooseLocalLimits, formatLocalUrl, type LocalLayout, ROWS_PER_LOCAL_NODE } from './options';
 
 /** The defaults of examples/traffic.mjs. */
@@ -23,22 +22,30 @@ export async function formatLocalFleet(
   const event = `fleet ${directory.record().fleet} is up at ${coordinator}`;
   const nodes = layout.nodes.map((node) => ({ id: node.id, url: formatLocalUrl(node) }));
   const logs = directory.at('logs');
-  const next = [...suggestTraffic(directory, layout), formatCommand(directory, 'round start --wait')];
+  const startRound = formatCommand(directory, 'round start --wait');
+  const next = [...suggestTraffic(directory, layout), startRound];
   const dashboard = isReadable
     ? await createLoginLink(coordinator, findOperatorDirectory('operator', directory))
     : `${coordinator}/dashboard/`;
   if (json) return JSON.stringify({ event, coordinator, nodes, dashboard, logs, next });
   const indent = (line: string): string => `  ${line}`;
+  // Invented traffic would distort the signals of the router whose hash the user has declared.
+  const steps = layout.declarations?.signalClusterHash
+    ? [
+        "Next, send your router's signals to the nodes. Then run this in another terminal in this directory:",
+        indent(startRound),
+      ]
+    : ['Next, in another terminal in this directory:', ...next.map(indent)];
   return [
     event,
     ...alignColumns([...nodes.map(({ id, url }) => [id, url]), ['logs', logs]]).map(indent),
-    describeLimit(directory),
+    // A node's own limit does not apply to signals.
+    ...(directory.policy().clusters[0].layout?.input === 'signals' ? [] : [describeLimit(directory)]),
     '',
     `Dashboard (a login link works once, for a minute; \`${formatCommand(directory, 'login link')}\` prints a new one):`,
     indent(dashboard),
     '',
-    'Next, in another terminal in this directory:',
-    ...next.map(indent),
+    ...steps,
     '',
     'Press Ctrl-C to stop the fleet.',
   ].join('\n');
@@ -57,9 +64,6 @@ function formatCommand({ path }: FleetDirectory, args: string): string {
   const command = `npx secagg ${args}`;
   return path === 'fleet' ? command : formatWithVariable('SECAGG_FLEET_DIR', path, command);
 }
-
-const locateExample = (name: string): string =>
-  relative('.', join(dirname(locateProgram('router-node')), '../../../examples', name));
 
 function suggestTraffic(directory: FleetDirectory, { coordinator, nodes }: LocalLayout): string[] {
   const { layout } = directory.policy().clusters[0];
