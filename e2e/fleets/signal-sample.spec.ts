@@ -1,6 +1,7 @@
 /** Follows the commands that `check-source --signals` prints for a day of plain GAP-371 signals. */
-import { execFile } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { type PublishedSignal } from '@secagg/client';
 import { findShippedProgram } from '@secagg/fixtures/programs';
 import { HOUR_MS } from '@secagg/schema/internal';
@@ -58,7 +59,7 @@ function runCheck(signals: readonly object[], ...options: string[]): Promise<{ s
     execFile(
       process.execPath,
       [findShippedProgram('cli'), ...args, ...options],
-      { cwd: fleet.root },
+      { cwd: fleet.root, env: { ...process.env, npm_lifecycle_event: '' } },
       (error, out, err) => resolve({ status: error ? error.code : 0, out: out || err }),
     );
   });
@@ -129,9 +130,7 @@ describe('with a day of exact signals', () => {
       for (const name of [...MEANS, 'total_samples'] as const) {
         const error = Number(details[key].standard_errors[name]);
         expect(Math.abs(Number(signal.reward_signals[key][name]) - truth[name])).toBeLessThan(6 * error);
-        // The prediction is for a mean at the end of its range.
-        expect(predicted[name] / error).toBeGreaterThan(0.9);
-        expect(predicted[name] / error).toBeLessThan(1.6);
+        expect(Number(predicted[name]) / error).toBeCloseTo(1, 1);
       }
     }
   });
@@ -176,4 +175,83 @@ it('accepts the rounded rates of several workers with weaker declarations', asyn
   expect([agrees, counting.requests]).toEqual([true, 48 * 757]);
   expect(commands.init).toMatch(/--measures success$/);
   expect(commands.join).toMatch(/--signal-rate-decimals 3 --several-senders$/);
+});
+
+describe('when every pair would stay encrypted', () => {
+  const day = createDay((hour) => ({ success_rate: 1, total_samples: 14 + (hour % 3) }));
+
+  it('fails', async () =>
+    expect(await readCheck(day)).toMatchObject({ agrees: false, contradictions: [{ code: 'all_pairs_encrypted' }] }));
+
+  it.each(['--every-s 86400', '--routers 30', '--owners one'])('passes with the advised %s', async (option) => {
+    const { agrees, prediction } = await readCheck(day, ...option.split(' '));
+    expect([agrees, prediction.pairs[0].outcome]).toEqual([true, 'published']);
+  });
+});
+
+it('predicts only the rounds that the budget can pay for', async () => {
+  const { observations, prediction } = await readCheck(createDay(), '--every-s', '3600');
+  expect(observations).toMatchObject([{ code: 'budget_limits_rounds' }]);
+  // The window of 31 days pays for 158 rounds with three honest routers, and these rounds have four.
+  const hours = (31 * 24) / ((158 * 4) / 3);
+  expect(prediction.period_s / 3600).toBeCloseTo(hours, 1);
+  expect(prediction.pairs[0].requests / (6 * 301)).toBeCloseTo(hours, 1);
+});
+
+it('marks a pair that the noise can leave encrypted', async () => {
+  const { prediction } = await readCheck(createDay((hour) => ({ success_rate: 1, total_samples: 27 + (hour % 3) })));
+  expect(prediction.pairs[0].borderline).toContain('total_samples');
+});
+
+it('predicts the traffic of workers that send in bursts', async () => {
+  const signals = [0, 1, 2].flatMap((hour) =>
+    [0, 1, 2, 3].map((worker) => createSignal(worker, hour, Date.UTC(2025, 0, 1, hour, 0, worker))),
+  );
+  const { prediction } = await readCheck(signals, '--owners', 'one');
+  expect(prediction.pairs[0].requests).toBe(6 * 6 * 4 * 301);
+});
+
+describe('with more pairs than a fleet can list', () => {
+  function createWideSample(models: number) {
+    const [signal] = createDay();
+    const keys = Array.from({ length: models }, (_, index) => `model-${index}:task-${index % 14}`);
+    const entry = signal.reward_signals['gpt-4:chat'];
+    return [{ ...signal, reward_signals: Object.fromEntries(keys.map((key) => [key, entry])) }];
+  }
+
+  it('omits the tasks, and loses no request', async () => {
+    const { commands, counting, observations } = await readCheck(createWideSample(40));
+    expect(commands.init).not.toContain('--tasks');
+    expect([counting.counted, observations[0].code]).toEqual([40 * 300, 'tasks_omitted']);
+  });
+
+  it('names no foreign option if the models alone are too many', async () => {
+    const { out } = await runCheck(createWideSample(513));
+    expect(out).toContain('513 models');
+    expect(out).not.toContain('--');
+  });
+});
+
+it.each([[['--signals', 'later.json']], [['later.json']]])('adds the signals of %j', async (args) => {
+  const day = createDay();
+  writeFileSync(fleet.at('later.json'), JSON.stringify(day.slice(10)));
+  expect((await runCheck(day.slice(0, 10), ...args)).out).toContain('has 24 signals');
+});
+
+it.each(['SIGINT', 'SIGKILL'] as const)('shows progress, and leaves no file after %s', async (signal) => {
+  const directory = mkdtempSync(fleet.at('interrupted-'));
+  const env = { ...process.env, TMPDIR: directory };
+  const child = spawn(process.execPath, [findShippedProgram('cli'), 'check-source', '--signals', '-'], {
+    cwd: directory,
+    env,
+  });
+  const [first] = createDay();
+  const signals = Array.from({ length: 20_000 }, (_, index) => ({ ...first, aggregation_round: index + 1 }));
+  child.stdin.end(JSON.stringify(signals));
+  const exit = once(child, 'exit');
+  const [progress] = await once(child.stderr, 'data');
+  child.kill(signal);
+  expect(String(progress)).toMatch(/^Checked \d+ of 20000 signals/);
+  expect(await exit).toEqual([null, signal]);
+  expect(readdirSync(directory)).toEqual([]);
 });

@@ -39,6 +39,7 @@ describe('examples', () => {
     ['round', 'README', 'Start a fleet'],
     ['round start', 'README', 'Start a fleet'],
     ['check-source', 'connect-a-gateway', 'Check your instrumentation'],
+    ['check-source', 'README', 'Check your own signals'],
     ['start', 'route-requests', 'Quick start'],
     ['compare', 'find-a-cheaper-model', 'Compare a file of prompts'],
   ];
@@ -47,8 +48,11 @@ describe('examples', () => {
 
   it.each(SECTIONS)('shows a command that CI runs for %s', async (command, page, heading) => {
     const { out } = await secagg(...command.split(' '), '--help');
-    const [, example] = out.split('\nExample:\n');
-    expect(readGuideCommands(page, heading).map(getArguments)).toContain(getArguments(example));
+    const examples = out
+      .split(/\nExamples?:\n/)[1]
+      .split('\n')
+      .map(getArguments);
+    expect(readGuideCommands(page, heading).filter((line) => examples.includes(getArguments(line)))).not.toEqual([]);
   });
 
   it('covers every command under Start', async () => {

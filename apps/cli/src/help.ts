@@ -58,7 +58,7 @@ const FLEET_UP = 'secagg fleet up trial --local --models small,large,reasoning';
 const ROUND_START = 'secagg round start --wait';
 
 /** Each example is a command of the manual that CI runs, which help.spec.ts checks. The demo has its own help. */
-const EXAMPLES: Readonly<Record<string, string | undefined>> = {
+const EXAMPLES: Readonly<Record<string, string | readonly string[] | undefined>> = {
   fleet: FLEET_UP,
   'fleet up': FLEET_UP,
   'fleet init':
@@ -68,17 +68,18 @@ const EXAMPLES: Readonly<Record<string, string | undefined>> = {
   round: ROUND_START,
   'round start': ROUND_START,
   start: 'secagg start',
-  'check-source': 'secagg check-source -- python ask.py',
+  'check-source': ['secagg check-source -- python ask.py', 'secagg check-source --signals signals.jsonl'],
   compare:
     'secagg compare prompts.csv --gateway http://localhost:4000 --default claude-3-haiku ' +
     '--candidates gpt-4o-mini,gemini-flash --judge gpt-4o --max-usd 10',
 };
 
 function addExamples(command: Command): void {
-  const example = EXAMPLES[getFullName(command)];
+  const examples = [EXAMPLES[getFullName(command)] ?? []].flat();
   // PowerShell needs quotes around a list and an argument that starts with @.
-  const words = example?.split(' ').slice(1).map(shellQuote);
-  if (words) command.addHelpText('after', `\nExample:\n  ${getExecutable()} ${words.join(' ')}`);
+  const lines = examples.map((example) => [getExecutable(), ...example.split(' ').slice(1).map(shellQuote)].join(' '));
+  const heading = lines.length > 1 ? '\nExamples:' : '\nExample:';
+  if (lines.length > 0) command.addHelpText('after', [heading, ...lines].join('\n  '));
   for (const child of command.commands) addExamples(child);
 }
 

@@ -6,5 +6,6 @@ import { countSpans } from './worker/ingest/count-spans';
 import { replaySignals } from './worker/signals/replay-signals';
 
 const request = workerData as SpanCountRequest | SignalReplayRequest;
-if ('signals' in request) parentPort?.postMessage(replaySignals(request));
-else void countSpans(request).then((count) => parentPort?.postMessage(count));
+/** A number reports progress, and any other message is the result. */
+const post = (message: number | object): void => parentPort?.postMessage(message);
+void ('signals' in request ? replaySignals(request, post) : countSpans(request)).then(post);

@@ -1,5 +1,5 @@
 /** Replays the recorded spans of real libraries to a real node, and checks the tables in docs/reference/sources.md. */
-import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SCOPE_ATTRIBUTE } from '@secagg/gateway-formats/otlp/conventions';
 import { findSpanRules } from '@secagg/gateway-formats/otlp/instrumentations';
@@ -9,7 +9,6 @@ import { type ExportRequest } from '@secagg/mock-services/otlp';
 import { ENCODINGS } from '@secagg/testbed/recordings/field-orders';
 import { listExports, readPinnedVersions, readRecording } from '@secagg/testbed/recordings/recording';
 import { countSpans } from '../src/worker/ingest/count-spans';
-import { useTestFolder } from './support/test-directory';
 import { useTestNode } from './support/use-test-node';
 import { readWaitingObservations } from './support/waiting-outcomes';
 
@@ -26,7 +25,6 @@ const UNKNOWN_ERROR_TYPES: Readonly<Record<string, string>> = {
 
 const page = readFileSync(join(__dirname, '../../../docs/reference/sources.md'), 'utf8');
 const node = useTestNode();
-const scratch = useTestFolder();
 
 function readTables(firstTitle: string): TableRow[][] {
   const tables = page.split('\n\n').filter((block) => block.startsWith(`| ${firstTitle} |`));
@@ -47,7 +45,6 @@ const outcomeRows = outcomeTables.flat();
 async function countInStore(requests: readonly ExportRequest[], [contentType, , encode]: (typeof ENCODINGS)[number]) {
   const format = contentType === 'application/json' ? 'json' : 'protobuf';
   const count = await countSpans({
-    dataDir: mkdtempSync(join(scratch(), 'store-')),
     exports: requests.map((request) => ({ format, body: Buffer.from(encode(request)) })),
   });
   return { ...count, calls: count.calls.map((call) => JSON.stringify(call)).sort() };

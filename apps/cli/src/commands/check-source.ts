@@ -2,7 +2,7 @@
 import { type Command as Commander } from 'commander';
 import { command } from '../command';
 import { UsageError } from '../output';
-import { oneOf, parseOutputFile, parseText, positive, positiveCount, rejectValue } from '../parse';
+import { collect, oneOf, parseOutputFile, parseText, positive, positiveCount, rejectValue } from '../parse';
 import { checkSource } from '../source-check/check-source';
 import { checkSignals } from '../source-check/signals/check-signals';
 import { DIAGNOSIS_FORMS } from '../terminal/forms/diagnosis';
@@ -26,8 +26,8 @@ network, so use a throwaway script that loads no keys or URLs of its own.
 
 To write the script, copy ask.py or ask.mjs from node_modules/secagg/examples.
 
-With --signals, the check uses no network. It prints the commands for a fleet
-that fits the signals, what the node would count, and the errors to expect.
+With --signals, the check uses no network. It prints what the node would count,
+the result to expect, and the commands for a local trial and for production.
 The report contains private values, so do not share it.`;
 
 const parseTimeout = (text: string): number =>
@@ -53,9 +53,9 @@ export function checkSourceCommand(): Commander {
     .option('--record <file>', 'save the spans for a bug report; they can contain prompts', parseOutputFile)
     .option('--timeout-s <n>', 'time limit of each run, in seconds', parseTimeout, DEFAULT_TIMEOUT_S)
     .option(
-      '--signals <file>',
-      "instead of running a command, check a sample of one router's signals, as JSON lines or an array",
-      parseText,
+      '--signals <files...>',
+      "instead of running a command, check a sample of one router's signals, as JSON lines or an array; - reads standard input",
+      collect((text) => [parseText(text)]),
     )
     .option(
       '--routers <n>',
@@ -63,8 +63,8 @@ export function checkSourceCommand(): Commander {
       parseRouters,
     )
     .option(
-      '--owners <number>',
-      'with --signals, one or several: how many organisations own the routers (default: several)',
+      '--owners <one|several>',
+      'with --signals, how many organisations own the routers (default: several)',
       oneOf('one', 'several'),
     )
     .option('--max-latency-s <s>', 'with --signals, the longest latency of a request (default: 60)', positive)
@@ -75,11 +75,14 @@ export function checkSourceCommand(): Commander {
     )
     .option('--every-s <n>', 'with --signals, seconds between rounds (default: 6 hours)', positiveCount)
     .addHelpText('after', DETAILS)
-    .action((words = [], { signals, record, timeoutS, json: _json, ...choices }, output) => {
+    .action((words = [], { signals, record, timeoutS, json, ...choices }, output) => {
       if ((signals === undefined) === (words.length === 0))
         throw new UsageError('pass either a command after --, to check its spans, or --signals FILE');
-      if (signals !== undefined)
-        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices });
+      if (signals !== undefined) {
+        // With --json, standard error contains only JSON.
+        const showProgress = (text: string): void => (json ? undefined : output.err(text));
+        return checkSignals(signals, { owners: 'several', routers: DEFAULT_ROUTERS, ...choices }, showProgress);
+      }
       if (Object.keys(choices).length > 0)
         throw new UsageError('--routers, --owners, --every-s and the bounds require --signals');
       return checkSource(words, { record, timeoutS }, output);

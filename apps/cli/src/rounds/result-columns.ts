@@ -1,5 +1,5 @@
 /** The columns that the table and the CSV of `round result` share. */
-import { type PublishedSignal } from '@secagg/client';
+import { type DecodedSums } from '@secagg/schema';
 import { type DisplayedQuantity, type DisplayedValue, readDisplayedValue } from '@secagg/schema/internal';
 
 export interface ResultColumn {
@@ -29,7 +29,7 @@ export const RESULT_COLUMNS: readonly ResultColumn[] = Object.entries(DEFINITION
 
 /** Returns a value in its column's unit, or undefined if it is withheld or not collected. */
 export function readCell(
-  result: PublishedSignal,
+  result: DecodedSums,
   key: string,
   { quantity, factor }: ResultColumn,
 ): DisplayedValue | undefined {

@@ -110,7 +110,8 @@ function describeLimits(layout: Layout): string[] {
   ];
 }
 
-function formatCell(cell: DisplayedValue | undefined): string {
+/** Formats a value with its 95% interval. */
+export function formatCell(cell: DisplayedValue | undefined): string {
   if (!cell) return '-';
   const { value, error, high } = cell;
   if (error === undefined || high === Infinity) return formatRange(cell);

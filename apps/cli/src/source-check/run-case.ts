@@ -9,7 +9,6 @@ import { buildEnvironment } from './environment';
 import { countSpans } from './node-thread';
 import { isSdkRequest } from './provider-sdk';
 import { type CommandRun, runCommand } from './run-command';
-import { deferStopSignals } from './stop-signals';
 
 export interface CaseRun extends CommandRun, SpanCount {
   /** The number of requests for an answer that reached the provider, including retries. */
@@ -60,7 +59,7 @@ export async function runCase(testCase: Case, command: readonly string[], timeou
     const exports = recorder.received.map(({ request }) => request);
     const groups = exports.flatMap(({ resourceSpans }) => resourceSpans.flatMap(({ scopeSpans }) => scopeSpans));
     const spans = groups.flatMap((group) => group.spans).length;
-    const count = await deferStopSignals(() => countWithNode(recorder.received));
+    const count = await countWithNode(recorder.received);
     const rejected = [...recorder.problems, ...count.rejected];
     return { ...run, ...count, rejected, requests, usesSdk, hasKeptWaiting, spans, exports };
   } finally {

@@ -5,7 +5,8 @@ import { constants } from 'node:os';
 import { finished } from 'node:stream/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { CommandError, ExitWithStatus } from '../output';
-import { STOP_SIGNALS } from './stop-signals';
+
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 
 export interface CommandRun {
   readonly hasTimedOut: boolean;

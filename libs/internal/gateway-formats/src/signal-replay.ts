@@ -9,14 +9,15 @@ import {
 } from '@secagg/schema/internal';
 
 export interface SignalReplayRequest {
-  /** An empty directory for the store. */
-  readonly dataDir: string;
   /** The JSON text of each signal and the time of its arrival, in ascending order. */
   readonly signals: readonly { readonly body: string; readonly atMs: number }[];
   /** The settings that `secagg join` would write. */
   readonly settings: SignalDeclarations & DeclaredMeasures & { readonly severalSenders?: boolean | undefined };
   readonly cluster: string;
+  /** The shortest period that the policy allows. */
   readonly periodMs: number;
+  /** The time between rounds, which is longer than `periodMs` if the budget requires that. */
+  readonly intervalMs: number;
   readonly signedLayout: SignedLayout;
   /** The layout of the rounds that follows from `signedLayout`. */
   readonly roundLayout: SignalLayout;

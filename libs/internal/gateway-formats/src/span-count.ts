@@ -3,8 +3,6 @@ import { type RewardObservation } from '@secagg/schema';
 import { type BodyFormat } from './sources';
 
 export interface SpanCountRequest {
-  /** An empty directory for the store. */
-  readonly dataDir: string;
   readonly exports: readonly { readonly format: BodyFormat['format']; readonly body: Uint8Array }[];
 }
 

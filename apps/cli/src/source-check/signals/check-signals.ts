@@ -1,16 +1,26 @@
 /** Proposes a fleet for a sample of one router's signals, and reports what its node would count. */
 import { type SignalOutcome, type SignalReplay } from '@secagg/gateway-formats/signal-replay';
-import { type RequestSignal } from '@secagg/schema';
 import { ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { CommandError, CommandResult, ExitWithStatus } from '../../output';
+import { getExecutable } from '../../terminal/suggestions';
 import { replaySignals } from '../node-thread';
-import { deferStopSignals } from '../stop-signals';
-import { type Finding, gatherEvidence } from './evidence';
-import { predictErrors } from './predict-errors';
+import { formatFleetCommands, formatTrialCommands, MAX_TRIAL_NODES } from './commands';
+import { gatherEvidence } from './evidence';
+import { contradict, type Finding, note } from './finding';
+import { type PlannedRounds } from './plan-rounds';
+import { type Prediction, predictRound } from './predict-round';
 import { type FleetChoices, proposeFleet } from './propose-fleet';
-import { readSample, type SampledSignal } from './read-sample';
-import { formatReport, type Rejection, type SignalCheck } from './report';
+import {
+  isRereadable,
+  nameSample,
+  readSample,
+  type SampledSignal,
+  STANDARD_INPUT,
+  type ValidSignal,
+} from './read-sample';
+import { formatHours, formatReport, type Rejection, type SignalCheck } from './report';
+import { findTypicalPeriod, measureSpan } from './sample-periods';
 
 const PRIVATE_NOTICE = "Do not share this report: it contains exact values of your router's private traffic.";
 const BOUND_EXCEEDED = 'signal_bound_exceeded';
@@ -19,25 +29,49 @@ const RESTATED = [BOUND_EXCEEDED, ROUTED_REQUESTS_NOTE.code];
 /** A node counts the requests of a signal with these warnings, but loses a measure. */
 const LOST_MEASURES = ['signal_mean_nan', 'signal_fields_withheld'];
 
-/** @throws CommandError if the file is unreadable, or has no requests */
-export async function checkSignals(path: string, choices: FleetChoices): Promise<CommandResult<SignalCheck>> {
-  const sample = readSample(path);
-  const signals = [...new Map(sample.map(({ body, signal }) => [body, signal])).values()].filter(
-    (signal) => signal !== undefined,
-  );
-  const evidence = gatherEvidence(signals);
+/**
+ * @param showProgress receives a line from time to time while a large sample is checked
+ * @throws CommandError if a file is unreadable, or if the sample has no requests
+ */
+export async function checkSignals(
+  paths: readonly string[],
+  choices: FleetChoices,
+  showProgress: (text: string) => void,
+): Promise<CommandResult<SignalCheck>> {
+  const sample = await readSample(paths);
+  const distinct = listDistinctSignals(sample);
+  const evidence = gatherEvidence(distinct);
   if (evidence.models.length === 0)
-    throw new CommandError(`${path} has no requests under a name of the form model:task that --models can list`);
+    throw new CommandError(
+      `${nameSample(paths)} has no requests under a name of the form model:task that --models can list`,
+    );
   const proposal = proposeFleet(evidence, choices);
-  const { periodMs } = proposal.terms;
-  const replay = await deferStopSignals(() =>
-    replaySignals({ ...proposal.terms, signals: sample.map(({ body, atMs }) => ({ body, atMs })) }),
+  const { periodMs, intervalMs, routers } = proposal.rounds;
+
+  const signals = sample.map(({ body, atMs }) => ({ body, atMs }));
+  const replay = await replaySignals({ ...proposal.terms, signals }, (count) =>
+    showProgress(`Checked ${count} of ${sample.length} signals`),
   );
-  const spanMs = measureSpan(signals) ?? periodMs;
   const counting = summariseReplay(sample, replay);
-  const findings = [...evidence.findings, ...checkBounds(replay), ...checkLength(spanMs, periodMs, signals.length)];
+  const spanMs = measureSpan(distinct, periodMs) ?? periodMs;
+  const prediction = predictRound(replay.totals, spanMs, proposal.rounds);
+  const findings = [
+    ...evidence.findings,
+    ...proposal.findings,
+    ...checkBounds(replay),
+    ...checkLength(spanMs, intervalMs, distinct.length),
+    ...checkBudget(proposal.rounds),
+    ...checkOpenPairs(prediction),
+  ];
   const losesMeasure = replay.warnings.some(({ code }) => LOST_MEASURES.includes(code));
   const isContradicted = findings.some(({ isContradiction }) => isContradiction);
+
+  const period = findTypicalPeriod(distinct, spanMs, intervalMs);
+  const trialPaths = [...new Set(paths.map((path) => (isRereadable(path) ? path : STANDARD_INPUT)))];
+  const formatCommands = (executable: string): Pick<SignalCheck, 'commands' | 'trial_commands'> => ({
+    commands: formatFleetCommands(proposal, executable),
+    trial_commands: formatTrialCommands(proposal, trialPaths, period, executable),
+  });
   const check: SignalCheck = {
     agrees: !isContradicted && !losesMeasure && counting.lost === 0 && counting.rejections.length === 0,
     notice: PRIVATE_NOTICE,
@@ -46,39 +80,53 @@ export async function checkSignals(path: string, choices: FleetChoices): Promise
       from: new Date(sample[0].atMs).toISOString(),
       to: new Date(sample[sample.length - 1].atMs).toISOString(),
     },
-    commands: proposal.commands,
+    ...formatCommands('secagg'),
     promises: proposal.promises,
     contradictions: selectFindings(findings, true),
     observations: selectFindings(findings, false),
     counting,
-    prediction: {
-      routers: choices.routers,
-      epsilon: proposal.epsilon,
-      period_s: periodMs / 1000,
-      pairs: predictErrors(replay.totals, spanMs, proposal, choices),
-    },
+    prediction: { routers, epsilon: proposal.epsilon, period_s: intervalMs / 1000, pairs: prediction.pairs },
   };
-  return new CommandResult(check, formatReport(check), check.agrees ? undefined : new ExitWithStatus(1));
+  const text = formatReport({
+    ...check,
+    ...formatCommands(getExecutable()),
+    result: prediction.result,
+    trialShare: period.share * Math.min(1, MAX_TRIAL_NODES / routers),
+    isPiped: trialPaths.includes(STANDARD_INPUT),
+  });
+  return new CommandResult(check, text, check.agrees ? undefined : new ExitWithStatus(1));
 }
+
+/** Omits invalid signals and retries. */
+const listDistinctSignals = (sample: readonly SampledSignal[]): ValidSignal[] =>
+  [...new Map(sample.map((entry) => [entry.body, entry])).values()].filter(
+    (entry): entry is ValidSignal => entry.signal !== undefined,
+  );
 
 const selectFindings = (findings: readonly Finding[], wanted: boolean): SignalCheck['contradictions'] =>
   findings.filter(({ isContradiction }) => isContradiction === wanted).map(({ code, detail }) => ({ code, detail }));
 
-/** Returns the time that the signals cover, or undefined if they do not show it. */
-function measureSpan(signals: readonly RequestSignal[]): number | undefined {
-  const [first] = signals;
-  const lastMs = Date.parse(signals[signals.length - 1].timestamp);
-  const spanMs = lastMs - Date.parse(first.period_start ?? first.timestamp);
-  if (spanMs <= 0) return undefined;
-  // Without its start, the first signal is assumed to be as long as the others.
-  const ends = new Set(signals.map(({ timestamp }) => Date.parse(timestamp))).size;
-  return first.period_start === undefined ? (spanMs * ends) / (ends - 1) : spanMs;
+function checkBudget({ periodMs, intervalMs }: PlannedRounds): Finding[] {
+  if (intervalMs === periodMs) return [];
+  const detail =
+    `The privacy budget cannot pay for a round every ${formatPeriod(periodMs)}. The coordinator would space the rounds ` +
+    `about ${formatHours(intervalMs)} apart, or further if routers are absent, so the prediction is for that interval.`;
+  return [note('budget_limits_rounds', detail)];
+}
+
+/** The advice names no value that depends on the sample, because a fleet's schedule is public. */
+function checkOpenPairs({ pairs }: Prediction): Finding[] {
+  if (pairs.length === 0 || pairs.some(({ outcome }) => outcome !== 'encrypted')) return [];
+  const detail =
+    'Every pair has too few requests to be decrypted, so an average round would publish nothing. Repeat the check ' +
+    'with a longer --every-s (86400 is a day) or more --routers. If you own every router, pass --owners one instead.';
+  return [contradict('all_pairs_encrypted', detail)];
 }
 
 function checkLength(spanMs: number, periodMs: number, signals: number): Finding[] {
   if (spanMs >= periodMs && signals > 1) return [];
-  const detail = `The sample has only one signal or covers less than a round's ${formatPeriod(periodMs)}, so the prediction is rough. Check a whole day.`;
-  return [{ code: 'short_sample', isContradiction: false, detail }];
+  const detail = `The sample has only one signal or covers less than a round's ${formatHours(periodMs)}, so the prediction is rough. Check a longer sample.`;
+  return [note('short_sample', detail)];
 }
 
 function checkBounds({ warnings }: SignalReplay): Finding[] {
@@ -88,7 +136,7 @@ function checkBounds({ warnings }: SignalReplay): Finding[] {
     `The node reports that ${warning.detail}. Check that latencies are in seconds and costs in USD per token. If they ` +
     "are, pass --max-latency-s or --max-usd-per-million-tokens. Choose the bound from the router's timeouts and prices, " +
     'and not from this sample, because the bound is public.';
-  return [{ code: 'bound_exceeded', isContradiction: true, detail }];
+  return [contradict('bound_exceeded', detail)];
 }
 
 function summariseReplay(

@@ -2,18 +2,16 @@
  * Finds the declarations that a sample of signals does not refute. Nothing here may yield a bound, a limit or a
  * schedule, because the fleet publishes those, and epsilon does not cover their choice.
  */
-import { type RequestSignal, splitSignalKey, unlessRefused } from '@secagg/schema';
-import { checkEntries, GENERAL_TASK, isWatchKey, OPTIONAL_MEASURES } from '@secagg/schema/internal';
+import { MAX_LAYOUT_KEYS, type RequestSignal, splitSignalKey, unlessRefused } from '@secagg/schema';
+import { checkEntries, GENERAL_TASK, isWatchKey, OPTIONAL_MEASURES, parseLocalSignal } from '@secagg/schema/internal';
 import { list } from '../../parse';
+import { contradict, type Finding, note } from './finding';
+import { type ValidSignal } from './read-sample';
+import { checkRepeatedRequests, MAX_RESTART_SHARE } from './repeated-requests';
+import { checkRoundedMeans } from './rounded-means';
+import { listEntries, listSteps, type SignalEntry } from './series';
 
-type SignalEntry = RequestSignal['reward_signals'][string];
-
-/** Something that the sample shows. A contradiction means that the router must change, or the fleet's options. */
-export interface Finding {
-  readonly code: string;
-  readonly isContradiction: boolean;
-  readonly detail: string;
-}
+type Sample = readonly Pick<ValidSignal, 'body' | 'signal'>[];
 
 export interface Evidence {
   readonly clusterHash: string;
@@ -33,23 +31,18 @@ export interface Evidence {
 const HARMLESS_DECIMALS = 5;
 const MAX_DECIMALS = 15;
 const EPSILON = 1e-9;
-/** Independent counts rise this often in a row with a probability of 1 in 360,000. */
-const CONVINCING_RISES = 8;
-/** A single sender's counter or totals fall only when it restarts. */
-const MAX_RESTART_SHARE = 0.1;
 
-const note = (code: string, detail: string): Finding => ({ code, isContradiction: false, detail });
-const contradict = (code: string, detail: string): Finding => ({ code, isContradiction: true, detail });
-
-/** @param signals valid signals without retries, in the order of their timestamps */
-export function gatherEvidence(signals: readonly RequestSignal[]): Evidence {
-  const clusterHash = findCommonest(signals.map((signal) => signal.cluster_hash));
-  const own = signals.filter((signal) => signal.cluster_hash === clusterHash);
+/** @param sample valid signals without retries, in the order of their timestamps */
+export function gatherEvidence(sample: Sample): Evidence {
+  const clusterHash = findCommonest(sample.map(({ signal }) => signal.cluster_hash));
+  const ownSample = sample.filter(({ signal }) => signal.cluster_hash === clusterHash);
+  const own = ownSample.map(({ signal }) => signal);
   const findings: Finding[] = [];
   const rateDecimals = findRounding(own, findings);
-  const measures = rateDecimals === undefined ? findMeasures(own, findings) : { measures: [], declaredMeasures: [] };
+  const measures =
+    rateDecimals === undefined ? findMeasures(ownSample, findings) : { measures: [], declaredMeasures: [] };
   const senders = findSenders(own, findings);
-  checkRunningTotals(own, findings);
+  findings.push(...checkRoundedMeans(own, measures.measures), ...checkRepeatedRequests(own, senders === 'several'));
   if (own.some((signal) => signal.participant_count > 1))
     findings.push(
       note(
@@ -65,12 +58,6 @@ function findCommonest(values: readonly string[]): string {
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
   return [...counts].sort(([, a], [, b]) => b - a)[0][0];
 }
-
-const listEntries = (signals: readonly RequestSignal[]): SignalEntry[] =>
-  signals.flatMap((signal) => Object.values(signal.reward_signals));
-
-const listSteps = (signals: readonly RequestSignal[]): [RequestSignal, RequestSignal][] =>
-  signals.slice(1).map((signal, index) => [signals[index], signal]);
 
 /** Returns false for a name that an option would split or change, such as one with a comma. */
 function canBeListed(name: string): boolean {
@@ -132,28 +119,37 @@ function findRounding(signals: readonly RequestSignal[], findings: Finding[]): n
   return decimals;
 }
 
-function findMeasures(
-  signals: readonly RequestSignal[],
-  findings: Finding[],
-): Pick<Evidence, 'measures' | 'declaredMeasures'> {
-  const entries = listEntries(signals);
+/** Returns true if declaring a measure would make the node warn about a missing mean. */
+function wouldLoseMean(sample: Sample, { policyName, mean }: (typeof OPTIONAL_MEASURES)[number]): boolean {
+  // Only the original text shows whether the router stated a count of 0.
+  return sample
+    .filter(({ signal }) => listEntries([signal]).some((entry) => entry[mean] === undefined))
+    .some(
+      ({ body }) => parseLocalSignal(JSON.parse(body), { signalMeasures: [policyName] }, MAX_LAYOUT_KEYS).nanWarning,
+    );
+}
+
+function findMeasures(sample: Sample, findings: Finding[]): Pick<Evidence, 'measures' | 'declaredMeasures'> {
+  const entries = listEntries(sample.map(({ signal }) => signal));
   const measures = ['latency'];
   const declaredMeasures = ['latency'];
-  for (const { policyName, mean, count, bound } of OPTIONAL_MEASURES) {
+  for (const measure of OPTIONAL_MEASURES) {
+    const { policyName, mean, count, bound } = measure;
     const present = entries.filter((entry) => entry[mean] !== undefined);
     if (present.length === 0) continue;
     const hasCounts = present.every((entry) => entry[count] !== undefined);
-    if (!hasCounts && present.length < entries.length) {
+    const lacksBound = bound && sample.some(({ signal }) => signal.request_bounds?.[bound.declared] === undefined);
+    const isIncomplete = hasCounts ? lacksBound && wouldLoseMean(sample, measure) : present.length < entries.length;
+    if (isIncomplete) {
       findings.push(
         note(
           `${policyName}_incomplete`,
-          `Only ${present.length} of ${entries.length} entries have a ${mean}, so not every request has a ${policyName}, and the commands omit that measure. To include it, make the router send ${count}.`,
+          `Only ${present.length} of ${entries.length} entries have a ${mean}, so not every request has a ${policyName}, and the commands omit that measure. To include it, make the router send ${count} in every entry, even if it is 0.`,
         ),
       );
       continue;
     }
     measures.push(policyName);
-    const lacksBound = bound && signals.some((signal) => signal.request_bounds?.[bound.declared] === undefined);
     if (!hasCounts || lacksBound) declaredMeasures.push(policyName);
   }
   return { measures, declaredMeasures };
@@ -190,19 +186,4 @@ function findSenders(signals: readonly RequestSignal[], findings: Finding[]): Ev
       ),
     );
   return 'disjoint';
-}
-
-function checkRunningTotals(signals: readonly RequestSignal[], findings: Finding[]): void {
-  const hasMore = (a: RequestSignal, b: RequestSignal): boolean =>
-    Object.entries(a.reward_signals).some(
-      ([key, entry]) => entry.total_samples > (b.reward_signals[key]?.total_samples ?? 0),
-    );
-  const steps = listSteps(signals);
-  const falls = steps.filter(([earlier, later]) => hasMore(earlier, later)).length;
-  const rises = steps.filter(([earlier, later]) => !hasMore(earlier, later) && hasMore(later, earlier)).length;
-  if (rises < 2 || falls > MAX_RESTART_SHARE * rises) return;
-  const detail =
-    `The counts rise ${rises} times and fall ${falls} times, which suggests running totals. Those would count each ` +
-    'request many times, so the router must reset its counts after each signal. If traffic only grew, check a longer sample.';
-  findings.push((rises >= CONVINCING_RISES ? contradict : note)('running_totals', detail));
 }

@@ -1,23 +1,18 @@
-/** Turns the evidence and the owner's choices into commands, and derives the policy and the settings that they produce. */
+/** Turns the evidence and the owner's choices into a fleet's options, and derives the terms that they produce. */
+import { MAX_PROVEN_PAIRS } from '@secagg/crypto/internal';
 import { type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
-import { shellQuote } from '@secagg/host';
 import { type Owners } from '@secagg/protocol/internal';
-import { partyId } from '@secagg/schema';
-import {
-  buildSignedFields,
-  DEFAULT_MEASURES,
-  getSignedBounds,
-  listSignedKeys,
-  type SignedLayout,
-  type SignedPairs,
-  sumPairLimits,
-} from '@secagg/schema/internal';
-import { draftFleet } from '../../authority/init/fleet-draft';
+import { type PartyId, partyId } from '@secagg/schema';
+import { countListedPairs, DEFAULT_MEASURES, getSignedBounds, type SignedLayout } from '@secagg/schema/internal';
+import { draftFleet, type FleetDraft } from '../../authority/init/fleet-draft';
 import { type InitOptions, LOCAL_DEFAULTS } from '../../authority/init/init-options';
 import { declareMeasures, type NodeDeclarations, pickDeclarations } from '../../joining/signal-declarations';
+import { pluralise, UsageError } from '../../output';
 import { type Evidence } from './evidence';
+import { type Finding, note } from './finding';
+import { type PlannedRounds, planRounds } from './plan-rounds';
 
-const FLEET_NAME = 'my-fleet';
+export const FLEET_NAME = 'my-fleet';
 
 /** The options of `fleet init` that only the owner may choose. */
 export interface FleetChoices extends Pick<InitOptions, 'maxLatencyS' | 'maxUsdPerMillionTokens' | 'everyS'> {
@@ -25,73 +20,112 @@ export interface FleetChoices extends Pick<InitOptions, 'maxLatencyS' | 'maxUsdP
   readonly routers: number;
 }
 
-export interface Proposal {
-  readonly commands: Readonly<Record<'init' | 'up' | 'join', string>>;
-  /** The promises that the owner makes by passing the options of `join`. */
-  readonly promises: readonly string[];
-  readonly epsilon: number;
-  readonly terms: Omit<SignalReplayRequest, 'dataDir' | 'signals'>;
+interface ProposedOptions extends Omit<FleetChoices, 'routers'> {
+  readonly coordinator: string;
+  readonly nodes: readonly PartyId[];
+  readonly input: 'signals';
+  readonly models: readonly string[];
+  readonly tasks?: readonly string[];
+  readonly measures?: readonly string[];
 }
 
-/** @throws UsageError if `fleet init` would reject the command */
-export function proposeFleet(evidence: Evidence, { routers, owners, ...chosen }: FleetChoices): Proposal {
-  const { models, tasks, rateDecimals, senders, declaredMeasures } = evidence;
-  const { coordinator } = LOCAL_DEFAULTS;
-  const nodes = Array.from({ length: routers }, (_, index) => partyId.parse(`router-${index}`));
+export interface Proposal {
+  /** The options of `fleet init`. */
+  readonly options: ProposedOptions;
+  /** The options of `join`. */
+  readonly declarations: NodeDeclarations;
+  /** The promises that the owner makes by passing the options of `join`. */
+  readonly promises: readonly string[];
+  readonly findings: readonly Finding[];
+  readonly epsilon: number;
+  readonly rounds: PlannedRounds;
+  readonly terms: Omit<SignalReplayRequest, 'signals'>;
+}
+
+/** @throws UsageError if no fleet fits the choices and the sample's models */
+export function proposeFleet(evidence: Evidence, choices: FleetChoices): Proposal {
+  const { options, draft, findings } = fitNames(chooseOptions(evidence, choices));
+  const declarations = chooseDeclarations(evidence);
+  const [cluster] = draft.policy.terms.clusters;
+  const signedLayout = cluster.layout as SignedLayout;
+  const rounds = planRounds(draft, choices.routers);
+  const settings = { ...pickDeclarations(declarations), ...declareMeasures(cluster, declarations) };
+  return {
+    options,
+    declarations,
+    promises: listPromises(evidence, signedLayout),
+    findings,
+    epsilon: draft.cost.epsilon,
+    rounds,
+    terms: {
+      settings: settings as SignalReplayRequest['settings'],
+      cluster: cluster.cluster,
+      periodMs: rounds.periodMs,
+      intervalMs: rounds.intervalMs,
+      signedLayout,
+      roundLayout: rounds.layout,
+    },
+  };
+}
+
+function chooseOptions(evidence: Evidence, { routers, owners, ...chosen }: FleetChoices): ProposedOptions {
+  const { models, tasks } = evidence;
   const measures = ['success', ...evidence.measures];
-  const options = {
-    ...{ owners, coordinator, nodes, input: 'signals', models },
+  return {
+    owners,
+    coordinator: LOCAL_DEFAULTS.coordinator,
+    nodes: Array.from({ length: routers }, (_, index) => partyId.parse(`router-${index}`)),
+    input: 'signals',
+    models,
     ...(tasks.length > 0 && { tasks }),
     ...(measures.length < DEFAULT_MEASURES.length && { measures }),
     ...chosen,
   };
-  const declarations: NodeDeclarations = {
-    signalClusterHash: evidence.clusterHash,
-    ...(declaredMeasures.length > 0 && { signalMeasures: declaredMeasures }),
-    ...(rateDecimals !== undefined && { signalRateDecimals: rateDecimals }),
-    ...(senders === 'disjoint' && { signalPeriodsDisjoint: true }),
-    ...(senders === 'several' && { severalSenders: true }),
-  };
-  const { policy, cost } = draftFleet(FLEET_NAME, options as unknown as InitOptions, true);
-  const [cluster] = policy.terms.clusters;
-  const layout = cluster.layout as SignedLayout;
-  const pairs = layout.pairs as SignedPairs;
-  const keys = listSignedKeys(pairs);
-  return {
-    commands: {
-      init: formatCommand(['fleet', 'init', FLEET_NAME], options),
-      up: formatCommand(['fleet', 'up', FLEET_NAME], {}),
-      join: formatCommand(['join', coordinator, `@fleet/invitations/${nodes[0]}.txt`], {
-        start: true,
-        ...declarations,
-      }),
-    },
-    promises: listPromises(evidence, layout),
-    epsilon: cost.epsilon,
-    terms: {
-      settings: {
-        ...pickDeclarations(declarations),
-        ...declareMeasures(cluster, declarations),
-      } as Proposal['terms']['settings'],
-      cluster: cluster.cluster,
-      periodMs: cluster.periods?.min_ms as number,
-      signedLayout: layout,
-      roundLayout: {
-        keys,
-        fields: buildSignedFields(layout),
-        max_requests_per_pair: pairs.max_requests,
-        max_requests_per_router: sumPairLimits(keys, pairs.max_requests),
-      },
-    },
-  };
 }
 
-function formatCommand(words: readonly string[], options: object): string {
-  const flags = Object.entries(options).flatMap(([name, value]: [string, unknown]) => {
-    const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
-    return value === true ? [flag] : [flag, String(value)];
-  });
-  return ['secagg', ...words, ...flags].map(shellQuote).join(' ');
+const chooseDeclarations = ({ clusterHash, declaredMeasures, rateDecimals, senders }: Evidence): NodeDeclarations => ({
+  signalClusterHash: clusterHash,
+  ...(declaredMeasures.length > 0 && { signalMeasures: declaredMeasures }),
+  ...(rateDecimals !== undefined && { signalRateDecimals: rateDecimals }),
+  ...(senders === 'disjoint' && { signalPeriodsDisjoint: true }),
+  ...(senders === 'several' && { severalSenders: true }),
+});
+
+/** Returns the fleet, or the error with which `fleet init` would reject the options. */
+function tryDraft(options: ProposedOptions): FleetDraft | UsageError {
+  try {
+    return draftFleet(FLEET_NAME, options as unknown as InitOptions, true);
+  } catch (error) {
+    if (error instanceof UsageError) return error;
+    throw error;
+  }
+}
+
+/** Omits the tasks if a fleet cannot combine them with every model. Their requests then count as `general`. */
+function fitNames(options: ProposedOptions): { options: ProposedOptions; draft: FleetDraft; findings: Finding[] } {
+  const complete = tryDraft(options);
+  if (!(complete instanceof UsageError)) return { options, draft: complete, findings: [] };
+
+  const { tasks, ...withoutTasks } = options;
+  const { models, nodes } = options;
+  const limit = `limit: ${MAX_PROVEN_PAIRS} pairs, or fewer in a large fleet`;
+  const draft = tryDraft(withoutTasks);
+  if (!(draft instanceof UsageError)) {
+    const detail =
+      `A fleet combines every model with every task, and cannot list the resulting ${countListedPairs(models, tasks)} ` +
+      `pairs (${limit}). The commands therefore list no task, and every request counts under the task general. To ` +
+      'measure a few tasks separately, add --tasks to the command that creates the fleet.';
+    return { options: withoutTasks, draft, findings: [note('tasks_omitted', detail)] };
+  }
+
+  // If even one model fails, the number of models is not the cause.
+  const longestModel = models.reduce((longest, model) => (model.length > longest.length ? model : longest));
+  const smallest = tryDraft({ ...withoutTasks, models: [longestModel] });
+  if (smallest instanceof UsageError) throw smallest;
+  throw new UsageError(
+    `a fleet of ${nodes.length} routers cannot measure the sample's ${pluralise(models.length, 'model')} (${limit}); ` +
+      'remove the models that you do not need from the sample',
+  );
 }
 
 function listPromises({ measures, declaredMeasures, rateDecimals, senders }: Evidence, layout: SignedLayout): string[] {

@@ -1,6 +1,11 @@
-import { InvalidValueError } from '@secagg/host';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { savedSample } from '@secagg/test-support/saved-sample';
 import fc from 'fast-check';
-import { parseSample } from './read-sample';
+import { CommandError } from '../../output';
+import { readSample } from './read-sample';
 
 const SIGNALS = [1, 2, 3].map((hour) => ({
   schema_version: 1,
@@ -8,47 +13,64 @@ const SIGNALS = [1, 2, 3].map((hour) => ({
   cluster_hash: 'a'.repeat(16),
   participant_count: 1,
   timestamp: `2026-01-01T0${hour}:00:00Z`,
-  reward_signals: { 'é:t': { success_rate: 1, avg_latency: 1, total_samples: hour } },
+  reward_signals: { 'é}"NaN:t': { success_rate: 1, avg_latency: 1, total_samples: hour } },
 }));
 const LINES = SIGNALS.map((signal) => JSON.stringify(signal));
-const parse = (text: string) => parseSample(Buffer.from(text));
+const directory = mkdtempSync(join(tmpdir(), 'secagg-sample-'));
+afterAll(() => rmSync(directory, { recursive: true }));
 
-it('reads the same signals however the file was saved', () => {
-  const layouts = fc.constantFrom<(signals: object[]) => string>(
-    (signals) => signals.map((signal) => JSON.stringify(signal)).join('\n'),
-    (signals) => signals.map((signal) => `  ${JSON.stringify(signal)} \n\n`).join(''),
-    (signals) => signals.map((signal) => JSON.stringify(signal, null, 2)).join('\n'),
-    (signals) => JSON.stringify(signals),
-    (signals) => JSON.stringify(signals, null, '\t'),
-  );
-  const order = fc.shuffledSubarray(SIGNALS, { minLength: SIGNALS.length });
-  const [prefixes, newlines] = [fc.constantFrom('', '\uFEFF', '\n'), fc.constantFrom('\n', '\r\n', '\r')];
-  const property = fc.property(layouts, order, prefixes, newlines, (format, signals, prefix, newline) => {
-    expect(parse((prefix + format(signals)).replaceAll('\n', newline)).map(({ signal }) => signal)).toEqual(SIGNALS);
-  });
-  fc.assert(property);
+function read(...contents: (string | Buffer)[]) {
+  const paths = contents.map((_, index) => join(directory, `file-${index}`));
+  paths.forEach((path, index) => writeFileSync(path, contents[index]));
+  return readSample(paths);
+}
+
+it('reads the same signals however the files were saved', () =>
+  fc.assert(
+    fc.asyncProperty(savedSample(SIGNALS), async (files) => {
+      expect((await read(...files)).map(({ signal }) => signal)).toEqual(SIGNALS);
+    }),
+  ));
+
+it("reads Python's NaN in UTF-16", async () => {
+  const [{ signal }] = await read(Buffer.from(LINES[0].replace('"total', '"quality_score":NaN,"total'), 'utf16le'));
+  expect(signal).toEqual(SIGNALS[0]);
 });
 
-it("reads Python's NaN", () => {
-  expect(parse(LINES[0].replace('"total', '"quality_score":NaN,"total'))[0].signal).toEqual(SIGNALS[0]);
-});
-
-it('retains an invalid signal with its line and its requests', () => {
-  const sample = parse([LINES[0], '', LINES[2].replace('Z', '')].join('\n'));
+it('retains an invalid signal with its line and its requests', async () => {
+  const sample = await read([LINES[0], '', LINES[2].replace('Z', '')].join('\n'));
   expect(sample).toContainEqual(expect.objectContaining({ position: 'line 3', requests: 3, signal: undefined }));
 });
+
+it('names the file of a signal if there are several', async () =>
+  expect((await read(LINES[0], LINES[1]))[1].position).toMatch(/^line 1 of .*file-1$/));
 
 it.each([
   [' \n', 'has no signals'],
   ['[]', 'has no signals'],
-  [`${LINES[0]}\n${LINES[1].slice(0, 20)}`, 'cannot be read as JSON, line 2'],
+  [`${LINES[0]}\n${LINES[1].slice(0, 20)}`, 'truncated signal, which starts at line 2'],
+  [`${LINES[0].slice(0, 9)}\n${LINES[1]}`, 'truncated signal, which starts at line 1'],
+  [`[${LINES.join()}`, 'is truncated'],
+  [`2026-01-01 INFO ${LINES[0]}`, 'line 1, such as a log prefix'],
+  [`${LINES[0]}\n[2026-01-01 10:00] ${LINES[1]}`, 'line 2, such as a log prefix'],
+  [LINES.join(',\n'), 'comma outside a signal at line 1'],
+  [`${LINES[0]}\n{"a":}`, 'cannot be read as JSON, line 2'],
+  [gzipSync(LINES[0]).subarray(0, 40), 'damaged gzip'],
+  [Buffer.from(LINES[0], 'latin1'), 'not saved as UTF-8'],
   [LINES[0].replace('Z', ''), 'line 1: signal timestamp: has no time zone'],
-  ['1\n'.repeat(50_001), 'limit: 50000'],
-])('names the cause of error %#', (text, message) => expect(() => parse(text)).toThrow(message));
+  [`[${'{},'.repeat(50_000)}{}]`, 'limit: 50000'],
+])('names the cause of error %#', (content, message) => expect(read(content)).rejects.toThrow(message));
+
+it('names a directory as the cause', () => expect(readSample([directory])).rejects.toThrow('is a directory'));
+
+it('limits the signals of all files together', () =>
+  expect(read('{}', `[${'{},'.repeat(49_999)}{}]`)).rejects.toThrow('file-1 has too many signals'));
+
+it('limits the size of all files after decompression', () =>
+  expect(read(LINES[0], gzipSync(Buffer.alloc(50e6, ' ')))).rejects.toThrow('file-1 is too large'));
 
 it('fails only with a message for the user', () => {
-  const property = fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
-    expect(() => parse(text)).toThrow(InvalidValueError);
-  });
-  fc.assert(property);
+  const bytes = fc.uint8Array().map((array) => Buffer.from(array));
+  const contents = fc.oneof(fc.string(), fc.json(), bytes);
+  return fc.assert(fc.asyncProperty(contents, (content) => expect(read(content)).rejects.toThrow(CommandError)));
 });

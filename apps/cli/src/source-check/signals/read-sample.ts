@@ -1,14 +1,16 @@
-/** Reads a file of one router's signals, as JSON lines or as a JSON array. */
-import { statSync } from 'node:fs';
+/** Reads the files of one router's signals. */
+import { createReadStream, statSync } from 'node:fs';
 import { quoteBareNumbers } from '@secagg/gateway-formats/json/bare-numbers';
-import { decodeTextFile, InvalidValueError, parseStrictJson } from '@secagg/host';
+import { InvalidValueError } from '@secagg/host';
 import { MAX_LAYOUT_KEYS, type RequestSignal, SecaggError } from '@secagg/schema';
 import { parseLocalSignal } from '@secagg/schema/internal';
-import { readBytes } from '../../files';
+import { checkFilePath } from '../../files';
 import { CommandError } from '../../output';
+import { streamText } from '../../text-stream';
+import { type Entry, splitSignals } from './split-signals';
 
-const MAX_FILE_MB = 50;
-const MAX_SIGNALS = 50_000;
+export const STANDARD_INPUT = '-';
+const MAX_SAMPLE_MB = 50;
 
 export interface SampledSignal {
   /** Locates the signal in the file, as in `line 3`. */
@@ -22,36 +24,69 @@ export interface SampledSignal {
   readonly signal: RequestSignal | undefined;
 }
 
-interface Entry {
-  readonly position: string;
-  readonly value: unknown;
+export interface ValidSignal extends SampledSignal {
+  readonly signal: RequestSignal;
 }
+
+/** Returns false for standard input and for pipes, which a later command cannot read again. */
+export const isRereadable = (path: string): boolean =>
+  path !== STANDARD_INPUT && !/^\/dev\/(stdin$|fd\/)/.test(path) && statSync(path).isFile();
+
+const nameFile = (path: string): string => (path === STANDARD_INPUT ? 'standard input' : path);
+
+/** Returns the subject of an error that concerns all files. */
+export const nameSample = (paths: readonly string[]): string =>
+  paths.length === 1 ? nameFile(paths[0]) : 'the sample';
 
 /**
  * Returns the signals in the order of their timestamps, because an export can have any order.
- * @throws CommandError if the file is not JSON, is too large, or has no valid signal
+ * @throws CommandError if a file is not JSON, or if the files are too large or have no valid signal
  */
-export function readSample(path: string): SampledSignal[] {
-  if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > MAX_FILE_MB * 1e6)
-    throw new CommandError(`${path} is too large (limit: ${MAX_FILE_MB} MB); pass a shorter sample`);
+export async function readSample(paths: readonly string[]): Promise<SampledSignal[]> {
+  const entries: Entry[] = [];
+  let remainingBytes = MAX_SAMPLE_MB * 1e6;
+  for (const path of paths) {
+    try {
+      const { text, bytes } = await readJsonText(path, remainingBytes);
+      remainingBytes -= bytes;
+      const suffix = paths.length > 1 ? ` of ${nameFile(path)}` : '';
+      for (const { position, value } of splitSignals(text, entries.length))
+        entries.push({ position: position + suffix, value });
+    } catch (error) {
+      throw error instanceof InvalidValueError ? new CommandError(`${nameFile(path)} ${error.message}`) : error;
+    }
+  }
+  return parseEntries(entries, nameSample(paths));
+}
+
+/** Returns a file's text, and its size after decompression. */
+async function readJsonText(path: string, maxBytes: number): Promise<{ text: string; bytes: number }> {
+  let bytes = 0;
+  const checkSize = (size: number): void => {
+    bytes = size;
+    if (size > maxBytes)
+      throw new InvalidValueError(
+        `is too large (limit: ${MAX_SAMPLE_MB} MB in all files, after decompression); pass a shorter sample`,
+      );
+  };
+  const rules = { checkSize, archiveAdvice: 'pass its signals as JSON files', encodingAdvice: 'convert it to UTF-8' };
+  const stream = path === STANDARD_INPUT ? process.stdin : createReadStream(checkFilePath(path));
   try {
-    return parseSample(readBytes(path));
-  } catch (error) {
-    throw error instanceof InvalidValueError ? new CommandError(`${path} ${error.message}`) : error;
+    let text = '';
+    for await (const chunk of streamText(stream, rules)) text += chunk;
+    return { text: quoteBareNumbers(Buffer.from(text)).toString(), bytes };
+  } finally {
+    stream.destroy();
   }
 }
 
-/** @throws InvalidValueError with a message that continues the file's name */
-export function parseSample(bytes: Uint8Array): SampledSignal[] {
-  const entries = splitEntries(decodeTextFile(quoteBareNumbers(bytes)));
-  if (entries.length === 0) throw new InvalidValueError('has no signals; expected JSON lines or a JSON array');
-  if (entries.length > MAX_SIGNALS)
-    throw new InvalidValueError(`has ${entries.length} signals (limit: ${MAX_SIGNALS}); pass a shorter sample`);
+function parseEntries(entries: readonly Entry[], name: string): SampledSignal[] {
+  if (entries.length === 0) throw new CommandError(`${name} has no signals; expected JSON lines or a JSON array`);
   const parsed = entries.map(({ value }) => tryParse(value));
   const times = parsed.map((signal) => (typeof signal === 'string' ? Infinity : Date.parse(signal.timestamp)));
   const firstMs = times.reduce((min, timeMs) => Math.min(min, timeMs));
   if (firstMs === Infinity)
-    throw new InvalidValueError(`has no valid signal; ${entries[0].position}: ${parsed[0] as string}`);
+    throw new CommandError(`${name} has no valid signal; ${entries[0].position}: ${parsed[0] as string}`);
   return entries
     .map(({ position, value }, index): SampledSignal => {
       const result = parsed[index];
@@ -60,27 +95,6 @@ export function parseSample(bytes: Uint8Array): SampledSignal[] {
       return { position, body: JSON.stringify(value), atMs, requests: countRequests(value), signal };
     })
     .sort((a, b) => a.atMs - b.atMs || (a.signal?.aggregation_round ?? 0) - (b.signal?.aggregation_round ?? 0));
-}
-
-function splitEntries(text: string): Entry[] {
-  if (text.trimStart().startsWith('['))
-    return (parseStrictJson(text) as unknown[]).map((value, index) => ({ position: `signal ${index + 1}`, value }));
-  const lines = text.split(/\r\n?|\n/);
-  // `jq` spreads each object over many lines, and indents every brace except the outer ones.
-  const isIndented = /^\s*\{\s*$/.test(lines.find((line) => line.trim() !== '') ?? '');
-  const isStart = (line: string): boolean => (isIndented ? line.startsWith('{') : line.trim() !== '');
-  const firstLine = lines.findIndex((line) => line.trim() !== '');
-  const starts = lines.flatMap((line, index) => (index === firstLine || isStart(line) ? index : []));
-  return starts.map((start, index) => ({
-    position: `line ${start + 1}`,
-    value: parseStrictJson(
-      lines
-        .slice(start, starts.at(index + 1))
-        .join('\n')
-        .trimEnd(),
-      start + 1,
-    ),
-  }));
 }
 
 /** Returns the signal, or the error with which a node rejects it. */

@@ -1,11 +1,13 @@
 /** The result of `check-source --signals`, and its text form. */
-import { MEASURES, type SignalWarning } from '@secagg/schema/internal';
-import { formatPeriod } from '../../authority/policy/signed-terms/describe';
+import { type DecodedSums } from '@secagg/schema';
+import { HOUR_MS, type SignalWarning } from '@secagg/schema/internal';
 import { alignColumns, pluralise } from '../../output';
+import { readCell, RESULT_COLUMNS, type ResultColumn } from '../../rounds/result-columns';
+import { formatCell } from '../../rounds/result-output';
 import { wrap } from '../../terminal/layout';
-import { type Finding } from './evidence';
-import { type PairPrediction } from './predict-errors';
-import { type Proposal } from './propose-fleet';
+import { type FleetCommands, MAX_TRIAL_NODES, type TrialCommands } from './commands';
+import { type Finding } from './finding';
+import { type PairPrediction } from './predict-round';
 
 /** The signals that the node rejects with the same kind of error. */
 export interface Rejection {
@@ -16,11 +18,14 @@ export interface Rejection {
 }
 
 /** The JSON output. */
-export interface SignalCheck extends Pick<Proposal, 'commands' | 'promises'> {
-  /** False if the sample contradicts a promise, or if the node would lose requests or a declared measure. */
+export interface SignalCheck {
+  /** False if the sample contradicts a promise, if the node would lose data, or if no pair would be decrypted. */
   readonly agrees: boolean;
   readonly notice: string;
   readonly sample: { readonly signals: number; readonly from: string; readonly to: string };
+  readonly commands: FleetCommands;
+  readonly trial_commands: TrialCommands;
+  readonly promises: readonly string[];
   readonly contradictions: readonly Pick<Finding, 'code' | 'detail'>[];
   readonly observations: readonly Pick<Finding, 'code' | 'detail'>[];
   readonly counting: {
@@ -43,9 +48,22 @@ export interface SignalCheck extends Pick<Proposal, 'commands' | 'promises'> {
   };
 }
 
+/** Adds what only the text shows. */
+interface Report extends SignalCheck {
+  /** The predicted result of an average round. */
+  readonly result: DecodedSums;
+  /** The requests in the trial's round, divided by those in the predicted round. */
+  readonly trialShare: number;
+  /** Whether a part of the sample came from a pipe. */
+  readonly isPiped: boolean;
+}
+
 const WIDTH = 80;
+/** A trial whose traffic differs more than this from the prediction gets a remark. */
+const MAX_TRIAL_DIFFERENCE = 0.1;
 const MAX_SHOWN_PAIRS = 40;
 
+export const formatHours = (ms: number): string => `${Number((ms / HOUR_MS).toFixed(1))} h`;
 const formatCount = (count: number): string => count.toLocaleString('en-US');
 const formatParagraph = (text: string): string => wrap(text, WIDTH).join('\n');
 const formatList = (items: readonly string[]): string =>
@@ -55,39 +73,71 @@ const formatList = (items: readonly string[]): string =>
 const formatSection = (title: string, items: readonly string[]): string[] =>
   items.length > 0 ? [`${formatParagraph(title)}\n${formatList(items)}`] : [];
 
-export function formatReport(check: SignalCheck): string {
-  const { notice, sample, agrees, contradictions, observations } = check;
+const formatStep = (text: string, ...commands: readonly string[]): string =>
+  [formatParagraph(text), ...commands].join('\n  ');
+
+const listDetails = (findings: SignalCheck['observations']): string[] => findings.map(({ detail }) => detail);
+
+export function formatReport(report: Report): string {
+  const { notice, sample, contradictions, observations } = report;
   return [
     formatParagraph(notice),
     formatParagraph(`The sample has ${pluralise(sample.signals, 'signal')}, from ${sample.from} to ${sample.to}.`),
-    ...formatSection(
-      'The sample shows:',
-      observations.map(({ detail }) => detail),
-    ),
-    ...formatCommands(check),
-    ...formatCounting(check.counting),
-    ...formatPrediction(check.prediction),
-    ...formatSection(
-      'The sample contradicts these promises:',
-      contradictions.map(({ detail }) => detail),
-    ),
-    formatParagraph(
-      agrees
-        ? 'The sample contradicts no promise, and the node loses no request.'
-        : 'The check failed. Fix the contradictions, rejections and warnings above, and repeat it before you run the commands.',
-    ),
+    ...formatCounting(report.counting),
+    ...formatPrediction(report),
+    ...formatTrial(report),
+    ...formatProduction(report),
+    ...formatSection('Remarks on the sample:', listDetails(observations)),
+    ...formatSection('Problems:', listDetails(contradictions)),
+    formatParagraph(formatVerdict(report)),
   ].join('\n\n');
 }
 
-function formatCommands({ commands, promises }: SignalCheck): string[] {
+function formatVerdict({ agrees, observations }: SignalCheck): string {
+  if (!agrees)
+    return 'The check failed. Fix the problems, rejections and warnings above, and repeat it before you run the commands.';
+  const verdict = 'The sample contradicts no promise, and the node loses no request.';
+  return observations.length > 0 ? `${verdict} Review the remarks above before you run the commands.` : verdict;
+}
+
+function formatTrial({ trial_commands: commands, trialShare, isPiped, prediction }: Report): string[] {
+  const nodes = Math.min(prediction.routers, MAX_TRIAL_NODES);
+  const remarks = [
+    isPiped && 'The example reads standard input, so pipe the same signals into it.',
+    Math.abs(trialShare - 1) > MAX_TRIAL_DIFFERENCE &&
+      `This round has about ${Number((100 * trialShare).toPrecision(2))}% of the predicted traffic, so its margins and the values that it withholds can differ from the prediction.`,
+  ].filter((remark) => remark !== false);
   return [
-    '1. Commands',
+    '3. Try it on this machine',
+    formatStep(
+      `Start a local fleet of ${nodes} nodes. Its directory and results are as private as the sample:`,
+      commands.up,
+    ),
+    formatStep(
+      'In a second terminal in this directory, send a typical period of the sample to each node, and run a round:',
+      commands.send,
+      commands.round,
+    ),
+    ...remarks.map(formatParagraph),
+  ];
+}
+
+function formatProduction({ commands, promises }: SignalCheck): string[] {
+  return [
+    '4. Run it in production',
     formatParagraph(
       "The models and tasks are only suggestions. Check them against the router's configuration, because the fleet's " +
         'names and bounds are public, and epsilon does not cover their choice. No bound, limit or schedule comes from the sample.',
     ),
-    `${formatParagraph('Create the fleet with your own URL and node names, and start its coordinator:')}\n  ${commands.init}\n  ${commands.up}`,
-    `${formatParagraph('Start a node next to each router, with its own invitation. Nodes on one machine each need their own --port:')}\n  ${commands.join}`,
+    formatStep(
+      'Create the fleet with your own URL and node names, and start its coordinator:',
+      commands.init,
+      commands.up,
+    ),
+    formatStep(
+      'Start a node next to each router, with its own name. Nodes on one machine each need their own --port:',
+      commands.join,
+    ),
     formatParagraph(
       'Then let each router send its signals to PUT /v1/signal of its node, by default at http://127.0.0.1:8500.',
     ),
@@ -109,7 +159,7 @@ function formatCounting({
 }: SignalCheck['counting']): string[] {
   const describe = ({ detail, action }: SignalWarning): string => `${detail}; ${action}`;
   return [
-    '2. What the node would count',
+    '1. What the node would count',
     formatParagraph(
       `Of ${formatCount(requests)} requests, ${formatCount(requests - lost)} reach a round and count as ` +
         `${formatCount(counted)}, and ${formatCount(lost)} are lost.` +
@@ -124,38 +174,49 @@ function formatCounting({
   ];
 }
 
-function formatPrediction({ routers, epsilon, period_s: periodS, pairs }: SignalCheck['prediction']): string[] {
-  const title = `3. Prediction for ${routers} similar routers`;
-  if (pairs.length === 0) return [title, 'No request reaches a round.'];
-  const fields = MEASURES.map(({ mean }) => mean).filter((field) =>
-    pairs.some((pair) => pair.standard_errors?.[field]),
+/** Formats the pairs as the table of `round result` does, so that the user can compare the two. */
+function formatPairs(pairs: readonly PairPrediction[], result: DecodedSums): string[][] {
+  const isMeasured = ({ standard_errors: errors = {} }: PairPrediction, { quantity }: ResultColumn): boolean =>
+    quantity in errors;
+  const columns = RESULT_COLUMNS.filter(
+    (column) => column.quantity !== 'total_samples' && pairs.some((pair) => isMeasured(pair, column)),
   );
-  const formatError = (error: number | undefined): string => {
-    if (error === undefined) return '-';
-    return error < 1e-4 ? error.toExponential(1) : String(Number(error.toPrecision(2)));
-  };
-  const rows = pairs
-    .slice(0, MAX_SHOWN_PAIRS)
-    .map(({ key, requests, outcome, standard_errors: errors }) => [
-      key,
-      formatCount(requests),
-      outcome,
-      ...fields.map((field) => formatError(errors?.[field])),
-    ]);
-  const count = (wanted: PairPrediction['outcome']): number => pairs.filter(({ outcome }) => outcome === wanted).length;
+  const rows = pairs.map((pair) => {
+    const { key, requests, outcome, borderline } = pair;
+    const getMark = (quantity: string): string => (borderline.some((field) => field === quantity) ? '?' : '');
+    const cells = columns.map((column) => {
+      if (outcome !== 'published' || !isMeasured(pair, column)) return '-';
+      const cell = readCell(result, key, column);
+      return (cell ? formatCell(cell) : 'withheld') + getMark(column.quantity);
+    });
+    return [key, formatCount(requests), outcome + getMark('total_samples'), ...cells];
+  });
+  return [['model:task', 'requests', 'result', ...columns.map(({ heading }) => heading)], ...rows];
+}
+
+function formatPrediction({ prediction: { routers, epsilon, period_s: periodS, pairs }, result }: Report): string[] {
+  const title = `2. Prediction for ${routers} similar routers`;
+  if (pairs.length === 0) return [title, 'No request reaches a round.'];
+  const encrypted = pairs.filter(({ outcome }) => outcome === 'encrypted').length;
+  const isAnyWithheld = pairs.some(
+    ({ outcome, published, standard_errors: errors = {} }) =>
+      outcome === 'withheld' || published.length < Object.keys(errors).length,
+  );
   const remarks = [
     pairs.length > MAX_SHOWN_PAIRS && `Pass --json to see all ${pairs.length} pairs.`,
-    count('encrypted') > 0 &&
-      `Too few requests leave ${pluralise(count('encrypted'), 'pair')} encrypted. If you own every router, pass --owners one, which decrypts every pair.`,
-    count('withheld') > 0 &&
-      `Results withhold ${pluralise(count('withheld'), 'pair')} as mostly noise, unless you combine several rounds.`,
+    encrypted > 0 &&
+      `Too few requests leave ${pluralise(encrypted, 'pair')} encrypted. If that affects most requests, a production fleet runs its rounds less often. With --owners one, it decrypts every pair.`,
+    isAnyWithheld &&
+      'A result withholds the values that are mostly noise, unless you combine enough rounds. Latencies and costs have less noise if your router allows a lower --max-latency-s or --max-usd-per-million-tokens.',
+    pairs.some(({ borderline }) => borderline.length > 0) &&
+      'A question mark means that the noise decides whether a round publishes the value.',
   ].filter((remark) => remark !== false);
   return [
     title,
     formatParagraph(
-      `These are the requests and the standard errors of an average round, with one round every ${formatPeriod(periodS * 1000)} at epsilon ${epsilon}:`,
+      `This is an average round, with one round every ${formatHours(periodS * 1000)} at epsilon ${epsilon}. Margins are 95% intervals.`,
     ),
-    alignColumns([['Pair', 'Requests', 'Result', ...fields], ...rows]).join('\n'),
+    alignColumns(formatPairs(pairs.slice(0, MAX_SHOWN_PAIRS), result)).join('\n'),
     ...remarks.map(formatParagraph),
   ];
 }

@@ -38,7 +38,7 @@ export const DIAGNOSIS_FORMS = {
   'check-source': (check: SpanCheck | SignalCheck) => ({
     next: [
       'commands' in check
-        ? 'check the names and the promises, and run the commands above'
+        ? 'run the commands under "Try it on this machine"'
         : "export your application's spans to your node, and run `secagg names`",
     ],
   }),

@@ -32,7 +32,8 @@ import { WorkerFeatures } from './worker-features';
 export type ObservationTables = ReturnType<typeof openObservationTables>;
 
 interface TablesOptions extends SampleSettings {
-  readonly dataDir: string;
+  /** With null, the tables exist only in memory. */
+  readonly dataDir: string | null;
   readonly cluster?: string;
   readonly privacyUnit?: string;
   readonly observationRetentionHours?: number;
@@ -53,7 +54,10 @@ interface TablesOptions extends SampleSettings {
 
 /** @throws HostFault if the database is sealed under another key */
 export function openObservationTables({ dataDir, cluster = '', hash, groupAccess, ...options }: TablesOptions) {
-  const database = Database.open(join(dataDir, OBSERVATIONS_FILE), observationMigrations, { groupAccess });
+  const database =
+    dataDir === null
+      ? Database.openInMemory(observationMigrations)
+      : Database.open(join(dataDir, OBSERVATIONS_FILE), observationMigrations, { groupAccess });
   try {
     const sealed = openRowSeal(database, options.sealing);
     migrateNames(database, options.onProgress);

@@ -1,7 +1,5 @@
-import { useTestFolder } from '../../../test/support/test-directory';
 import { countSpans } from './count-spans';
 
-const directory = useTestFolder();
 const span = {
   traceId: '1'.repeat(32),
   spanId: '2'.repeat(16),
@@ -15,7 +13,7 @@ const span = {
 
 function count(...groups: object[]) {
   const bodies = groups.map((group) => Buffer.from(JSON.stringify({ resourceSpans: [{ scopeSpans: [group] }] })));
-  return countSpans({ dataDir: directory(), exports: bodies.map((body) => ({ format: 'json', body })) });
+  return countSpans({ exports: bodies.map((body) => ({ format: 'json', body })) });
 }
 
 it('counts a span once if two exports contain it', async () => {

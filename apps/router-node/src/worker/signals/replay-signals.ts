@@ -1,5 +1,6 @@
-/** Submits a sample of signals to a temporary store, which a round empties after each period. */
+/** Submits a sample of signals to a store in memory, which each round empties. */
 import { hash } from 'node:crypto';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { type Condition } from '@secagg/conditions';
 import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
@@ -12,23 +13,43 @@ import { acceptSignal } from './accept-signal';
 import { describeSignals } from './describe-signals';
 
 const ROUND_KEY = 'sample/1';
+/** The time of a replay depends on the length of the signals' text more than on their number. */
+const CHARACTERS_PER_REPORT = 1_000_000;
 
-export function replaySignals(request: SignalReplayRequest): SignalReplay {
-  const { dataDir, signals, settings, cluster, periodMs, signedLayout, roundLayout } = request;
+/** @param onProgress receives the number of signals that have been replayed, unless the sample is small */
+export async function replaySignals(
+  request: SignalReplayRequest,
+  onProgress: (signals: number) => void,
+): Promise<SignalReplay> {
+  const { signals, settings, cluster, periodMs, intervalMs, signedLayout, roundLayout } = request;
   let nowMs = signals[0].atMs;
-  const tables = openObservationTables({ dataDir, cluster, hash: (text) => hash('sha256', text), now: () => nowMs });
+  const tables = openObservationTables({
+    dataDir: null,
+    cluster,
+    hash: (text) => hash('sha256', text),
+    now: () => nowMs,
+  });
   try {
     tables.periods.setTerms({ minMs: periodMs, layout: signedLayout });
+    tables.buckets.set(signedLayout.pairs);
     // With periods, the quota of unlisted pairs does not apply.
     const rules = { ...settings, aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 0 };
-    const getPeriod = (index: number): number => Math.floor((signals[index].atMs - signals[0].atMs) / periodMs);
+    const getPeriod = (index: number): number => Math.floor((signals[index].atMs - signals[0].atMs) / intervalMs);
     const outcomes: SignalOutcome[] = [];
     let rounds: Rounds = { totals: addTotals([]), counted: 0, warnings: [], notes: [] };
+    let unreported = 0;
     for (const [index, { body, atMs }] of signals.entries()) {
       nowMs = atMs;
       outcomes.push(submit(() => acceptSignal(tables, { body: Buffer.from(body) }, rules, nowMs)));
       if (index === signals.length - 1 || getPeriod(index + 1) > getPeriod(index))
         rounds = addRound(rounds, tables, roundLayout, nowMs);
+      unreported += body.length;
+      if (unreported >= CHARACTERS_PER_REPORT) {
+        unreported = 0;
+        onProgress(index + 1);
+      }
+      // The database driver frees its memory only between tasks.
+      await yieldToEventLoop();
     }
     return { outcomes, ...rounds };
   } finally {

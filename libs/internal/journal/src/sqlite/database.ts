@@ -78,6 +78,15 @@ export class Database {
     }
   }
 
+  /** Creates a database that writes no file, so that even a killed process leaves no data behind. */
+  static openInMemory(migrations: readonly Migration[]): Database {
+    const db = new Libsql(IN_MEMORY);
+    db.pragma('temp_store=MEMORY');
+    const database = new Database(db, IN_MEMORY, () => undefined, false);
+    database.migrate(IN_MEMORY, migrations);
+    return database;
+  }
+
   // Values are passed as one array, because the driver treats a lone object, byte string or null as named parameters.
 
   run(sql: string, ...values: SqlValue[]): number {
@@ -197,6 +206,7 @@ export class Database {
 
   /** Checkpoints and truncates the write-ahead log, so that no copy of deleted content remains. */
   checkpoint(): void {
+    if (this.path === IN_MEMORY) return;
     this.db.pragma('wal_checkpoint(TRUNCATE)');
     // SQLite does not sync the truncated log, so a power loss could otherwise restore its old contents.
     syncPath(`${this.path}-wal`);
@@ -289,6 +299,8 @@ function lock(path: string): () => void {
   };
 }
 
+/** SQLite's name for a database without a file. */
+const IN_MEMORY = ':memory:';
 /** How long opening waits for another process, in milliseconds. */
 const OPEN_TIMEOUT_MS = 2000;
 /** The polling interval and the timeout for a locked database. */

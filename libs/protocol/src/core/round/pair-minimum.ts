@@ -29,6 +29,10 @@ const DEFAULT_REQUESTS = 400;
 
 type Variance = InputTerms['variance'];
 
+interface RoundTerms extends Pick<RoundConfig, 'layout'> {
+  readonly privacy: Pick<RoundConfig['privacy'], 'noise_variance_numerator' | 'noise_variance_denominator'>;
+}
+
 /** A minimum of k tolerates k - 2 lying routers. A minimum of 2 has the same margin as one of 3. */
 const getMargin = (routers: number, variance: Variance, contributions: number, deviations: number): number =>
   getSumExcess(variance, { contributions, malicious: Math.max(1, routers - 2), deviations });
@@ -45,11 +49,7 @@ export const getPresenceThreshold = (
  * Returns whether each key is open. Only the presence coordinates of `sums` are read.
  * @param size The number of contributions in the decided set.
  */
-export function listOpenPairs(
-  { layout, privacy }: Pick<RoundConfig, 'layout' | 'privacy'>,
-  size: number,
-  sums: Float64Array,
-): boolean[] {
+export function listOpenPairs({ layout, privacy }: RoundTerms, size: number, sums: Float64Array): boolean[] {
   const { keys, fields, pair_minimum: minimum } = layout;
   if (!minimum) return keys.map(() => true);
   const offset = findPresence(fields);

@@ -1,0 +1,89 @@
+/** Formats the commands that create a proposed fleet, in production and as a trial on this machine. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { formatWithVariable, shellQuote } from '@secagg/host';
+import { recommendQuorum } from '@secagg/protocol/internal';
+import { getDefaultFleet } from '../../authority/directory/fleet-lookup';
+import { INVITATION_FILE, locateOwnInvitation } from '../../invitation-format/invitation-file';
+import { locateExample } from '../../programs';
+import { FLEET_NAME, type Proposal } from './propose-fleet';
+import { type SamplePeriod } from './sample-periods';
+
+/** Each local node is a process of its own. */
+export const MAX_TRIAL_NODES = 10;
+const TRIAL_NAME = 'signal-trial';
+/** The trial avoids the default ports, because a production node must never receive the sample's requests again. */
+const TRIAL_PORT = 8600;
+
+export type FleetCommands = Readonly<Record<'init' | 'up' | 'join', string>>;
+export type TrialCommands = Readonly<Record<'up' | 'send' | 'round', string>>;
+
+/** @param executable the command that runs the CLI */
+export function formatFleetCommands({ options, declarations }: Proposal, executable: string): FleetCommands {
+  const { owners, coordinator, nodes } = options;
+  const defaultFleet = getDefaultFleet();
+  const hasOtherFleet = (defaultFleet.findRecord()?.fleet ?? FLEET_NAME) !== FLEET_NAME;
+  const dir = hasOtherFleet ? FLEET_NAME : undefined;
+  const path = dir ?? defaultFleet.path;
+  // One owner has a single file of invitations, from which `join` selects by the name of the node's directory.
+  const invitation =
+    owners === 'one'
+      ? [`@${join(path, INVITATION_FILE)}`, '--dir', nodes[0]]
+      : [`@${locateOwnInvitation(path, nodes[0])}`];
+  return {
+    init: formatCommand(executable, ['fleet', 'init', FLEET_NAME], { ...options, dir }),
+    up: formatCommand(executable, ['fleet', 'up', FLEET_NAME], { dir }),
+    join: formatCommand(executable, ['join', coordinator, ...invitation], { start: true, ...declarations }),
+  };
+}
+
+/** @param paths the files of the sample */
+export function formatTrialCommands(
+  { options, declarations }: Proposal,
+  paths: readonly string[],
+  { fromMs, toMs }: SamplePeriod,
+  executable: string,
+): TrialCommands {
+  const dir = findUnusedPath(TRIAL_NAME);
+  const nodes = options.nodes.slice(0, MAX_TRIAL_NODES);
+  const { minParticipants, baseMinimum } = recommendQuorum({ owners: options.owners, nodes: nodes.length });
+  const up = {
+    local: true,
+    dir,
+    ...options,
+    coordinator: `http://127.0.0.1:${TRIAL_PORT}`,
+    nodes,
+    // A local fleet has no periods, so it would otherwise plan for fewer routers and add more noise.
+    minParticipants: minParticipants > baseMinimum ? minParticipants : undefined,
+    everyS: undefined,
+    ...declarations,
+  };
+  const send = {
+    from: new Date(fromMs).toISOString(),
+    to: new Date(toMs).toISOString(),
+    ports: nodes.map((_, index) => TRIAL_PORT + 1 + index),
+  };
+  return {
+    up: formatCommand(executable, ['fleet', 'up', TRIAL_NAME], up),
+    send: formatCommand('node', [locateExample('send-sample.mjs'), ...paths], send),
+    round: formatWithVariable('SECAGG_FLEET_DIR', dir, `${executable} round start --wait`),
+  };
+}
+
+/** `fleet up` rejects the directory of an earlier trial that had other options. */
+function findUnusedPath(name: string): string {
+  let path = name;
+  for (let number = 2; existsSync(path); number++) path = `${name}-${number}`;
+  return path;
+}
+
+/** Omits the options whose value is undefined. */
+function formatCommand(executable: string, words: readonly string[], options: object): string {
+  const flags = Object.entries(options)
+    .filter(([, value]) => value !== undefined)
+    .flatMap(([name, value]: [string, unknown]) => {
+      const flag = `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
+      return value === true ? [flag] : [flag, String(value)];
+    });
+  return [executable, ...[...words, ...flags].map(shellQuote)].join(' ');
+}

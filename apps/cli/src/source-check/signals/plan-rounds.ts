@@ -1,0 +1,58 @@
+/** Derives the layout, the noise and the schedule of a new fleet's rounds, if every router contributes to them. */
+import { costOfRound, fitSchedule, honestQuorum, planNoise, rhoToBudgetUnits, windowMs } from '@secagg/dp-noise';
+import { clusterBudget, leastColluders, planLayout } from '@secagg/protocol';
+import { applySignedLayout } from '@secagg/protocol/internal';
+import { getAdaptiveMinimum, MAX_WORD_BITS, type RoundConfig } from '@secagg/schema';
+import { MINUTE_MS } from '@secagg/schema/internal';
+import { type FleetDraft } from '../../authority/init/fleet-draft';
+import { planSignalCost } from '../../authority/policy/first-plan';
+
+export interface PlannedRounds extends Pick<RoundConfig, 'layout'> {
+  readonly privacy: Omit<RoundConfig['privacy'], 'delta_inverse'>;
+  readonly routers: number;
+  /** The interval that the operator chose, which the policy signs as its shortest period. */
+  readonly periodMs: number;
+  /** The average time between rounds. The coordinator lengthens it if the budget cannot pay for every period. */
+  readonly intervalMs: number;
+}
+
+/** @param draft a fleet with signed pairs and periods */
+export function planRounds({ policy: { terms }, cost }: FleetDraft, routers: number): PlannedRounds {
+  const [cluster] = terms.clusters;
+  const { rho } = planSignalCost(cluster, cost);
+  const emptyPlan = { keys: [], fields: [], maxRequestsPerRouter: 0, maxParticipants: routers };
+  const plan = applySignedLayout(cluster, emptyPlan, false);
+  const { shape, dimension, clipNorm: sensitivity } = planLayout({ ...plan, privacy: { unit: 'request', rho } });
+
+  // After its first round, the coordinator adapts the minimum to the routers that contributed.
+  const minParticipants = Math.max(cluster.min_participants_per_group, getAdaptiveMinimum(routers));
+  const colluders = leastColluders(terms.committee, cluster);
+  const { shareVariance, worstCase } = planNoise({
+    units: rhoToBudgetUnits(rho),
+    sensitivity,
+    dimension,
+    honestQuorum: honestQuorum(minParticipants, colluders),
+  });
+
+  const periodMs = cluster.periods?.min_ms as number;
+  const { wanted, possible } = fitSchedule(clusterBudget(cluster), {
+    chargeUnits: worstCase.units,
+    costUnits: costOfRound({ shareVariance, sensitivity, dimension }, [routers], colluders).units,
+    everyMs: periodMs,
+  });
+  return {
+    routers,
+    periodMs,
+    intervalMs: possible >= wanted ? periodMs : roundUpToMinute(windowMs(cluster.budget_window_days) / possible),
+    layout: { ...shape, word_bits: MAX_WORD_BITS },
+    privacy: {
+      unit: 'request',
+      clip_norm: sensitivity,
+      assumed_colluders: colluders,
+      noise_variance_numerator: shareVariance.numerator,
+      noise_variance_denominator: shareVariance.denominator,
+    },
+  };
+}
+
+const roundUpToMinute = (ms: number): number => Math.ceil(ms / MINUTE_MS) * MINUTE_MS;

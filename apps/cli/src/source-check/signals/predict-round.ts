@@ -1,0 +1,110 @@
+/**
+ * Predicts an average round of a fleet in which every router has the sample's traffic. The expected sums pass through
+ * the code with which a node encodes, the committee opens and the services publish a real round.
+ */
+import { listOpenPairs } from '@secagg/protocol/internal';
+import { type DecodedSums, decodeSums, type KeyDetails, keyIndex, type RewardSignal } from '@secagg/schema';
+import {
+  encodeAndReport,
+  MEASURES,
+  presentResult,
+  readDisplayedValue,
+  reportTotals,
+  type SignalTotals,
+} from '@secagg/schema/internal';
+import { type PlannedRounds } from './plan-rounds';
+
+type Field = keyof RewardSignal;
+
+export interface PairPrediction {
+  readonly key: string;
+  /** The requests that the whole fleet counts in a round. */
+  readonly requests: number;
+  /** `encrypted` means too few requests for the minimum per pair, and `withheld` too few for the noise. */
+  readonly outcome: 'published' | 'withheld' | 'encrypted';
+  /** The errors that the noise causes in one round, by the field of a signal. Absent if the pair stays encrypted. */
+  readonly standard_errors?: Partial<RewardSignal>;
+  /** The fields that the result publishes. */
+  readonly published: readonly Field[];
+  /** The fields that are so close to a threshold that the noise decides whether a round publishes them. */
+  readonly borderline: readonly Field[];
+}
+
+export interface Prediction {
+  /** The pairs of the sample, starting with the busiest. */
+  readonly pairs: readonly PairPrediction[];
+  /** The result that a node would serve if the noise happened to be zero. */
+  readonly result: DecodedSums;
+}
+
+const FIELDS: readonly Field[] = ['total_samples', ...MEASURES.map(({ mean }) => mean)];
+/** A field is borderline if this much noise, in standard deviations, changes whether it is published. */
+const BORDERLINE_DEVIATIONS = 2;
+/** The decoder copies a header into its result, but the prediction does not read it. */
+const HEADER = { aggregation_round: 1, cluster_hash: '', participant_count: 1, timestamp: '' };
+
+/** Replaces a node's random rounding with rounding to the nearest integer, so that the prediction is repeatable. */
+const drawMidpoint = (length: number): Uint8Array => new Uint8Array(length).fill(0x80);
+
+/**
+ * @param totals the sums of the whole sample
+ * @param spanMs the time that the sample covers
+ */
+export function predictRound(totals: SignalTotals, spanMs: number, rounds: PlannedRounds): Prediction {
+  const { layout, routers, intervalMs } = rounds;
+  const average = scaleTotals(totals, intervalMs / spanMs);
+  const { vector } = encodeAndReport(rounds, average, drawMidpoint);
+  const sums = vector.map((units) => units * routers);
+
+  const noiseVariance = getNoiseVariance(rounds);
+  const shift = Math.round(BORDERLINE_DEVIATIONS * Math.sqrt(noiseVariance));
+  const result = publishSums(rounds, sums, 0);
+  const lowResult = publishSums(rounds, sums, -shift);
+  const highResult = publishSums(rounds, sums, shift);
+  // The errors of a withheld value show how many rounds must be pooled to publish it.
+  const { details } = decodeSums(layout, sums, { noiseVariance, header: HEADER, withholdBelow: 0 });
+  const isOpen = listOpenPairs(rounds, routers, sums);
+
+  const pairs = Object.entries(average.pairs).map(([key, pair]): PairPrediction => {
+    const requests = routers * reportTotals(layout, { ...average, pairs: { [key]: pair } }).counted;
+    const published = FIELDS.filter((field) => isPublished(result, key, field));
+    const borderline = FIELDS.filter(
+      (field) => isPublished(lowResult, key, field) !== isPublished(highResult, key, field),
+    );
+    if (!isOpen[keyIndex(layout, key)]) return { key, requests, outcome: 'encrypted', published, borderline };
+    const outcome = published.length > 0 ? 'published' : 'withheld';
+    return { key, requests, outcome, standard_errors: readErrors(details[key]), published, borderline };
+  });
+  return { pairs: pairs.sort((a, b) => b.requests - a.requests || (a.key < b.key ? -1 : 1)), result };
+}
+
+function scaleTotals({ pairs, bounds }: SignalTotals, factor: number): SignalTotals {
+  const scale = (sums: SignalTotals['pairs'][string]): Record<string, number> =>
+    Object.fromEntries(Object.entries(sums).map(([name, sum]) => [name, sum * factor]));
+  return { bounds, pairs: Object.fromEntries(Object.entries(pairs).map(([key, sums]) => [key, scale(sums)])) };
+}
+
+const getNoiseVariance = ({ routers, privacy }: PlannedRounds): number =>
+  (routers * privacy.noise_variance_numerator) / privacy.noise_variance_denominator;
+
+/** Returns the result that a node serves if every sum has the same noise, in the layout's units. */
+function publishSums(rounds: PlannedRounds, exactSums: Float64Array, noise: number): DecodedSums {
+  const { layout, privacy, routers } = rounds;
+  const noisySums = exactSums.map((units) => units + noise);
+  const isOpen = listOpenPairs(rounds, routers, noisySums);
+  const sums = noisySums.map((units, index) => (isOpen[Math.floor(index / layout.fields.length)] ? units : 0));
+  const noiseVariance = getNoiseVariance(rounds);
+  const decoded = decodeSums(layout, sums, { noiseVariance, header: HEADER });
+  const source = { kind: 'sums', sums, noiseVariance } as const;
+  return presentResult({ ...decoded, privacy }, [{ round: 1, timeMs: 0, participants: routers, layout, source }]);
+}
+
+const isPublished = (result: DecodedSums, key: string, field: Field): boolean =>
+  readDisplayedValue(result, key, field)?.isWithheld === false;
+
+/** Omits the placeholder of a latency that is not measured. A pair with less than one request has no errors. */
+function readErrors(details: KeyDetails | undefined): Partial<RewardSignal> {
+  const errors: Partial<RewardSignal> = { ...details?.standard_errors };
+  if (details?.latency_withheld) delete errors.avg_latency;
+  return errors;
+}

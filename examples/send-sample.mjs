@@ -1,0 +1,92 @@
+// Sends one period of a router's saved signals to each node of a local fleet.
+// Usage: node send-sample.mjs FILE... --from TIME --to TIME --ports PORT,PORT,...
+// `secagg check-source --signals FILE...` validates the files, and prints this command with its arguments.
+// Never send a sample to a production node, because its requests would count twice.
+import { createReadStream } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { gunzipSync } from 'node:zlib';
+
+const STARTUP_WAIT_S = 120;
+
+/** Reads UTF-8 or UTF-16, with or without gzip. The name `-` selects standard input. */
+async function readText(file) {
+  const stored = await buffer(file === '-' ? process.stdin : createReadStream(file));
+  const bytes = stored[0] === 0x1f ? gunzipSync(stored) : stored;
+  if (bytes[0] === 0xff || bytes[1] === 0) return new TextDecoder('utf-16le').decode(bytes);
+  return new TextDecoder(bytes[0] === 0xfe || bytes[0] === 0 ? 'utf-16be' : 'utf-8').decode(bytes);
+}
+
+/** Yields the outermost objects of JSON lines, arrays or joined files. */
+function* parseObjects(text) {
+  // Python writes NaN and Infinity without quotes, which is not valid JSON.
+  const json = text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|NaN|-?Infinity/g, (word, string) => string ?? `"${word}"`);
+  const starts = [];
+  for (const { 0: token, index } of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}]/g)) {
+    if (token === '{') starts.push(index);
+    if (token !== '}') continue;
+    const start = starts.pop();
+    if (starts.length === 0) yield JSON.parse(json.slice(start, index + 1));
+  }
+}
+
+/** Returns the signals between two times, including both, and without retries. */
+async function readPeriod(files, from, to) {
+  const signals = new Map();
+  for (const file of files)
+    for (const signal of parseObjects(await readText(file))) {
+      const timeMs = Date.parse(signal.timestamp);
+      if (timeMs >= Date.parse(from) && timeMs <= Date.parse(to)) signals.set(JSON.stringify(signal), signal);
+    }
+  if (signals.size === 0) throw new Error(`the sample has no signal from ${from} to ${to}`);
+  return [...signals.values()];
+}
+
+async function waitUntilReady(url) {
+  for (let attempt = 0; ; attempt++) {
+    const response = await fetch(`${url}/readyz`).catch(() => undefined);
+    await response?.arrayBuffer();
+    if (response?.ok) return;
+    if (attempt === STARTUP_WAIT_S) throw new Error(`${url} is not ready; start the local fleet first`);
+    if (attempt === 0) console.error(`waiting up to ${STARTUP_WAIT_S} s for ${url} to start`);
+    await sleep(1000);
+  }
+}
+
+/** Gives each signal a new time and number, so that you can send the same period again for another round. */
+async function sendSignals(url, signals) {
+  let endMs = 0;
+  for (const signal of signals) {
+    endMs = Math.max(Date.now(), endMs + 1);
+    const body = JSON.stringify({
+      ...signal,
+      aggregation_round: endMs,
+      timestamp: new Date(endMs).toISOString(),
+      period_start: signal.period_start && new Date(endMs - 1).toISOString(),
+    });
+    const headers = { 'content-type': 'application/json' };
+    const response = await fetch(`${url}/v1/signal`, { method: 'PUT', headers, body });
+    const reply = await response.text();
+    if (!response.ok) throw new Error(`${url} rejected the signal of ${signal.timestamp}: ${reply}`);
+  }
+}
+
+try {
+  const { values, positionals: files } = parseArgs({
+    options: { from: { type: 'string' }, to: { type: 'string' }, ports: { type: 'string' } },
+    allowPositionals: true,
+  });
+  if (files.length === 0 || !values.from || !values.to || !values.ports)
+    throw new Error('expected files, --from, --to and --ports; secagg check-source --signals FILE prints them');
+  const signals = await readPeriod(files, values.from, values.to);
+  const urls = values.ports.split(',').map((port) => `http://127.0.0.1:${Number(port)}`);
+  for (const url of urls) await waitUntilReady(url);
+  for (const url of urls) {
+    await sendSignals(url, signals);
+    console.log(`${url} accepted ${signals.length} ${signals.length === 1 ? 'signal' : 'signals'}`);
+  }
+} catch (error) {
+  console.error(`cannot send the sample: ${error.cause?.message ?? error.message}`);
+  process.exitCode = 1;
+}
