@@ -6,7 +6,10 @@ import { createNames } from '@secagg/gateway-formats/names';
 import { formatSettings } from '@secagg/gateway-formats/settings';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { Jobs } from '@secagg/host';
+import { createSignedLayout } from '@secagg/schema/internal';
 import * as z from 'zod';
+import { PlaceTable } from '../../src/store/observations/place-table';
+import { QuotaSampler } from '../../src/store/observations/quota-sampler';
 import { RankingIds } from '../../src/store/observations/ranking-ids';
 import { createIngestStore } from '../../src/worker/ingest/ingest-store';
 import { OpenBatches } from '../../src/worker/ingest/open-batch';
@@ -16,6 +19,8 @@ import { openRoutingTables, type RoutingTables } from './routing-tables';
 import { readWaiting } from './stored-observations';
 
 export const NOW_MS = 1_800_000_000_000;
+/** Marks a call as one of the node's own comparisons. */
+export const OWN_TAG = 'own tag';
 const MAX_ROWS = 10_000;
 
 /** The sorted outcomes of each model that has any. */
@@ -42,7 +47,7 @@ export class SpanStore {
     });
     this.writer = new ReportWriter(this.tables, new Jobs(), { maxUnlistedObservations: 0 }, now);
     this.batches = new OpenBatches(
-      settings,
+      { ...settings, hasOwnTag: (field) => field === OWN_TAG },
       names,
       createIngestStore({ tables: this.tables, writer: this.writer, now }),
     );
@@ -56,11 +61,16 @@ export class SpanStore {
     return result.answer;
   }
 
+  /** Adopts a policy that gives each of these models a quota. */
+  signQuotas(models: readonly string[]): void {
+    const { pairs } = createSignedLayout({ measures: ['success'], pairs: { models, maxRequests: 100, quotas: true } });
+    this.tables.sample.setSignedPairs(pairs);
+  }
+
   /** Returns what the next round would count. */
   readWaiting(): OutcomesByModel {
-    const keys = this.tables.observations.waitingByKey(MAX_ROWS).map(([key]) => key);
     const outcomes: OutcomesByModel = {};
-    for (const { model, success } of readWaiting(this.tables, keys))
+    for (const { model, success } of this.selectRows())
       outcomes[model] = [...(outcomes[model] ?? []), success ? 'success' : 'failure'].sort();
     return outcomes;
   }
@@ -80,5 +90,17 @@ export class SpanStore {
 
   listProblems(): string[] {
     return this.writer.rows.diagnostics.tracers.check(NOW_MS).map(({ reason }) => reason);
+  }
+
+  private selectRows(): ReturnType<typeof readWaiting> {
+    const { observations, sample, shared } = this.tables;
+    const { sampler } = sample;
+    if (!(sampler instanceof QuotaSampler))
+      return readWaiting(
+        this.tables,
+        observations.waitingByKey(MAX_ROWS).map(([key]) => key),
+      );
+    const rows = new PlaceTable(shared.database).listGroups().flatMap((group) => sampler.select(group).rows);
+    return [...observations.read(rows.map(({ id }) => id))];
   }
 }

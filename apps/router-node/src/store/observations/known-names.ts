@@ -7,7 +7,8 @@ import { type RequesterHash } from './requester-hash';
 
 /** A further report of a call that already has an observation. */
 export interface Duplicate {
-  readonly ids: RequestIds;
+  /** Absent if the report is a skipped span, which only connects other reports. */
+  readonly ids?: RequestIds;
   readonly quality: number | undefined;
   /** The observation that stands for the call. */
   readonly kept: number;
@@ -64,6 +65,12 @@ export class KnownNames {
     return true;
   }
 
+  /** Makes `write` withdraw `surplus`, which has turned out to be the same call as `kept`. */
+  merge(kept: number, surplus: number): void {
+    this.mergedInto.set(surplus, kept);
+    this.duplicates.push({ quality: undefined, kept, surplus: [surplus] });
+  }
+
   /** Returns true if a link connects this report to an earlier one. */
   isLinked(ids: RequestIds): boolean {
     return this.linkedObservations(ids).length > 0;
@@ -72,15 +79,17 @@ export class KnownNames {
   put({ own, others, links = [] }: RequestIds, observation: number): void {
     // The name of a link stays with the first report that had it.
     const free = links.map(({ name }) => name).filter((name) => !this.known.has(name));
-    for (const name of [own, ...others, ...free]) {
-      this.known.set(name, observation);
-      this.added.set(name, observation);
-    }
+    for (const name of [own, ...others, ...free]) this.putName(name, observation);
+  }
+
+  putName(name: string, observation: number): void {
+    this.known.set(name, observation);
+    this.added.set(name, observation);
   }
 
   /** Must run after the observations are added, in the same transaction. */
   write(nowMs: number): void {
-    if (this.added.size === 0) return;
+    if (this.added.size === 0 && this.duplicates.length === 0) return;
     const entries = new Map<number, { observation: number; atMs: number; names: string[]; scoreNames: number }>();
     for (const [name, observation] of this.added) {
       const entry = entries.get(observation) ?? { observation, atMs: nowMs, names: [], scoreNames: 0 };

@@ -1,15 +1,24 @@
 /** Restores the order in which nested spans ended. OTLP groups spans by tracer, so a parent can precede its children. */
+import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { type IncomingRow, type SpanPlace } from '@secagg/gateway-formats/rows';
 
 interface Item {
   readonly row: IncomingRow;
 }
 
-const findPlace = ({ row }: Item): SpanPlace | undefined =>
-  row.kind === 'observation' ? row.nesting?.place : undefined;
+function findPlace(item: Item | SkippedChild): SpanPlace | undefined {
+  if (!('row' in item)) return item.place;
+  return item.row.kind === 'observation' ? item.row.nesting?.place : undefined;
+}
 
-/** Moves each span that follows its parent in front of that parent. Siblings and all other rows retain their order. */
-export function orderChildrenFirst<T extends Item>(items: readonly T[]): T[] {
+/**
+ * Moves each span that follows its parent in front of that parent. Siblings and all other rows retain their order.
+ * @param skipped the batch's skipped spans, whose children must precede their parents too
+ */
+export const orderChildrenFirst = <T extends Item>(items: readonly T[], skipped: readonly SkippedChild[] = []): T[] =>
+  orderSpans([...items, ...skipped]).filter((item): item is T => 'row' in item);
+
+function orderSpans<T extends Item | SkippedChild>(items: readonly T[]): T[] {
   const childrenByParent = groupByParent(items);
   if (childrenByParent.size === 0) return [...items];
   // A child is visited again at its original position, which the set ignores.
@@ -29,7 +38,7 @@ export function orderChildrenFirst<T extends Item>(items: readonly T[]): T[] {
   return [...ordered];
 }
 
-function groupByParent<T extends Item>(items: readonly T[]): Map<string, T[]> {
+function groupByParent<T extends Item | SkippedChild>(items: readonly T[]): Map<string, T[]> {
   const groups = new Map<string, T[]>();
   for (const item of items) {
     const place = findPlace(item);

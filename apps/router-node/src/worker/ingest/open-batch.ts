@@ -6,7 +6,7 @@ import { LateScopeError } from '@secagg/gateway-formats/json/scoped-rows';
 import { type Names } from '@secagg/gateway-formats/names';
 import { type SkippedChild } from '@secagg/gateway-formats/nested-spans';
 import { Evaluations } from '@secagg/gateway-formats/otlp/evaluations';
-import { FailureWithoutModelError, type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
+import { FailureWithoutModelError, findRejectedPlace, type GenAiSettings } from '@secagg/gateway-formats/otlp/gen-ai';
 import {
   type CallAttempt,
   type IncomingRow,
@@ -32,7 +32,7 @@ export interface IngestStore {
   acceptRows(rows: readonly IncomingRow[]): Promise<readonly RowOutcome[]>;
   /** Keeps the earlier failures of these calls out of rounds. */
   withdraw?(attempts: readonly CallAttempt[]): Promise<void>;
-  /** Skips the parents that describe the same calls as these spans. */
+  /** Connects the children of these spans to their parents, and skips the parents that these spans override. */
   skipParents?(children: readonly SkippedChild[]): Promise<void>;
   /** Returns the first of these names that a stored report has. */
   findKnownName?(names: readonly string[]): string | undefined;
@@ -170,6 +170,8 @@ export class IngestSession {
       if (!(error instanceof SecaggError)) throw error;
       if (error instanceof FailureWithoutModelError) this.withoutModel.push({ index, error });
       else this.answer.reject(index, error);
+      const place = this.hasSpans && 'value' in parsed ? findRejectedPlace(parsed.value) : undefined;
+      if (place?.parent !== undefined) this.skippedChildren.push({ reason: 'rejected', place });
     }
   }
 
@@ -186,12 +188,12 @@ export class IngestSession {
 
   private async commit(): Promise<void> {
     const start = this.settled.length;
-    // The children come first, so that their parents in this body never count.
+    this.pending = orderChildrenFirst(this.pending, this.skippedChildren);
+    // The skipped children come first, so that their parents in this body never count.
     while (this.skippedChildren.length > 0) {
       const children = this.skippedChildren.splice(0, ROWS_PER_COMMIT);
       await this.store.skipParents?.(children);
     }
-    this.pending = orderChildrenFirst(this.pending);
     while (this.pending.length > 0) {
       const rows = this.pending.splice(0, ROWS_PER_COMMIT);
       const incoming = rows.map(({ row }) => row);

@@ -1,91 +1,34 @@
-/** Checks that a call counts alike with one tracer or two, however its spans reach the store. */
+/** Checks that a call counts alike with one, two or three tracers, however its spans reach the store. */
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
+import {
+  ALL,
+  ARRIVAL_CALLS,
+  ARRIVALS,
+  child,
+  createChain,
+  createSpan,
+  DELIVERIES,
+  generateChains,
+  generateTrees,
+  inEveryArrival,
+  type Kind,
+  KINDS,
+  listExpected,
+  PAIRS,
+  parent,
+  permute,
+  PRIMARY,
+  RESPONSE,
+  type SpanOptions,
+  type Trace,
+  UNCOUNTED,
+  type Values,
+} from '../../../test/support/nested-spans';
 import { NOW_MS, type OutcomesByModel, SpanStore } from '../../../test/support/span-store';
 import { claim, readWaiting, settleClaim } from '../../../test/support/stored-observations';
 import { useTestFolder } from '../../../test/support/test-directory';
-
-type Values = Record<string, string>;
-
-const TEXT = 'llm.output_messages.0.message.content';
-const PRIMARY = { 'llm.model_name': 'primary' };
-const RESPONSE = { 'gen_ai.response.id': 'chatcmpl-0123456789abcdefghijklmn' };
-const NO_MODEL = { 'llm.model_name': '' };
-
-/** The attributes of each kind of span, and how it counts alone. */
-const KINDS = {
-  answer: [{ [TEXT]: 'Hi', 'llm.finish_reason': 'stop' }, 'success'],
-  text: [{ [TEXT]: 'Hi' }, 'success'],
-  outputTokens: [{ 'llm.token_count.completion': '20' }, 'success'],
-  noOutput: [{ 'llm.token_count.prompt': '20' }, 'success'],
-  emptyAnswer: [{ [TEXT]: '', 'llm.finish_reason': 'stop' }, 'failure'],
-  emptyText: [{ [TEXT]: '' }, 'failure'],
-  serverError: [{ 'error.type': '500' }, 'failure'],
-  unknownError: [{ 'error.type': 'ModelProviderError' }, 'failure'],
-  timeout: [{ 'error.type': 'TimeoutError' }, 'failure'],
-  wrappedTimeout: [{ 'error.type': 'ModelProviderError', 'error.message': 'Request timed out.' }, 'failure'],
-  namelessError: [{ 'error.type': '500', ...NO_MODEL }, undefined],
-  invalid: [{ 'error.type': 'BadRequestError' }, undefined],
-  rateLimit: [{ 'error.type': 'RateLimitError' }, undefined],
-  cancelled: [{}, undefined],
-  queued: [{ 'llm.finish_reason': 'queued' }, undefined],
-} satisfies Record<string, [Values, string | undefined]>;
-type Kind = keyof typeof KINDS;
-const ALL = Object.keys(KINDS) as Kind[];
-
-/** For each child, the parents that are more informative. Otherwise, the child is. */
-const BETTER_PARENTS: Partial<Record<Kind, Kind[]>> = {
-  namelessError: ALL,
-  invalid: ['answer', 'text', 'outputTokens', 'timeout', 'wrappedTimeout'],
-  rateLimit: ['answer', 'text', 'outputTokens', 'timeout', 'wrappedTimeout'],
-  cancelled: ['answer', 'timeout', 'wrappedTimeout', 'emptyAnswer', 'serverError'],
-  queued: ['answer', 'timeout', 'wrappedTimeout', 'emptyAnswer', 'serverError'],
-};
-
-interface SpanOptions {
-  /** The model's name, which also determines the trace. */
-  readonly call?: string;
-  readonly endMs?: number;
-  readonly values?: Values;
-}
-
-/** @param path the ids of the span's ancestors and its own, one digit each */
-function createSpan(path: string, kind: Kind, { call = 'm', endMs = 0, values }: SpanOptions = {}): object {
-  const common = { 'otel.scope.name': `level${path.length}`, 'openinference.span.kind': 'LLM', 'llm.model_name': call };
-  const attributes = { ...common, ...KINDS[kind][0], ...values };
-  return {
-    traceId: `trace of ${call}`,
-    spanId: path.padStart(16, '0'),
-    parentSpanId: path.slice(0, -1).padStart(16, '0'),
-    startTimeUnixNano: (NOW_MS - 20_000) * 1e6,
-    endTimeUnixNano: (NOW_MS - 10_000 + endMs) * 1e6,
-    attributes: Object.entries(attributes).map(([key, stringValue]) => ({ key, value: { stringValue } })),
-  };
-}
-const parent = (kind: Kind, options?: SpanOptions): object => createSpan('1', kind, options);
-const child = (kind: Kind, options?: SpanOptions): object => createSpan('11', kind, options);
-
-const PAIRS = ALL.flatMap((inner) =>
-  ALL.map((outer) => {
-    const [, outcome] = KINDS[BETTER_PARENTS[inner]?.includes(outer) ? outer : inner];
-    return { call: `${inner}-in-${outer}`, inner, outer, outcome };
-  }),
-);
-const listExpected = (calls: readonly { call: string; outcome: string | undefined }[]): OutcomesByModel =>
-  Object.fromEntries(calls.flatMap(({ call, outcome }) => (outcome ? [[call, [outcome]]] : [])));
-
-const DELIVERIES: [string, (children: object[], parents: object[]) => object[][]][] = [
-  ['first in one batch', (children, parents) => [[...children, ...parents]]],
-  ['last in one batch', (children, parents) => [[...parents, ...children]]],
-  ['in an earlier batch', (children, parents) => [children, parents]],
-  ['in a later batch', (children, parents) => [parents, children]],
-];
-
-const permute = <T>(items: readonly T[]): T[][] =>
-  items.length === 0
-    ? [[]]
-    : items.flatMap((item, i) => permute(items.filter((_, j) => j !== i)).map((rest) => [item, ...rest]));
 
 const directory = useTestFolder();
 let store: SpanStore;
@@ -114,7 +57,9 @@ function expectCounts(expected: OutcomesByModel): void {
 }
 
 it('counts each kind of span alone as declared', async () => {
-  await send([ALL.map((kind) => child(kind, { call: kind }))]);
+  const { skipped, rejected } = await store.send(ALL.map((kind) => child(kind, { call: kind })));
+  // Each kind that does not count has a different reason.
+  expect(Object.keys(skipped).length + rejected.length).toBe(UNCOUNTED.length);
   expectCounts(listExpected(ALL.map((kind) => ({ call: kind, outcome: KINDS[kind][1] }))));
 });
 
@@ -247,33 +192,162 @@ describe("when a gateway's span has the response id of a cancelled call", () => 
   });
 });
 
-it('counts alike in any order, with repeated batches and restarts', async () => {
-  const times = fc.record({ endMs: fc.nat(4000), lagMs: fc.nat(999) });
-  const history = fc
-    .tuple(fc.subarray(PAIRS, { minLength: 40, maxLength: 40 }), times)
-    .chain(([pairs, { endMs, lagMs }]) => {
-      const spans = pairs.flatMap(({ call, inner, outer }) => [
-        child(inner, { call, endMs }),
-        parent(outer, { call, endMs: endMs + lagMs }),
-      ]);
-      const step = fc.record({ batch: fc.shuffledSubarray(spans, { maxLength: 40 }), restarts: fc.boolean() });
-      return fc.record({
-        pairs: fc.constant(pairs),
-        spans: fc.constant(spans),
-        steps: fc.array(step, { minLength: 2, maxLength: 5 }),
-      });
-    });
-  const property = fc.asyncProperty(history, async ({ pairs, spans, steps }) => {
-    const dataDir = mkdtempSync(join(directory(), 'run-'));
-    reopen(dataDir);
-    for (const { batch, restarts } of steps) {
-      await send([batch]);
-      if (restarts) reopen(dataDir);
-    }
-    await send([spans.filter((span) => !steps.some(({ batch }) => batch.includes(span)))]);
-    expectCounts(listExpected(pairs));
+/** Sends three nested spans in each of the arrivals, as a call of its own. */
+function sendInEveryArrival(
+  kinds: readonly Kind[],
+  getValues?: (call: string) => Values,
+  valuesLevel = 2,
+): Promise<void> {
+  const calls = ARRIVAL_CALLS.map((call, i) => {
+    const spans = createChain(kinds, (level) => ({
+      call,
+      values: level === valuesLevel ? getValues?.(call) : undefined,
+    }));
+    return ARRIVALS[i].map((batch) => batch.map((level) => spans[level]));
   });
-  await fc.assert(property, { numRuns: 15, endOnFailure: true });
+  return send([0, 1, 2].map((position) => calls.flatMap((batches) => batches[position] ?? [])));
+}
+
+describe('when the middle of three spans does not count', () => {
+  describe.each(['with', 'without'])('%s quotas', (quotas) => {
+    it.each(UNCOUNTED)('counts only the innermost span if the middle one is %s', async (middle) => {
+      if (quotas === 'with') store.signQuotas(ARRIVAL_CALLS);
+      await sendInEveryArrival(['serverError', middle, 'answer']);
+      expectCounts(inEveryArrival('failure'));
+    });
+  });
+
+  it('counts one call if the middle span has a reserved task', async () => {
+    await sendInEveryArrival(['answer', 'answer', 'answer'], () => ({ 'secagg.task': 'secagg.watch' }), 1);
+    expectCounts(inEveryArrival('success'));
+  });
+
+  it("clears the outermost span's failure", async () => {
+    await sendInEveryArrival(['answer', 'cancelled', 'timeout']);
+    expectCounts(inEveryArrival('success'));
+  });
+
+  it("applies the outermost span's ranking id", async () => {
+    await sendInEveryArrival(['answer', 'cancelled', 'text'], () => ({ 'secagg.ranking_id': 'private' }));
+    expect(store.readWaiting()).toEqual({});
+  });
+
+  it("retains the outermost span's trial row", async () => {
+    await sendInEveryArrival(['serverError', 'cancelled', 'answer'], (call) => ({
+      'secagg.ranking_id': store.rankingIds.create(call, 0.01, NOW_MS),
+    }));
+    expect(store.readWaiting()).toEqual(inEveryArrival('success'));
+  });
+
+  it("joins the outermost span's score", async () => {
+    await sendInEveryArrival(['answer', 'cancelled', 'answer'], (call) => ({ 'gen_ai.response.id': call }));
+    for (const call of ARRIVAL_CALLS) store.tables.requests.score([`response:${call}`], 0.5, NOW_MS);
+    const rows = readWaiting(
+      store.tables,
+      ARRIVAL_CALLS.map((call) => `${call}:general`),
+    );
+    expect(rows.map(({ quality }) => quality)).toEqual(ARRIVALS.map(() => 0.5));
+  });
+
+  it("uses the innermost span's model within a batch", async () => {
+    await send([[parent('answer'), child('cancelled'), createSpan('111', 'serverError', { values: PRIMARY })]]);
+    expectCounts({ primary: ['failure'] });
+  });
+
+  it.each([
+    ['innermost', 0, 'failure'],
+    ['outermost', 2, 'success'],
+  ])('retains only the %s span if a round has claimed it', async (_, level, outcome) => {
+    const spans = createChain(['serverError', 'cancelled', 'answer']);
+    await sendSeparately(spans[level]);
+    claim(store.tables, 'round', ['m:general']);
+    await sendSeparately(spans[2 - level], spans[1]);
+    settleClaim(store.tables, 'round', 'unused');
+    expectCounts({ m: [outcome] });
+  });
+
+  it('connects a retry through a span that was skipped with its child', async () => {
+    await sendSeparately(...createChain(['rateLimit', 'noOutput', 'timeout']), createSpan('112', 'answer'));
+    expectCounts({ m: ['success'] });
+  });
+
+  it('counts a rejected span that is corrected and sent again', async () => {
+    await sendSeparately(child('namelessText'), ...createChain(['serverError', 'text', 'answer']));
+    expectCounts({ m: ['failure'] });
+  });
+
+  it.each<[string, SpanOptions, SpanOptions]>([
+    ['the middle span is no model call', {}, { values: { 'openinference.span.kind': 'TOOL' } }],
+    ['the innermost span ended earlier', { endMs: -5000 }, {}],
+  ])('counts two calls if %s', async (_, ...options) => {
+    await send([createChain(['serverError', 'cancelled', 'answer'], (level) => options[level])]);
+    expectCounts({ m: ['failure', 'success'] });
+  });
+});
+
+it('connects two spans through eight skipped ones', async () => {
+  await send([createChain(['serverError', ...Array<Kind>(8).fill('cached'), 'answer'])]);
+  expectCounts({ m: ['failure'] });
+});
+
+it('merges a parent with one of two children that end apart', async () => {
+  await sendSeparately(
+    parent('answer', { endMs: -400 }),
+    child('serverError', { endMs: -1200 }),
+    createSpan('12', 'answer', { endMs: 200 }),
+  );
+  expectCounts({ m: ['failure', 'success'] });
+});
+
+describe.each(['with', 'without'])('in any order, with repeated batches, restarts and %s quotas', (quotas) => {
+  const CALLS = Array.from({ length: 30 }, (_, i) => `call-${i}-x`);
+  const BATCHES = [0, 1, 2, 3];
+
+  async function checkTraces(traces: fc.Arbitrary<Trace>, numRuns: number): Promise<void> {
+    const repeat = <T>(item: fc.Arbitrary<T>, length: number) =>
+      fc.array(item, { minLength: length, maxLength: length });
+    const delivery = fc.record({ batches: fc.subarray(BATCHES, { minLength: 1, maxLength: 2 }), position: fc.nat() });
+    const call = traces.chain((trace) =>
+      fc.record({
+        trace: fc.constant(trace),
+        offsetMs: fc.nat(4000),
+        deliveries: repeat(delivery, trace.spans.length),
+      }),
+    );
+    const property = fc.asyncProperty(repeat(call, CALLS.length), fc.nat(2), async (calls, restartAfter) => {
+      const dataDir = mkdtempSync(join(directory(), 'run-'));
+      reopen(dataDir);
+      if (quotas === 'with') store.signQuotas(CALLS);
+      const spans = calls.flatMap(({ trace, offsetMs, deliveries }, i) =>
+        trace.spans.map(({ path, kind, endMs }, j) => ({
+          span: createSpan(path, kind, { call: CALLS[i], endMs: offsetMs + endMs }),
+          ...deliveries[j],
+        })),
+      );
+      spans.sort((a, b) => a.position - b.position);
+      for (const batch of BATCHES) {
+        await send([spans.filter(({ batches }) => batches.includes(batch)).map(({ span }) => span)]);
+        if (batch === restartAfter) reopen(dataDir);
+      }
+      const counted = store.readWaiting();
+      calls.forEach(({ trace, deliveries }, i) => {
+        const acceptable = trace.listAcceptable(deliveries.map(({ batches }) => batches[0]));
+        // The call is part of the comparison, so that a failure shows it.
+        const withCall = (rows: string[] = []): string => JSON.stringify({ rows, ...calls[i] });
+        expect(acceptable.map(withCall)).toContain(withCall(counted[CALLS[i]]));
+      });
+      expectCounts(counted);
+    });
+    await fc.assert(property, { numRuns, endOnFailure: true, unbiased: true });
+  }
+
+  it('counts two or three nested spans like the most informative one', async () => {
+    await checkTraces(generateChains(), 6);
+  });
+
+  it('counts each request inside a common parent as if it were alone', async () => {
+    await checkTraces(generateTrees(), 3);
+  });
 });
 
 describe.each(['once', 'twice'])('when a parent and several children are sent %s', (frequency) => {

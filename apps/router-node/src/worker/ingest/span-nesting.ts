@@ -1,15 +1,18 @@
 /** Lets the inner of two nested spans decide how their call counts, for the rows of one batch. */
 import {
+  extendLinks,
   listOverridingReasons,
   nameAnySkippedChild,
   nameEvidence,
   namesOf,
+  omitPartners,
   type SkippedChild,
 } from '@secagg/gateway-formats/nested-spans';
 import { type RequestIds } from '@secagg/gateway-formats/request-ids';
-import { type IncomingRow, type ReportedRow } from '@secagg/gateway-formats/rows';
+import { type IncomingRow, type ReportedRow, type SpanPlace } from '@secagg/gateway-formats/rows';
 import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
 import { type ObservationTables } from '../../store/observations/observation-tables';
+import { SpanJunctions } from '../../store/observations/span-junctions';
 import { type RowBatch } from './row-batch';
 import { isRouted } from './row-fate';
 
@@ -27,12 +30,18 @@ const listNamesToLookUp = ({ ids, nesting }: SpanRow): string[] => [
   nameSkippedSpan(ids),
 ];
 
+const listLinkNames = (place: SpanPlace): string[] =>
+  [namesOf.self, namesOf.countedChild, namesOf.countedSibling, namesOf.parent].flatMap((list) => list(place));
+
 export class SpanNesting {
-  /** The spans that were skipped with their children, and now apply to their own parents. */
+  /** The spans that were skipped with their children or for a reserved name, and now apply to their own parents. */
   readonly skipped: SkippedChild[] = [];
   /** The spans that were merged with a parent that arrived before them. */
   private readonly lateChildren: { readonly row: SpanRow; readonly parent: number }[] = [];
   private readonly withSkippedChild: ReadonlySet<SpanRow>;
+  private readonly junctions: SpanJunctions;
+  /** The second place of each span that is next to a skipped one. */
+  private readonly resolved = new Map<SpanRow, SpanPlace>();
 
   constructor(
     private readonly tables: Pick<ObservationTables, 'excluded' | 'features' | 'observations'>,
@@ -44,6 +53,22 @@ export class SpanNesting {
     const parents = spans.filter((row) => this.isKnown([nameAnyChild(row)]));
     batch.names.lookUp(parents.flatMap(listNamesToLookUp));
     this.withSkippedChild = new Set(parents);
+
+    this.junctions = new SpanJunctions(
+      batch.names,
+      spans.map(({ nesting }) => nesting.place),
+    );
+    for (const row of spans) {
+      const place = this.junctions.resolve(row.nesting.place);
+      // If the span itself was skipped before, it must not occupy both sides of its own junction.
+      if (place !== row.nesting.place && place.span !== place.parent) this.resolved.set(row, place);
+    }
+    batch.names.lookUp([...this.resolved.values()].flatMap(listLinkNames));
+  }
+
+  /** Returns the row with the links that it may use. Call this before the row is linked to other reports. */
+  adjustLinks(row: ReportedRow): ReportedRow {
+    return isSpan(row) ? { ...row, ids: this.resolveIds(row) } : row;
   }
 
   /** Returns true if the row is skipped with its child. Call this before the row is linked to other reports. */
@@ -56,11 +81,12 @@ export class SpanNesting {
     );
     if (reason === undefined) return false;
     if (this.isKnown([nameSkippedSpan(ids)])) return true;
-    if (this.isKnown([ids.own, ...namesOf.countedChild(place)])) return false;
+    if (this.isKnown([ids.own, ...this.listNames(row, namesOf.countedChild)])) return false;
     if (isRouted(row)) {
       // The ranking id must still keep the call's other reports out of rounds, both earlier and later ones.
-      if (this.batch.names.isLinked(ids)) return false;
-      this.batch.addPlaceholder({ ...ids, own: nameSkippedSpan(ids), others: [] }, key);
+      const linked = this.resolveIds(row);
+      if (this.batch.names.isLinked(linked)) return false;
+      this.batch.addPlaceholder({ ...linked, own: nameSkippedSpan(ids), others: [] }, key);
     } else if (place.parent !== undefined) this.skipped.push({ reason, place });
     return true;
   }
@@ -68,39 +94,67 @@ export class SpanNesting {
   /** Notes if the row is the first child of a known parent. Call this before the row is linked, too. */
   noteLateChild(row: ReportedRow): void {
     if (!isSpan(row)) return;
-    const { place } = row.nesting;
-    const parent = this.batch.names.first(namesOf.parent(place));
-    if (parent === undefined) return;
-    if (!this.isKnown([row.ids.own, ...namesOf.countedSibling(place), ...namesOf.countedChild(place)]))
+    const parent = this.findFreeParent(row);
+    if (parent !== undefined && !this.isKnown(this.listNames(row, namesOf.countedChild)))
       this.lateChildren.push({ row, parent });
+  }
+
+  /** Notes that the row was ignored for its reserved name. */
+  noteReservedName(row: ReportedRow): void {
+    if (row.nesting?.place.parent !== undefined)
+      this.skipped.push({ reason: 'reserved_name', place: row.nesting.place });
   }
 
   /** Stores what the first report of a request shows, so that a later child can override it. */
   storeEvidence(row: ReportedRow): void {
     if (!isSpan(row)) return;
     const { names } = this.batch;
-    const own = nameEvidence(row.nesting.place, row.nesting.evidence);
     const id = names.first([row.ids.own]);
-    if (own !== undefined && id !== undefined) names.put({ own, others: [], scoredAs: [] }, id);
+    for (const place of [row.nesting.place, this.resolved.get(row)]) {
+      const name = place && nameEvidence(place, row.nesting.evidence);
+      if (name !== undefined && id !== undefined) names.putName(name, id);
+    }
   }
 
   /** Gives each parent the outcome of its late child. Call this after the batch is written. */
   correctParents(): void {
     const { excluded, features, observations } = this.tables;
     const { names } = this.batch;
-    names.lookUp(this.lateChildren.flatMap(({ row }) => namesOf.parentWithoutAnswer(row.nesting.place)));
+    names.lookUp(this.lateChildren.flatMap(({ row }) => this.listNames(row, namesOf.parentWithoutAnswer)));
     for (const { row, parent } of this.lateChildren) {
       // A child may clear only its parent's own failure, and not one that a gateway's log has reported.
-      if (row.observation.success && names.first(namesOf.failedParent(row.nesting.place)) !== parent) continue;
+      if (row.observation.success && names.first(this.listNames(row, namesOf.failedParent)) !== parent) continue;
       // A trial row must have the values of the report with its ranking id, because a child may describe a fallback.
       if (excluded.precedesClaim(parent) || excluded.has(parent)) continue;
       // If the parent states an answer, another model's failure was an attempt before a fallback.
-      const requiresSameModel = !this.isKnown(namesOf.parentWithoutAnswer(row.nesting.place));
+      const requiresSameModel = !this.isKnown(this.listNames(row, namesOf.parentWithoutAnswer));
       const correction = observations.correct(parent, addOutputTokens(row.observation, row.call), {
         requiresSameModel,
       });
       if (correction) features.notify({ kind: 'corrected', ...correction });
     }
+  }
+
+  /** Extends the span's links past skipped spans, and removes the link to a parent that already has a child. */
+  private resolveIds(row: SpanRow): RequestIds {
+    const resolved = this.resolved.get(row);
+    const ids = resolved ? extendLinks(row.ids, row.nesting.place, resolved) : row.ids;
+    const parentNames = this.listNames(row, namesOf.parent);
+    return this.isKnown(parentNames) && this.findFreeParent(row) === undefined ? omitPartners(ids, parentNames) : ids;
+  }
+
+  /** Returns the request of a new span's parent, unless that has been merged with another child. */
+  private findFreeParent(row: SpanRow): number | undefined {
+    const parent = this.batch.names.first(this.listNames(row, namesOf.parent));
+    if (parent === undefined || this.isKnown([row.ids.own, ...this.listNames(row, namesOf.countedSibling)]))
+      return undefined;
+    return this.junctions.hasMergedChild(parent, row.nesting.place) ? undefined : parent;
+  }
+
+  /** Lists names for both places of a span. */
+  private listNames(row: SpanRow, list: (place: SpanPlace) => string[]): string[] {
+    const resolved = this.resolved.get(row);
+    return resolved ? [...list(resolved), ...list(row.nesting.place)] : list(row.nesting.place);
   }
 
   private isKnown(names: readonly string[]): boolean {

@@ -3,7 +3,7 @@ import { SecaggError } from '@secagg/schema';
 import { readSpanCaller } from '../caller';
 import { asList, asObject, asText, type JsonObject, readCall, toRequesterId } from '../fields';
 import { type Names } from '../names';
-import { canSkipParent, listSubstitutes } from '../nested-spans';
+import { listSubstitutes } from '../nested-spans';
 import { idsOfSpan, type Row, type SkippedRow, type SkipReason, type SpanId, type SpanPlace } from '../rows';
 import { readRequestedModel, readSpanModels } from '../served-model';
 import { type FormatSettings } from '../settings';
@@ -135,6 +135,19 @@ function observationRow(
   };
 }
 
+/** Returns the place of a span that {@link mapSpan} has rejected, if it is a model call with valid ids and times. */
+export function findRejectedPlace(value: unknown): SpanPlace | undefined {
+  const span = asObject(value);
+  if (!span) return undefined;
+  try {
+    const attributes = readAttributes(span.attributes);
+    return isModelCall(span, attributes) ? readPlace(span, attributes) : undefined;
+  } catch (error) {
+    if (error instanceof SecaggError) return undefined;
+    throw error;
+  }
+}
+
 /** Returns undefined if the span lacks its ids or times. */
 function readPlace(span: JsonObject, attributes: Attributes): SpanPlace | undefined {
   const id = toSpanId(span.traceId, span.spanId);
@@ -145,7 +158,7 @@ function readPlace(span: JsonObject, attributes: Attributes): SpanPlace | undefi
 }
 
 function skipSpan(span: JsonObject, attributes: Attributes, reason: SkipReason): SkippedRow {
-  const place = canSkipParent(reason) ? readPlace(span, attributes) : undefined;
+  const place = readPlace(span, attributes);
   const row: SkippedRow = { kind: 'skip', reason, place: place?.parent === undefined ? undefined : place };
   if (reason === 'client_gone' && !hasError(span, attributes))
     return { ...row, unansweredTracer: asText(attributes.get(SCOPE_ATTRIBUTE)) };
