@@ -14,7 +14,7 @@ import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { SpanJunctions } from '../../store/observations/span-junctions';
 import { type RowBatch } from './row-batch';
-import { isRouted } from './row-fate';
+import { type Fate, isRouted } from './row-fate';
 
 type SpanRow = ReportedRow & Required<Pick<ReportedRow, 'ids' | 'nesting'>>;
 
@@ -35,7 +35,7 @@ const listLinkNames = (place: SpanPlace): string[] =>
 
 export class SpanNesting {
   /** The spans that were skipped with their children or for a reserved name, and now apply to their own parents. */
-  readonly skipped: SkippedChild[] = [];
+  private readonly skipped: SkippedChild[] = [];
   /** The spans that were merged with a parent that arrived before them. */
   private readonly lateChildren: { readonly row: SpanRow; readonly parent: number }[] = [];
   private readonly withSkippedChild: ReadonlySet<SpanRow>;
@@ -66,16 +66,36 @@ export class SpanNesting {
     batch.names.lookUp([...this.resolved.values()].flatMap(listLinkNames));
   }
 
-  /** Returns the row with the links that it may use. Call this before the row is linked to other reports. */
-  adjustLinks(row: ReportedRow): ReportedRow {
-    return isSpan(row) ? { ...row, ids: this.resolveIds(row) } : row;
+  /**
+   * Passes a report to `addRequest`, with the links that it may use.
+   * @param addRequest links the report to others, and queues its request if that is new
+   * @returns the report's fate, or undefined if it is skipped with its child
+   */
+  add(row: ReportedRow, key: string, addRequest: (row: ReportedRow) => Fate): Fate | undefined {
+    if (!isSpan(row)) return addRequest(row);
+    const parent = this.findFreeParent(row);
+    const ids = this.resolveIds(row, parent);
+    if (this.skipWithChild(row, ids, key)) return undefined;
+    if (parent !== undefined && !this.isKnown(this.listNames(row, namesOf.countedChild)))
+      this.lateChildren.push({ row, parent });
+
+    const fate = addRequest({ ...row, ids });
+    if (fate.kind !== 'ignored') this.storeEvidence(row);
+    else if (fate.reason === 'reserved_name') this.noteSkipped(row, fate.reason);
+    return fate;
   }
 
-  /** Returns true if the row is skipped with its child. Call this before the row is linked to other reports. */
-  skipWithChild(row: ReportedRow, key: string): boolean {
-    if (!isSpan(row) || !this.withSkippedChild.has(row)) return false;
-    const { ids, nesting } = row;
-    const { place, evidence } = nesting;
+  /** Writes the batch and corrects the parents of its late children. Returns the spans that it has skipped. */
+  writeBatch(): readonly SkippedChild[] {
+    this.batch.write();
+    this.correctParents();
+    return this.skipped;
+  }
+
+  /** Returns true if the row is skipped with its child. */
+  private skipWithChild(row: SpanRow, ids: RequestIds, key: string): boolean {
+    if (!this.withSkippedChild.has(row)) return false;
+    const { place, evidence } = row.nesting;
     const reason = listOverridingReasons(evidence).find((candidate) =>
       this.isKnown(namesOf.skippedChild(place, candidate)),
     );
@@ -84,30 +104,18 @@ export class SpanNesting {
     if (this.isKnown([ids.own, ...this.listNames(row, namesOf.countedChild)])) return false;
     if (isRouted(row)) {
       // The ranking id must still keep the call's other reports out of rounds, both earlier and later ones.
-      const linked = this.resolveIds(row);
-      if (this.batch.names.isLinked(linked)) return false;
-      this.batch.addPlaceholder({ ...linked, own: nameSkippedSpan(ids), others: [] }, key);
-    } else if (place.parent !== undefined) this.skipped.push({ reason, place });
+      if (this.batch.names.isLinked(ids)) return false;
+      this.batch.addPlaceholder({ ...ids, own: nameSkippedSpan(ids), others: [] }, key);
+    } else this.noteSkipped(row, reason);
     return true;
   }
 
-  /** Notes if the row is the first child of a known parent. Call this before the row is linked, too. */
-  noteLateChild(row: ReportedRow): void {
-    if (!isSpan(row)) return;
-    const parent = this.findFreeParent(row);
-    if (parent !== undefined && !this.isKnown(this.listNames(row, namesOf.countedChild)))
-      this.lateChildren.push({ row, parent });
-  }
-
-  /** Notes that the row was ignored for its reserved name. */
-  noteReservedName(row: ReportedRow): void {
-    if (row.nesting?.place.parent !== undefined)
-      this.skipped.push({ reason: 'reserved_name', place: row.nesting.place });
+  private noteSkipped({ nesting: { place } }: SpanRow, reason: SkippedChild['reason']): void {
+    if (place.parent !== undefined) this.skipped.push({ reason, place });
   }
 
   /** Stores what the first report of a request shows, so that a later child can override it. */
-  storeEvidence(row: ReportedRow): void {
-    if (!isSpan(row)) return;
+  private storeEvidence(row: SpanRow): void {
     const { names } = this.batch;
     const id = names.first([row.ids.own]);
     for (const place of [row.nesting.place, this.resolved.get(row)]) {
@@ -116,8 +124,8 @@ export class SpanNesting {
     }
   }
 
-  /** Gives each parent the outcome of its late child. Call this after the batch is written. */
-  correctParents(): void {
+  /** Gives each parent the outcome of its late child. */
+  private correctParents(): void {
     const { excluded, features, observations } = this.tables;
     const { names } = this.batch;
     names.lookUp(this.lateChildren.flatMap(({ row }) => this.listNames(row, namesOf.parentWithoutAnswer)));
@@ -136,11 +144,11 @@ export class SpanNesting {
   }
 
   /** Extends the span's links past skipped spans, and removes the link to a parent that already has a child. */
-  private resolveIds(row: SpanRow): RequestIds {
+  private resolveIds(row: SpanRow, freeParent: number | undefined): RequestIds {
     const resolved = this.resolved.get(row);
     const ids = resolved ? extendLinks(row.ids, row.nesting.place, resolved) : row.ids;
     const parentNames = this.listNames(row, namesOf.parent);
-    return this.isKnown(parentNames) && this.findFreeParent(row) === undefined ? omitPartners(ids, parentNames) : ids;
+    return freeParent === undefined && this.isKnown(parentNames) ? omitPartners(ids, parentNames) : ids;
   }
 
   /** Returns the request of a new span's parent, unless that has been merged with another child. */
