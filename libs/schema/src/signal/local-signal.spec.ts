@@ -1,17 +1,21 @@
 import * as fc from 'fast-check';
+import { type DeclaredMeasures } from './declared-measures';
 import { parseLocalSignal } from './local-signal';
 
 const entry = { success_rate: 1, avg_latency: 1, total_samples: 7 };
-const parse = (change: object) =>
-  parseLocalSignal({
-    schema_version: 1,
-    aggregation_round: 1,
-    cluster_hash: 'ab'.repeat(8),
-    participant_count: 1,
-    timestamp: '2026-01-01T00:00:00Z',
-    reward_signals: { 'm:t': entry },
-    ...change,
-  });
+const parse = (change: object, declared?: DeclaredMeasures) =>
+  parseLocalSignal(
+    {
+      schema_version: 1,
+      aggregation_round: 1,
+      cluster_hash: 'ab'.repeat(8),
+      participant_count: 1,
+      timestamp: '2026-01-01T00:00:00Z',
+      reward_signals: { 'm:t': entry },
+      ...change,
+    },
+    declared,
+  );
 
 it('drops an idle pair whatever its name and means', () => {
   const property = fc.property(fc.string(), fc.anything(), (name, mean) => {
@@ -27,6 +31,17 @@ it.each(['', 'm', 'm:', ':t', 'm\n:t', '__proto__', `${'m'.repeat(199)}:t`])('dr
   const { signal, warning } = parse({ reward_signals: { [name]: entry, 'm:t': entry } });
   expect(signal.reward_signals).toEqual({ 'm:t': entry });
   expect(warning?.detail).toMatch(/^7 requests/);
+});
+
+describe.each([NaN, null, undefined])('with a quality of %p', (mean) => {
+  it.each([
+    [4, 'quality', 'signal_mean_nan'],
+    [0, 'quality', undefined],
+    [undefined, 'latency', undefined],
+  ] as const)('with the count %p and a declared %s, reports %p', (count, measure, code) => {
+    const pairs = { 'm:t': { ...entry, quality_score: mean, quality_samples: count } };
+    expect(parse({ reward_signals: pairs }, { signalMeasures: [measure] }).nanWarning?.code).toBe(code);
+  });
 });
 
 it('reads a null map as empty', () => {

@@ -302,11 +302,6 @@ describe('with an unmodified GAP-371 router', () => {
       ['NaN', 'null', true, true],
       ['null', 'absent', true, true],
       ['absent', 'absent', true, true],
-      ['absent', '4', true, true],
-      ['null', 'absent', false, false],
-      ['NaN', '0', true, false],
-      ['null', '0', true, false],
-      ['absent', '0', true, false],
     ])('counts the rest (mean %s, count %s, declared: %s)', (value, samples, isDeclared, warns) => {
       const text = JSON.stringify(createPlainSignal(1, { empty: 0 })).replace(
         ',"empty":0',
