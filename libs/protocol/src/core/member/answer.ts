@@ -122,6 +122,8 @@ export function takeTransfers(
         const plaintext = suite.open(opener, box.encapsulation, info, aad, box.ciphertext);
         const shared = sharedPieces(round, from, member);
         const passed = readTransferredSeeds(shared, commitmentContext(round, router), opened.commitments[i], plaintext);
+        // Several members hold each piece, so this transfer can replace seeds from an earlier one.
+        for (const piece of passed.keys()) wipe(collected.get(i)?.get(piece));
         collected.set(i, new Map([...(collected.get(i) ?? []), ...passed]));
       }
     } catch (error) {
