@@ -1,0 +1,163 @@
+/** Tests that a member's caches serve only the announcement that it verified, and wipe the seeds that they drop. */
+import {
+  LocalFleet,
+  type MemberEvent,
+  type MemberState,
+  type openViews,
+  roundOf,
+  type Step,
+  type viewChecker,
+} from '@secagg/protocol';
+import { defaultFields, memberViewsMessage, SecaggError, type Transcript } from '@secagg/schema';
+import { DAY_MS } from '@secagg/schema/internal';
+import { isWiped } from '@secagg/test-support/memory';
+import { random } from '@secagg/test-support/random';
+import { eventually } from '@secagg/test-support/wait';
+import { pino } from 'pino';
+import { AuditCache } from './audit-cache';
+import { Committee } from './committee';
+import { type Member } from './member';
+import { OpenedRounds } from './opened-rounds';
+
+/** The seeds that the member has decrypted. */
+let mockSeeds: Uint8Array[];
+jest.mock('@secagg/protocol', () => {
+  const actual = jest.requireActual<{ openViews: typeof openViews; viewChecker: typeof viewChecker }>(
+    '@secagg/protocol',
+  );
+  const recording: typeof actual = {
+    openViews(...args) {
+      const opened = actual.openViews(...args);
+      mockSeeds.push(...opened.seeds.flatMap((seeds) => [...seeds!.values()]));
+      return opened;
+    },
+    viewChecker:
+      (...args) =>
+      (entry) => {
+        const checked = actual.viewChecker(...args)(entry);
+        mockSeeds.push(...checked.seeds!.values());
+        return checked;
+      },
+  };
+  return { ...actual, ...recording };
+});
+
+const START_MS = Date.UTC(2026, 0, 1);
+const { signal } = new AbortController();
+const ignore = (): void => undefined;
+
+/** Closes a round with two contributions, each of which has one seed. */
+function closeRound() {
+  mockSeeds = [];
+  const fleet = new LocalFleet({ routers: 2, committee: { size: 1, threshold: 1 }, random, nowMs: START_MS });
+  fleet.startEpoch(START_MS);
+  const {
+    coordinator,
+    members: [local],
+  } = fleet;
+  const { key } = fleet.announce(
+    {
+      keys: ['m:a'],
+      fields: defaultFields(),
+      maxRequestsPerRouter: 10,
+      minParticipantsPerGroup: 2,
+      maxParticipants: 2,
+      groups: 1,
+      privacy: { unit: 'request', rho: 0.01, assumedColluders: 0, deltaInverse: 1e6 },
+      sendDelayMs: 0,
+      durationMs: 1000,
+    },
+    START_MS,
+  );
+  const { verified: round } = roundOf(coordinator.state, key);
+  for (const router of fleet.routers)
+    router.send(coordinator, key, router.contribution(coordinator, key, new Float64Array(round.dimension), START_MS));
+  coordinator.tick(START_MS + 1000);
+  const list = memberViewsMessage.decode(coordinator.views(key, 0 as never));
+  const commit = (decide: (state: MemberState) => Step<MemberEvent, unknown>) => local.commit(decide(local.state));
+  const member = {
+    now: () => START_MS + 1000,
+    config: { lateRoundMs: 0 },
+    context: { identity: local.identity, limits: fleet.routers[0].limits },
+    store: { journal: { state: local.state, commit } },
+    fleet: { catchUp: ignore, untilKnown: ignore },
+    misbehaviour: { check: ignore },
+    metrics: { contributionChecked: ignore },
+    log: pino({ level: 'silent' }),
+    contact: { ask: (_what: string, call: () => unknown) => call() },
+    client: { views: () => list, arrivals: () => list },
+  };
+  const shown = { announcement: round.announcement, certificates: [round.epoch.certificate] };
+  return { member, list, round, shown, rounds: new OpenedRounds(member as unknown as Member) };
+}
+type Fixture = ReturnType<typeof closeRound>;
+
+describe.each(['open', 'follow'] as const)('after %s has decrypted the seeds', (method) => {
+  it.each<[string, (fixture: Fixture) => void]>([
+    ['their epoch is erased', ({ rounds, round }) => rounds.sweep([round.config.epoch])],
+    ['the member stops', ({ rounds }) => rounds.wipeAll()],
+    [
+      'the round is idle',
+      ({ rounds, member }) => {
+        member.now = () => START_MS + DAY_MS;
+        rounds.sweep();
+      },
+    ],
+  ])('wipes them when %s', async (_, drop) => {
+    const fixture = closeRound();
+    await fixture.rounds[method](fixture.shown, signal);
+    await eventually('the seeds', () => mockSeeds.length === 2);
+    expect(mockSeeds.map(isWiped)).toEqual([false, false]);
+    drop(fixture);
+    expect(mockSeeds.map(isWiped)).toEqual([true, true]);
+  });
+});
+
+it.each<[string, (fixture: Fixture) => unknown]>([
+  ['has no signed closing', ({ list }) => delete list.closing],
+  ['is too old', ({ member }) => (member.now = () => START_MS + DAY_MS)],
+])('wipes the seeds of a round that %s', async (_, corrupt) => {
+  const fixture = closeRound();
+  corrupt(fixture);
+  await expect(fixture.rounds.open(fixture.shown, signal)).rejects.toThrow(SecaggError);
+  expect(mockSeeds.map(isWiped)).toEqual([true, true]);
+});
+
+it("wipes the seeds when the member's loop fails", async () => {
+  const { member, shown } = closeRound();
+  const committee = new Committee(member as unknown as Member);
+  await committee['rounds'].open(shown, signal);
+  member.now = () => {
+    throw new Error('no clock');
+  };
+  await expect(committee.run(signal)).rejects.toThrow('no clock');
+  expect(mockSeeds.map(isWiped)).toEqual([true, true]);
+});
+
+it('serves an opened round for no altered announcement', async () => {
+  const { rounds, shown } = closeRound();
+  const opened = await rounds.open(shown, signal);
+  const { body, signature } = shown.announcement;
+  for (const [i, byte] of body.entries()) {
+    const announcement = { body: body.with(i, byte ^ 1), signature };
+    await expect(rounds.open({ ...shown, announcement }, signal)).rejects.toThrow(SecaggError);
+  }
+  expect(await rounds.open(shown, signal)).toBe(opened);
+});
+
+it("serves a cached audit for no other announcement's hash", async () => {
+  const { round } = closeRound();
+  const cache = new AuditCache<string>();
+  const audit = (audited: typeof round, result: string) =>
+    cache.get(
+      audited,
+      async () => ({}) as Transcript,
+      async () => result,
+    );
+  await audit(round, 'cached');
+  for (const [i, byte] of round.configHash.entries()) {
+    const other = { ...round, configHash: round.configHash.with(i, byte ^ 1) };
+    expect([cache.find(other), await audit(other, 'new')]).toEqual([undefined, 'new']);
+  }
+  expect(await audit(round, 'new')).toBe('cached');
+});
