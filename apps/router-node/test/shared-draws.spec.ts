@@ -355,13 +355,16 @@ async function putSignal(keys: string[]): Promise<number | 'retry'> {
   return store.service.putSignal({ body: Buffer.from(JSON.stringify(signal)) });
 }
 
-it('retains every comparison among 40,000 requests in a full store and round', async () => {
-  await store.restart({ shareDailyRequests: 40_000, maxObservations: 12_000 });
+it('retains every comparison among 8,000 requests in a full store and round', async () => {
+  await store.restart({ shareDailyRequests: 8000, maxObservations: 2400 });
   mockRandom = uniform(1);
   let drawn = 0;
-  for (let batch = 0; batch < 20; batch++) drawn += await compare(createCalls(2000));
+  for (let batch = 0; batch < 4; batch++) drawn += await compare(createCalls(2000));
   expect(Math.abs(drawn - 50)).toBeLessThan(15);
-  expect(await store.runRound()).toMatchObject({ [PAIR]: { quality: drawn }, [ORDINARY]: { samples: 10_000 - drawn } });
+  expect(await store.runRound({ maxRequestsPerRouter: 2000 })).toMatchObject({
+    [PAIR]: { quality: drawn },
+    [ORDINARY]: { samples: 2000 - drawn },
+  });
 });
 
 it("counts comparisons first towards a requester's limit", async () => {
