@@ -304,6 +304,18 @@ export default tseslint.config(
     },
   },
   {
+    // Math.random is predictable, and its outputs reveal how often a thread has called it. Each exception names its
+    // use in a comment. On the node's main thread, the number of calls must not depend on the node's requests.
+    files: ['{apps,libs}/**/*.{ts,tsx}'],
+    ignores: ['**/*.spec.ts', '**/test/**'],
+    rules: {
+      'no-restricted-properties': [
+        'error',
+        { object: 'Math', property: 'random', message: 'Use systemRandom or drawUniform, unless this is only jitter.' },
+      ],
+    },
+  },
+  {
     // Pure libraries receive time, randomness and storage as arguments.
     files: [
       ...pureLibraries.map((name) => `${locateLibrary(name)}/src/**/*.ts`),

@@ -85,6 +85,7 @@ export class Cohort {
         if (!(error instanceof SecaggError)) throw error;
         failures += 1;
         this.contact = `${error.code}: ${error.message}`;
+        // eslint-disable-next-line no-restricted-properties -- jitter
         await pause(waitAfter(error, backoffDelay(BACKOFF, failures, Math.random()), Math.random()), signal);
       }
     }
@@ -124,6 +125,7 @@ export class Cohort {
           );
           return;
         }
+        // eslint-disable-next-line no-restricted-properties -- jitter
         await pause(backoffDelay(BACKOFF, tries, Math.random()), signal);
       }
     }

@@ -147,6 +147,7 @@ export class SharedContributionStore implements ContributionStore {
         return;
       }
       if (this.own?.key === key && this.own.room >= left.length) lane ??= this.own.lane;
+      // eslint-disable-next-line no-restricted-properties -- load balancing
       lane ??= Math.floor(Math.random() * splitLaneCapacity(round.verified.config.max_participants).length);
       left = good.map(({ arrival }) => arrival);
       let isFull = false;

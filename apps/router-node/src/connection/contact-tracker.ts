@@ -40,6 +40,7 @@ export class ContactTracker {
         else this.recordContact();
         this.lastProblem = `${error.code}: ${error.message}`;
         this.network?.recordRequest(what, error);
+        // eslint-disable-next-line no-restricted-properties -- jitter
         this.notBeforeMs = Math.max(this.notBeforeMs, this.now() + waitAfter(error, 0, Math.random()));
       }
       throw error;
@@ -71,8 +72,10 @@ export class ContactTracker {
    */
   backOff(attempt: number, signal: AbortSignal, beforeMs = Infinity): Promise<void> {
     const nowMs = this.now();
+    // eslint-disable-next-line no-restricted-properties -- jitter
     const ownMs = backoffDelay({ firstMs: 100, mostMs: this.retryMaxMs }, attempt, Math.random());
     const askedMs = Math.min(MAX_REQUESTED_WAIT_MS, this.notBeforeMs - nowMs);
+    // eslint-disable-next-line no-restricted-properties -- jitter
     return pause(computeRetryDelay(ownMs, askedMs, beforeMs - nowMs, Math.random()), signal);
   }
 

@@ -58,6 +58,7 @@ export class FreshnessPoller {
     if (hasFailed) tasks.recordFailure(TASKS.freshness, error);
     else tasks.recordSuccess(TASKS.freshness);
     const waitMs = Math.min(this.interval(fleet.freshness()), hasFailed ? MAX_WAIT_DUE_MS : Infinity);
+    // eslint-disable-next-line no-restricted-properties -- jitter
     this.nextPollAtMs = performance.now() + waitMs * (0.75 + Math.random() / 2);
   }
 

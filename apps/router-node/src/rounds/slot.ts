@@ -52,6 +52,7 @@ export const preparationMs = (config: RoundConfig, limits: SlotConfig): number =
  * @param uniform a random number in [0, 1)
  * @throws SecaggError `slot_missed` if the round would be closed by then
  */
+// eslint-disable-next-line no-restricted-properties -- jitter
 export function chooseSlot(config: RoundConfig, limits: SlotConfig, seenAtMs: number, uniform = Math.random()): Slot {
   const { round, round_time_ms, send_from_ms, deadline_ms } = config;
   const delayMs = send_from_ms - round_time_ms;
@@ -79,6 +80,7 @@ export function chooseResumedSlot(
   const spreadMs = Math.min(sendSpreadMs, (deadline_ms - send_from_ms) / 10);
   return {
     seenAtMs: nowMs,
+    // eslint-disable-next-line no-restricted-properties -- jitter
     sendAtMs: toLocalSendTime(send_from_ms - round_time_ms, send_from_ms, nowMs) + Math.random() * spreadMs,
   };
 }

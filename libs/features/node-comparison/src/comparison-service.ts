@@ -59,7 +59,7 @@ export class ComparisonService {
   addCalls(calls: readonly LoggedCall[]): void {
     for (const call of calls) {
       if (call.error) {
-        this.advisor.addModelError(call.error.model, this.host.hashCaller(call.error.caller), Math.random());
+        this.advisor.addModelError(call.error.model, this.host.hashCaller(call.error.caller), this.host.drawUniform());
         this.unsavedSinceMs ??= performance.now();
       }
       const isBilled = this.addBill(call);
@@ -88,7 +88,7 @@ export class ComparisonService {
     const usd = this.getCost(bill);
     if (usd === undefined) return false;
     const traffic = { ...bill, requests: 1, usd, isSkipped: skip !== undefined };
-    const evaluation = advisor.addTraffic(model, traffic, calledAtMs, Math.random());
+    const evaluation = advisor.addTraffic(model, traffic, calledAtMs, this.host.drawUniform());
     this.unsavedSinceMs ??= performance.now();
     if (sample) {
       const caller = host.hashCaller(sample.caller);

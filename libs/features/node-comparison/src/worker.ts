@@ -131,6 +131,7 @@ class LogSampler {
       return { skip: typeof sample === 'string' ? sample : 'failed' };
     const bill = { ...readBill(payload), calledAtMs: 1000 * epochSeconds(payload.startTime)! };
     if (typeof sample === 'string') return { bill, skip: sample };
+    // eslint-disable-next-line no-restricted-properties -- sampling for private tests, which enter no round
     if (Math.random() >= TESTED_SHARE || !this.hasCredit(caller)) return { bill };
     const json = serializeSample(sample);
     // The limits on the prompt and the answer do not cover the definitions of tools.

@@ -60,6 +60,7 @@ async function follow(host: Follower, client: ParentClient, key: Uint8Array, sig
       failures = 0;
       tasks.recordSuccess(TASKS.totals);
       // The parent does not support long polling, so that it can serve a million nodes.
+      // eslint-disable-next-line no-restricted-properties -- jitter
       if (!signed) await pause(config.parentPollMs * (0.5 + Math.random()), signal);
     } catch (error) {
       if (signal.aborted) return;
@@ -67,6 +68,7 @@ async function follow(host: Follower, client: ParentClient, key: Uint8Array, sig
       failures += 1;
       if (error.details.unreachable !== true) metrics.messageRefused(error.code);
       tasks.recordFailure(TASKS.totals, error);
+      // eslint-disable-next-line no-restricted-properties -- jitter
       await pause(backoffDelay(BACKOFF, failures, Math.random()), signal);
     }
   }

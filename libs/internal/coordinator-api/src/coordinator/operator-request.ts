@@ -31,6 +31,7 @@ export async function sendOperatorRequest(
       if (!(error instanceof SecaggError)) throw error;
       if (error.code === 'duplicate' && attempt > 1) return undefined;
       if (attempt >= attempts || !['unavailable', 'overloaded'].includes(error.code)) throw error;
+      // eslint-disable-next-line no-restricted-properties -- jitter
       await pause(waitAfter(error, backoffDelay(defaultBackoff, attempt, Math.random()), Math.random()), call.signal);
     }
   }

@@ -95,6 +95,7 @@ export class Transport {
       } catch (error) {
         if (attempt >= attempts || !isTransient(error)) throw error;
         await this.waitToRetry(
+          // eslint-disable-next-line no-restricted-properties -- jitter
           waitAfter(error, backoffDelay(this.options.backoff ?? defaultBackoff, attempt, Math.random()), Math.random()),
           call.signal,
         );
