@@ -27,3 +27,13 @@ it('lists no source file of the coordinator', () => {
   const sources = claims.flatMap((claim) => listPaths(claim, 'Source'));
   expect(sources.filter((path) => path.includes('/coordinator/'))).toEqual([]);
 });
+
+it('lists only specs that the gate runs', () => {
+  const [extended, gate] = ['extended', 'gate'].map((tier) =>
+    readText(`tools/testing/${tier}-specs.txt`).split(/\r?\n/),
+  );
+  const isOmitted = (path: string): boolean =>
+    extended.includes(path) || /\.(slow|scheduled)\.|^tools\/studies\//.test(path);
+  const specs = claims.flatMap((claim) => listPaths(claim, 'Specs'));
+  expect(specs.filter((path) => isOmitted(path) && !gate.includes(path))).toEqual([]);
+});
