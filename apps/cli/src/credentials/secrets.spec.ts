@@ -1,5 +1,5 @@
 /** Checks that the commands draw their secrets from the platform's generator, and wipe the keys that they load. */
-import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import fs, { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoordinatorClient } from '@secagg/client';
@@ -160,4 +160,13 @@ describe('no loaded key remains', () => {
 it('wipes a new online key after it has written the file', () => {
   lend(directory, { days: 1 });
   expect(isWiped(mockKeys.at(-1)!)).toBe(true);
+});
+
+it("wipes the copy of the next key's file that a rotation compares", async () => {
+  await createNextIdentity(file, {});
+  const read = jest.spyOn(fs, 'readFileSync');
+  await expect(createNextIdentity(file, { coordinator })).rejects.toThrow('offline');
+  const { calls, results } = read.mock;
+  read.mockRestore();
+  expect(isWiped(results[calls.findIndex(([path]) => path === `${file}.next`)].value)).toBe(true);
 });
