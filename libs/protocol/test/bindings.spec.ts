@@ -1,4 +1,6 @@
-/** Alters every input of each digest, signature and associated data (docs/design/protocol.md, section 2.3). */
+/**
+ * Alters every input of each digest, signature and associated data (docs/design/protocol.md, "Encodings").
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
