@@ -13,10 +13,12 @@ import { OBSERVATION_COLUMNS, parseRow, readRows } from '@secagg/sandbox/rows-fi
 import { DemoFleet } from './demo-fleet';
 import { generateTraffic } from './input/generate-traffic';
 import { type DemoOptions } from './options';
+import { contributeAsOutsider } from './outsider';
 import { makePlan } from './plan';
 import { describePrivacy, privacyStatement } from './report/privacy';
 import { showRecommendation } from './report/recommendation';
 import { showRegression } from './report/regression';
+import { describeSignal } from './report/signal';
 import { accuracy, isFinished, table } from './report/table';
 import { wrap } from './report/wrap';
 import { chooseDropouts, type Demo, postObservations, type RoundReport, runRound, waitUntilSettled } from './run-round';
@@ -134,7 +136,7 @@ async function runRounds(demo: Demo, rows: readonly RewardObservation[], timings
     await postObservations(demo, share, index + 1);
     await waitUntilSettled(demo);
     if (index === 0) timings.observations_posted_ms = Date.now() - posting;
-    const report = await runRound(demo, dropouts);
+    const report = await runRound(demo, dropouts, index === 0 ? (open) => contributeAsOutsider(demo, open) : undefined);
     logProgress(`round ${report.round} ${report.outcome}${report.reason === undefined ? '' : `: ${report.reason}`}`);
     for (const each of report.problems.slice(0, 20)) logProgress(`PROBLEM: ${each}`);
     reports.push(report);
@@ -152,8 +154,10 @@ function conclude(
   const { options, plan } = fleet;
   const last = reports[reports.length - 1];
   print('');
-  if (isFinished(last))
-    for (const line of [...table(last), '', ...accuracy(last, plan, !options.unsafeNoNoise)]) print(line);
+  if (isFinished(last)) {
+    for (const line of [...table(last), '', ...describeSignal(last.result.signal)]) print(line);
+    for (const line of accuracy(last, plan, !options.unsafeNoNoise)) print(line);
+  }
   const absent = last.dropped.length > 0 ? `; absent: ${last.dropped.join(', ')}` : '';
   print(`participants: ${last.participants.join(', ') || 'none'}${absent}`);
   for (const line of describePrivacy(fleet, last).flatMap(wrap)) print(line);

@@ -104,7 +104,7 @@ export async function runGateways(
     print(`${teachers.length} gateways reported ${trainingCalls.length} calls each, none tagged with a task`);
 
     await fleet.waitForEpoch();
-    const phase = await fleet.waitForOutcome(await startRound(fleet));
+    const phase = await fleet.waitForOutcome((await startRound(fleet)).round);
     if (phase !== 'published') throw new Error(`the round was not published: ${phase}`);
     const learner = fleet.router(fleet.routers[teachers.length]);
     await eventually(

@@ -44,6 +44,8 @@ export interface RoundReport {
   readonly timings: Readonly<Record<string, number>>;
 }
 
+type StartedRound = Awaited<ReturnType<DemoFleet['startRound']>>;
+
 const POST_BATCH_SIZE = 5000;
 const SETTLE_TIMEOUT_MS = 30_000;
 
@@ -110,15 +112,16 @@ export async function waitUntilSettled({ backlog, fleet }: Demo): Promise<void> 
 export async function runRound(
   demo: Demo,
   dropouts: Dropouts,
-  onAnnounced?: (round: number) => Promise<void>,
+  onAnnounced?: (open: StartedRound) => Promise<void>,
 ): Promise<RoundReport> {
   const { fleet, logProgress } = demo;
   const { options, plan } = fleet;
   const announcedAt = Date.now();
-  const round = await startRound(fleet);
+  const open = await startRound(fleet);
+  const { round } = open;
   logProgress(`round ${round} announced`);
   await killAfterAnnouncement(demo, dropouts);
-  await onAnnounced?.(round);
+  await onAnnounced?.(open);
   const { contributions } = await waitForClose(fleet, round);
   const closedAt = Date.now();
   logProgress(`round ${round} closed with ${contributions} contributions`);
@@ -176,16 +179,16 @@ export async function runRound(
 }
 
 /**
- * Starts a round and returns its number. All nodes prepare concurrently on one machine, and a node that misses its send
+ * Starts a round and returns it. All nodes prepare concurrently on one machine, and a node that misses its send
  * slot skips the round. The round is therefore extended if the processes were slow to start.
  */
-export async function startRound(fleet: DemoFleet): Promise<number> {
+export async function startRound(fleet: DemoFleet): Promise<StartedRound> {
   const { plan } = fleet;
   const longerMs = Math.max(0, Math.ceil(fleet.startedInMs / 2) - plan.sendDelayMs);
   // Malicious routers start only after the announcement.
   const durationMs = plan.durationMs + longerMs + (fleet.attackers.length > 0 ? fleet.startedInMs : 0);
   const overrides = { send_delay_ms: plan.sendDelayMs + longerMs, duration_ms: durationMs };
-  return (await fleet.startRound({ overrides })).round;
+  return fleet.startRound({ overrides });
 }
 
 /** Kills routers shortly after the announcement. They have sent nothing yet, because their send slot is much later. */

@@ -106,6 +106,10 @@ it("publishes the survivors' exact sums with a tamper-evident transcript", async
   expect(result.dropped).toEqual(['router-3', 'router-5']);
   expect(result.participants).toEqual(['router-0', 'router-1', 'router-2', 'router-4']);
   expect(result.audit.verified).toBe(true);
+  expect(JSON.parse(/GAP-371 signal.*\n([^]*\}\}\})/.exec(output)?.[1] ?? 'null')).toEqual({
+    ...result.signal,
+    reward_signals: { 'm2:chat': result.signal.reward_signals['m2:chat'] },
+  });
   const expected = sums(6, result.participants);
   expect(Object.keys(result.signal.reward_signals).sort()).toEqual([...expected.keys()].sort());
   for (const [key, { n, successes, latency, cost }] of expected) {
@@ -182,6 +186,13 @@ describe('on a terminal, with a member that crashes after voting', () => {
     expect(participants).toHaveLength(4);
   });
 
+  it("prints the metric that counts an outsider's contribution", () =>
+    expect(terminal.text).toMatch(
+      /rejected \(unknown_party\): secure_agg_failures_total\{reason="unauthorized"\} 1\n/,
+    ));
+
+  it("states a fleet's default epsilon", () => expect(terminal.text).toMatch(/default\s+epsilon\s+is\s+0\.5\s/));
+
   it("suggests the README's next command", async () => {
     const [, command] = await terminal.waitFor(/\nNext, .+:\n {2}(.+)\n$/);
     expect(readFileSync(join(workspace, 'README.md'), 'utf8')).toContain(`\n${command}\n`);
@@ -253,7 +264,7 @@ it('runs as the README describes and leaves a working fleet', async () => {
     const tour = output.slice(output.indexOf('1. An audited round'), output.indexOf('the fleet is still running'));
     expect(tour).toMatch(/^2\. A recommendation \(simulated[^]*Stay on coder\. Compared with large/m);
     expect(tour).toMatch(/^3\. A model that became worse \(simulated[^]*The net win rate of large fell/m);
-    expect(tour.split('\n').length).toBeLessThanOrEqual(50);
+    expect(tour.split('\n').length).toBeLessThanOrEqual(58);
     const page = after('dashboard');
     for (const url of [page, after('node dashboard')])
       expect(await (await fetch(url)).text()).toContain('<title>Secagg</title>');

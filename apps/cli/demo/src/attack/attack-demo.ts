@@ -76,7 +76,7 @@ async function attackFleet({ rows, targets, script, logProgress }: Scenario, fle
       logProgress(`${attackers[i]} sent a false vector: ${describeResponse(response)}`),
     );
   };
-  const report = await runRound(demo, { afterAnnouncement: [], beforeAnswer: [] }, attack);
+  const report = await runRound(demo, { afterAnnouncement: [], beforeAnswer: [] }, (open) => attack(open.round));
   const { round, outcome, result, comparison, participants } = report;
   logProgress(`round ${round} ${outcome}`);
   if (!result || !comparison) throw new Error(`round ${round} has no result: ${report.problems.join('; ')}`);
@@ -89,7 +89,8 @@ async function attackFleet({ rows, targets, script, logProgress }: Scenario, fle
     const distortions = findProblems(comparison, true);
     return { ...summary, quarantined: [], problems: report.problems.filter((text) => !distortions.includes(text)) };
   }
-  const responses = await sendAll(fleet, script, await startRound(fleet), () => ({ erasedSuccesses: {} }));
+  const next = await startRound(fleet);
+  const responses = await sendAll(fleet, script, next.round, () => ({ erasedSuccesses: {} }));
   responses.forEach((response, i) =>
     logProgress(`${attackers[i]} sent a valid vector to the next round: ${describeResponse(response)}`),
   );

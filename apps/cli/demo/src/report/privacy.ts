@@ -1,6 +1,7 @@
 /** Summarises the round's privacy guarantee and the assumptions behind it. */
 import { tolerance } from '@secagg/crypto';
 import { rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_ROUND_PLAN } from '@secagg/schema';
 import { type DemoFleet } from '../demo-fleet';
 import { type RoundReport } from '../run-round';
 
@@ -39,7 +40,7 @@ export function describePrivacy(fleet: DemoFleet, report: RoundReport): string[]
       : [
           `privacy: epsilon ${statement.epsilon.toFixed(3)} at delta ${statement.delta} per request in this ` +
             `round (${statement.epsilon_worst_case?.toFixed(3)} reserved from a 30-day budget of ` +
-            `${statement.budget_epsilon?.toFixed(2)})`,
+            `${statement.budget_epsilon?.toFixed(2)}); a fleet's default epsilon is ${DEFAULT_ROUND_PLAN.epsilon} per round`,
           `  protects: ${statement.protects}`,
           `  relies on: the noise of ${statement.honest_quorum} of at least ${minParticipants} routers; up to ` +
             `${threshold - 1} of the committee members and ${statement.assumed_colluders - threshold + 1} of the ` +
