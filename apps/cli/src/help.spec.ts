@@ -15,6 +15,13 @@ it('lists the optional commands last, under their own heading', async () => {
   expect(optional.match(/(?<=^ {2})[\w-]+/gm)).toEqual(['start', 'compare', 'watch', 'unwatch', 'priors']);
 });
 
+it.each(['fleet init', 'fleet up', 'fleet upgrade', 'privacy plan'])(
+  'shows the values of --owners for %s',
+  async (command) => {
+    expect((await secagg(...command.split(' '), '--help')).out).toContain('--owners <one|several>');
+  },
+);
+
 describe('fleet init --help', () => {
   let groups: string[];
   const listOptions = (group: string | undefined) => group?.match(/(?<=^ {2}(?:-\w, )?)--[\w-]+/gm);

@@ -91,8 +91,8 @@ const planOptions = () =>
     )
     .option('--delta <d>', 'delta at which epsilon is measured', delta, 1e-6)
     .option(
-      '--owners <kind>',
-      'with --routers, use the measures, quorum, quotas and minimum per pair of `fleet init --owners`: one or several',
+      '--owners <one|several>',
+      'with --routers, use the measures, quorum, quotas and minimum per pair of `fleet init --owners`',
       oneOf('one', 'several'),
     )
     .option('--routers <n>', 'expected number of contributions per group (default: the minimum)', positiveCount)

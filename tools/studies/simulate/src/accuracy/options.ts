@@ -15,7 +15,7 @@ export function parseAccuracyOptions(args: readonly string[]) {
     .option('--requests <n>', 'requests to which each model–task pair is resampled', wholeNumber(1, 1_000_000), 4800)
     .option('--uneven', 'study the recommended fleet with 12 models and uneven traffic, without and with an attacker')
     .option('--recorded <dir>', 'with --uneven, read clients.csv and latencies.csv (default: generated traffic)')
-    .option('--owners <number>', 'with --uneven, one or several (default: several)')
+    .option('--owners <one|several>', 'with --uneven, how many organisations own the routers (default: several)')
     .option('--traffic <factor>', "with --uneven, multiply each router's volume (default: 1)", numberFrom(0, 1000))
     .option('--scored <share>', 'with --uneven, share of requests with a score (default: 0.02)', numberFrom(0, 1))
     .option(

@@ -9,8 +9,8 @@ import { MAX_REQUESTS_PER_PAIR, MAX_ROUTERS_PER_PAIR, REQUESTS_PER_PAIR } from '
 import { groupedCount, oneOf, rejectValue } from '../../../parse';
 
 export const ownersOption = [
-  '--owners <number>',
-  'one or several: how many organisations own the routers; selects the recommended limits and proofs',
+  '--owners <one|several>',
+  'how many organisations own the routers; selects the recommended limits and proofs',
   oneOf<Owners>('one', 'several'),
 ] as const;
 
