@@ -65,3 +65,14 @@ it('states how many rounds a pooled pair covers', () => {
     'Not decrypted, because too few routers had enough requests: b. Only some rounds decrypted a:rare (1 of 2).',
   );
 });
+
+describe('when the task general is closed for a published model', () => {
+  const describeRound = (counts: number[]) =>
+    describeClosedPairs(decodeTotals(layout, addRounds([createRound(counts)]), header));
+
+  it('omits the task if no model has it decrypted', () => expect(describeRound([0, 2000, 0, 2000])).toBeUndefined());
+
+  it.each([2000, 1])('counts the pair if another model has %i decrypted requests', (count) =>
+    expect(describeRound([0, 2000, count, 2000])).toContain(': 1 task of the published models.'),
+  );
+});

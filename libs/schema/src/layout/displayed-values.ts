@@ -4,6 +4,7 @@
  */
 import { clamp } from '../clamp';
 import { type DecodedSums, type KeyDetails, type Measure } from './decode';
+import { GENERAL_TASK } from './general-task';
 import { type ScreenedResult } from './noisy-values';
 import { type PairMinimum } from './signed-pairs';
 
@@ -136,15 +137,27 @@ const limitNames = (names: readonly string[]): string[] => [
   ...(names.length > MAX_CLOSED_NAMES ? [`${names.length - MAX_CLOSED_NAMES} more`] : []),
 ];
 
+const isGeneral = (key: string): boolean => key.endsWith(`:${GENERAL_TASK}`);
+
+/**
+ * Every signed catalogue has the task `general`, even if the routers use only other tasks. Its closed pairs are
+ * therefore listed only if the task was decrypted for some model.
+ */
+function listClosedKeys({ signal, withheld }: ClosedPairs): string[] {
+  const closed = withheld.flatMap(({ key, reason }) => (reason === 'few_routers' ? key : []));
+  const usesGeneral =
+    Object.keys(signal.reward_signals).some(isGeneral) ||
+    withheld.some(({ key, reason }) => reason !== 'few_routers' && isGeneral(key));
+  return usesGeneral ? closed : closed.filter((key) => !isGeneral(key));
+}
+
 /**
  * Names the closed models, counts the closed pairs of other models, and states how many rounds a pooled pair covers if
- * it was closed in some of them. Returns undefined if no pair is closed.
+ * it was closed in some of them. Returns undefined if there is nothing to report.
  */
 export function describeClosedPairs(result: ClosedPairs): string | undefined {
   const models = listClosedModels(result);
-  const { length: others } = result.withheld.filter(
-    ({ key, reason }) => reason === 'few_routers' && !models.includes(getModel(key)),
-  );
+  const { length: others } = listClosedKeys(result).filter((key) => !models.includes(getModel(key)));
   const closed = [
     ...limitNames(models),
     ...(others > 0 ? [`${others} ${others === 1 ? 'task' : 'tasks'} of the published models`] : []),
