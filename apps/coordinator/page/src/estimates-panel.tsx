@@ -50,9 +50,11 @@ export function EstimatesPanel({ path, latest, published }: Props) {
       }
     >
       {isPooled ? (
-        <HeatMap measure={measure} cells={listPooledCells(published, measure)} />
+        <HeatMap measure={measure} cells={listPooledCells(published, measure)} result={published} />
       ) : (
-        <Loaded from={trends}>{(known) => <HeatMap measure={measure} cells={listCells(known, published)} />}</Loaded>
+        <Loaded from={trends}>
+          {(known) => <HeatMap measure={measure} cells={listCells(known, published)} result={published} />}
+        </Loaded>
       )}
     </Panel>
   );

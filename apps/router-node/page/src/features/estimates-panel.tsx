@@ -40,7 +40,7 @@ export function EstimatesPanel({ latest, isStandalone }: Props) {
       }
     >
       <Loaded from={pack}>
-        {({ priors }) => <HeatMap measure={measure} cells={listCells(priors, measure, latest)} />}
+        {({ priors }) => <HeatMap measure={measure} cells={listCells(priors, measure, latest)} result={latest} />}
       </Loaded>
     </Panel>
   );

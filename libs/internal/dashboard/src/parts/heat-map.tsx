@@ -1,5 +1,5 @@
 /** A table of one measure by model and task. Each cell shows its value, so colour is never the only cue. */
-import { type TrendMeasure } from '@secagg/coordinator-api';
+import { type PublishedSignal, type TrendMeasure } from '@secagg/coordinator-api';
 import { COST_NOTE, LIMITED_NOTE, LOWER_BOUND_NOTE } from '@secagg/schema/internal';
 import { type Estimate, formatCount, formatEstimate, isKnown } from './format';
 import { getBounds, isRate, MEASURE_LABELS } from './measures';
@@ -20,8 +20,15 @@ const MAX_TASKS = 24;
 
 const listNames = (names: readonly string[]): string[] => [...new Set(names)].sort((a, b) => a.localeCompare(b));
 
-/** @param cells Only the model–task pairs that have data. */
-export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: readonly HeatCell[] }) {
+interface Props {
+  readonly measure: TrendMeasure;
+  /** Only the model–task pairs that have data. */
+  readonly cells: readonly HeatCell[];
+  /** The result that shows which of the other pairs remained encrypted. */
+  readonly result: PublishedSignal | undefined;
+}
+
+export function HeatMap({ measure, cells, result }: Props) {
   if (cells.length === 0)
     return measure === 'quality_score' ? (
       <Empty title="No quality estimates yet">They appear once gateways have scored enough answers.</Empty>
@@ -31,6 +38,8 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
   const [models, tasks] = [listNames(cells.map(({ model }) => model)), listNames(cells.map(({ task }) => task))];
   const byPair = new Map(cells.map(({ model, task, estimate }) => [`${model}:${task}`, estimate]));
   const ownPairs = new Set(cells.filter(({ isOwn }) => isOwn).map(({ model, task }) => `${model}:${task}`));
+  const closedPairs = new Set(result?.withheld.filter(({ reason }) => reason === 'few_routers').map(({ key }) => key));
+  const describeGap = (key: string): string => (closedPairs.has(key) ? 'not decrypted' : 'no data');
   const { limit, max } = getBounds(measure, [...byPair.values()]);
   const isComparable = (estimate: Estimate): boolean => isKnown(estimate, limit) && estimate.atLeast === undefined;
   const known = cells.filter(({ estimate }) => isComparable(estimate));
@@ -57,7 +66,7 @@ export function HeatMap({ measure, cells }: { measure: TrendMeasure; cells: read
                   const estimate = byPair.get(`${model}:${task}`);
                   return (
                     <td key={task} class={estimate && isComparable(estimate) ? getShade(estimate) : 'unknown'}>
-                      {estimate ? formatEstimate(estimate, limit, max) : 'no data'}
+                      {estimate ? formatEstimate(estimate, limit, max) : describeGap(`${model}:${task}`)}
                       {ownPairs.has(`${model}:${task}`) ? ' (yours)' : ''}
                     </td>
                   );
