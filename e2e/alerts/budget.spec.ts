@@ -70,6 +70,11 @@ needsProgram(describe, 'promtool')('the budget forecast', () => {
     });
   });
 
+  it("counts the remaining rounds in each node's own ledger", async () => {
+    expect((await fleet.status('router-0')).privacy?.remaining_rounds).toBe(0);
+    expect((await fleet.status('router-1')).privacy?.remaining_rounds).toBe(79);
+  });
+
   it('is well, and joins the next round, after following the advice', async () => {
     const advised = /budgetRho\D+ to ([\d.e-]+\d)/.exec(JSON.stringify(await findWarning('router-0')));
     setBudget('router-0', Number(advised?.[1]));

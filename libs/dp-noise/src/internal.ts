@@ -7,5 +7,6 @@ export {
   type Sampling,
   unamplifiedRho,
 } from './accountant/sampling';
+export { countRemainingRounds } from './ledger/allocation';
 export { computeBudgetOutlook, getSecondsUntilDay, type Schedule, sumDays } from './ledger/outlook';
 export { addPastRound, inheritCosts } from './ledger/state';

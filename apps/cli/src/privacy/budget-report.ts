@@ -119,6 +119,7 @@ function describeLedger({ id, cluster, privacy, bound: reported, isCoordinator }
     protects: privacy.protects ?? 'window',
     protected: privacy.protected ?? null,
     window_days: privacy.window_days ?? null,
+    remaining_rounds: privacy.remaining_rounds ?? null,
     rho,
     epsilon,
     ...(bound && { bound }),

@@ -36,3 +36,9 @@ it('claims no upper bound if the service reports none', () => {
   expect(summarise({}, null)).toMatch(/a charged epsilon of 0\.50.*busy router's epsilons are higher/);
   expect(summarise({}, null)).not.toContain('at most');
 });
+
+it.each([
+  [0, 'is used. The budget covers no more rounds.'],
+  [1, 'is used. The budget covers at least 1 more round.'],
+  [null, 'is used. All rounds'],
+])('describes %p remaining rounds', (rounds, text) => expect(summarise({ remaining_rounds: rounds })).toContain(text));

@@ -11,6 +11,7 @@ export type Spending = Pick<
   | 'open_rho'
   | 'request_rho'
   | 'remaining_rho'
+  | 'remaining_rounds'
   | 'delta'
   | 'protects'
   | 'protected'
@@ -45,6 +46,12 @@ function describeBound({ protects }: Spending, bound: Bound | undefined): string
   return [`This node's requests have an epsilon of up to ${format(round)} in a round${total}.`, bound.reason];
 }
 
+function describeRemainingRounds({ remaining_rounds: rounds }: Spending): string[] {
+  if (typeof rounds !== 'number') return [];
+  if (rounds === 0) return ['The budget covers no more rounds.'];
+  return [`The budget covers at least ${pluralise(rounds, 'more round')}.`];
+}
+
 /** @param charged the epsilons of the ledger's charges */
 export function summariseSpending(privacy: Spending, charged: Epsilons, bound?: Bound): string[] {
   const { protects, window_days: days, without_noise: exactRound, sampling } = privacy;
@@ -62,6 +69,7 @@ export function summariseSpending(privacy: Spending, charged: Epsilons, bound?: 
       ? [`The budget limits each request to epsilon ${format(epsilon.budget)}.`, `${total}, which is not limited.`]
       : [
           `${((100 * privacy.spent_rho) / privacy.budget_rho).toFixed(1)}% of the budget is used.`,
+          ...describeRemainingRounds(privacy),
           isRaised ? `${total}.` : `${total}, and the limit is ${format(epsilon.budget)}.`,
           'Spent and remaining add up to the budget in rho, but not in epsilon: the remaining epsilon of ' +
             `${charged.remaining.toFixed(2)} is what the unused rho would cost on its own.`,

@@ -4,6 +4,7 @@ import { type Polled } from '@secagg/dashboard/api/request';
 import { Chart } from '@secagg/dashboard/parts/chart';
 import { formatDate, formatNumber, formatPercent } from '@secagg/dashboard/parts/format';
 import { Empty, Fact, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
 import { DAY_MS } from '@secagg/schema/internal';
 
 export const BudgetPanel = ({ budget, isPlanned }: { budget: Polled<ClusterBudget>; isPlanned: boolean }) => (
@@ -20,13 +21,16 @@ export const BudgetPanel = ({ budget, isPlanned }: { budget: Polled<ClusterBudge
 
 function Budget({ budget }: { budget: ClusterBudget }) {
   const { rho, epsilon, window_days: days, next_round_rho: next, outlook } = budget;
-  const left = rho.budget > 0 ? rho.remaining / rho.budget : 0;
   const isExact = typeof budget.without_noise === 'number';
   return (
     <>
       <p class="fact">
-        {isExact ? <strong>Exact values were published.</strong> : <strong>{formatPercent(left)}</strong>}
-        {isExact ? '' : ' remaining.'} {forecast(budget)}
+        {isExact ? (
+          <strong>Exact values were published.</strong>
+        ) : (
+          <RemainingBudget ledger={budget} spentRho={rho.spent} budgetRho={rho.budget} />
+        )}{' '}
+        {forecast(budget)}
       </p>
       {outlook && rho.spent > 0 ? <BurnDown outlook={outlook} /> : null}
       <dl class="facts">
@@ -55,7 +59,7 @@ function forecast(budget: ClusterBudget): string {
   if (budget.next_round_rho === null) return 'Rounds without noise have no finite privacy cost.';
   if (!outlook) return 'The limit applies to each request separately, so rounds can continue.';
   if (rho.spent === 0) return 'No budget has been spent yet.';
-  if (outlook.ahead.length < 2) return 'There is not enough data to project how long the budget will last.';
+  if (outlook.ahead.length < 2) return 'There is not enough data to project an end date.';
   if (outlook.runs_out !== null) return `The budget is projected to last until ${formatDate(outlook.runs_out)}.`;
   return days === null
     ? 'The budget is projected to last for more than a year.'

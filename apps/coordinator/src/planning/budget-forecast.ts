@@ -1,7 +1,7 @@
 /** Predicts how a cluster's plan will spend the budget, for the coordinator's own outlook and for those of its nodes. */
 import { type BudgetOutlook, type ClusterBudget } from '@secagg/coordinator-api';
-import { type Budget, type LedgerState, rhoToBudgetUnits, unitsToRho, windowMs } from '@secagg/dp-noise';
-import { computeBudgetOutlook, type Schedule } from '@secagg/dp-noise/internal';
+import { type Balance, type Budget, type LedgerState, rhoToBudgetUnits, unitsToRho, windowMs } from '@secagg/dp-noise';
+import { computeBudgetOutlook, countRemainingRounds, type Schedule } from '@secagg/dp-noise/internal';
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
 import { unlessRefused } from '@secagg/schema';
 import { type TriggeredCluster } from '../cluster-config';
@@ -51,6 +51,16 @@ export function predictOutlook(
   // last point of `past`, and also the first point of every projection.
   if (plan.maxRounds !== undefined) return { ...outlook, ahead: outlook.past.slice(-1), runs_out: null };
   return findPacing(state, cluster, budget) === 'none' ? outlook : { ...outlook, runs_out: null };
+}
+
+/** Returns null unless the plan's rounds have a fixed charge, and continue for as long as the budget allows. */
+export function predictRemainingRounds(
+  state: CoordinatorState,
+  { plan }: TriggeredCluster,
+  balance: Balance,
+): number | null {
+  const cost = plan.maxRounds === undefined ? estimateNextCost(state, plan) : undefined;
+  return cost ? countRemainingRounds(balance, cost.chargeUnits) : null;
 }
 
 /** Returns the cost of the next round, or undefined if it has no noise or no valid target. */

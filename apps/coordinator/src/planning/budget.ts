@@ -31,7 +31,7 @@ import { describeSampling, whileCounted, windowEpsilon } from '@secagg/protocol/
 import { type ClusterPolicy, SecaggError } from '@secagg/schema';
 import { type ClusterPlan, type TriggeredCluster } from '../cluster-config';
 import { findCluster, requireCluster } from '../fleet/routers';
-import { describeForecast, predictOutlook } from './budget-forecast';
+import { describeForecast, predictOutlook, predictRemainingRounds } from './budget-forecast';
 import { estimateCost, withTargetCost } from './round-cost';
 
 /** The state of a cluster's budget at one time. */
@@ -94,6 +94,7 @@ export function buildBudgetReport(
     },
     window_days: budget.window === 'lifetime' ? null : budget.window.days,
     rounds: balance.rounds,
+    remaining_rounds: predictRemainingRounds(state, cluster, balance),
     ...previewNextRound(state, plan, policy, nowMs),
     outlook,
     forecast: describeForecast(state, cluster, account, nowMs),

@@ -41,6 +41,10 @@ export function testBudget(store: Store): void {
       expect(await running.client.catalogue('ab'.repeat(16))).toBeUndefined();
     });
 
+    it('states no remaining rounds, because the charge varies', async () => {
+      expect(await fetchBudget(running, fleet)).toMatchObject({ remaining_rounds: null });
+    });
+
     it('spreads the budget and rejects a third round with a date', async () => {
       const { client } = running;
       const spent: number[] = [];

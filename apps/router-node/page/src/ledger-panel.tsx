@@ -1,8 +1,9 @@
 /** Shows the router's spent and remaining privacy budget. */
 import { type BudgetHistoryPage, type RouterNodeStatus, type RouterPrivacy } from '@secagg/client';
 import { type Polled } from '@secagg/dashboard/api/request';
-import { formatNumber, formatPercent, formatRelativeTime } from '@secagg/dashboard/parts/format';
+import { formatNumber, formatRelativeTime } from '@secagg/dashboard/parts/format';
 import { Empty, Loaded, Panel } from '@secagg/dashboard/parts/panel';
+import { RemainingBudget } from '@secagg/dashboard/parts/remaining-budget';
 import { Table } from '@secagg/dashboard/parts/table';
 
 interface Props {
@@ -11,9 +12,6 @@ interface Props {
   readonly history: Polled<BudgetHistoryPage>;
   readonly now: number;
 }
-
-const getRemainingShare = ({ budget_rho: budget, remaining_rho: remaining }: RouterPrivacy): number =>
-  budget > 0 ? remaining / budget : 0;
 
 /** Rounds up to two decimal places, or to one from 10, as `secagg budget show` does. */
 function formatEpsilon(epsilon: number): string {
@@ -30,7 +28,7 @@ export const LedgerPanel = ({ privacy, bound, history, now }: Props) => (
             <strong>Exact values were published.</strong>
           ) : (
             <>
-              <strong>{formatPercent(getRemainingShare(privacy))}</strong> remaining. Spent
+              <RemainingBudget ledger={privacy} spentRho={privacy.spent_rho} budgetRho={privacy.budget_rho} /> Spent
               {privacy.window_days ? ` in the last ${privacy.window_days} days` : ''}: epsilon{' '}
               {formatNumber((bound ?? privacy).spent_epsilon)}.
             </>

@@ -4,8 +4,16 @@
  */
 import { type ClusterBudget, pause } from '@secagg/client';
 import { type Condition } from '@secagg/conditions';
-import { availableAt, type Budget, DAY_MS, ledgerBalance, type LedgerState, unitsToRho } from '@secagg/dp-noise';
-import { computeBudgetOutlook, getSecondsUntilDay } from '@secagg/dp-noise/internal';
+import {
+  availableAt,
+  type Balance,
+  type Budget,
+  DAY_MS,
+  ledgerBalance,
+  type LedgerState,
+  unitsToRho,
+} from '@secagg/dp-noise';
+import { computeBudgetOutlook, countRemainingRounds, getSecondsUntilDay } from '@secagg/dp-noise/internal';
 import { certificateProblem, clusterBudget } from '@secagg/protocol';
 import { SecaggError } from '@secagg/schema';
 import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
@@ -38,6 +46,8 @@ export interface SpendingPlan {
   readonly clusterRemainingUnits: number;
   /** True if the node has spent more than the cluster, as it can after a restore. */
   readonly hasExtraCharges: boolean;
+  /** True if every round is known to have the same charge. */
+  readonly hasFixedCharge?: boolean;
 }
 
 export interface BudgetFacts {
@@ -153,6 +163,11 @@ export class BudgetForecast {
     return end && getSecondsUntilDay(end.date, this.router.now());
   }
 
+  /** Returns how many of the planned rounds the node's own balance covers, or null if that is unlimited or unknown. */
+  countRemainingRounds(balance: Balance): number | null {
+    return this.plan?.hasFixedCharge ? countRemainingRounds(balance, this.plan.chargeUnits) : null;
+  }
+
   private readPlan(report: ClusterBudget | undefined): SpendingPlan | undefined {
     // A malicious coordinator must not be able to make the status fail, so the amounts are limited instead of validated.
     const toUnits = (rho: number): number => Math.min(Math.max(1, rho / unitsToRho(1)), Number.MAX_SAFE_INTEGER);
@@ -167,6 +182,7 @@ export class BudgetForecast {
       pacing,
       clusterRemainingUnits: toUnits(report.rho.remaining),
       hasExtraCharges: spentUnits - openUnits > toUnits(report.rho.spent) * (1 + RELATIVE_TOLERANCE),
+      hasFixedCharge: typeof report.remaining_rounds === 'number',
     };
   }
 

@@ -47,6 +47,7 @@ export function routerPrivacy(router: RouterParts): RouterPrivacy & Required<Pic
     open_rho: unitsToRho(balance.openUnits),
     request_rho: request,
     remaining_rho: remaining,
+    remaining_rounds: router.budgetForecast.countRemainingRounds(balance),
     spent_epsilon: windowEpsilon(balance.spentUnits, delta, sampled),
     request_epsilon: rhoToEpsilon(request, delta),
     remaining_epsilon: rhoToEpsilon(remaining, delta),

@@ -1,5 +1,6 @@
 /** The dependencies of the router role. See participant.ts for how they are used. */
 import { type Condition } from '@secagg/conditions';
+import { type Balance } from '@secagg/dp-noise';
 import { type Names } from '@secagg/gateway-formats/names';
 import { type Reports } from '@secagg/gateway-formats/report-counts';
 import { type RouterState } from '@secagg/protocol';
@@ -22,6 +23,7 @@ interface BudgetForecast {
   poll(signal: AbortSignal): Promise<void>;
   listConditions(): Condition[];
   getSecondsLeft(): number | undefined;
+  countRemainingRounds(balance: Balance): number | null;
 }
 
 export interface RouterParts extends Node, IngestParts {

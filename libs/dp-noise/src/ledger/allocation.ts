@@ -107,11 +107,24 @@ export const windowMs = (days: number): number => {
   return (days + 1) * DAY_MS;
 };
 
-function countAffordableRounds({ units, protects }: Budget, chargeUnits: number, costUnits: number): number {
+function countAffordableRounds(
+  { units, protects }: Omit<Budget, 'window'>,
+  chargeUnits: number,
+  costUnits: number,
+): number {
   if (chargeUnits > units) return 0;
   if (protects === 'event' || costUnits === 0) return Infinity;
   // The last round needs its full charge. Earlier rounds need only their corrected cost.
   return Math.floor((units - chargeUnits) / costUnits) + 1;
+}
+
+/**
+ * Returns how many more rounds the ledger accepts if each costs its whole charge. This is a lower bound, because
+ * corrections, refunds and charges that leave the window only add rounds. Returns null if the number has no limit.
+ */
+export function countRemainingRounds({ remainingUnits, protects }: Balance, chargeUnits: number): number | null {
+  const rounds = countAffordableRounds({ units: remainingUnits, protects }, chargeUnits, chargeUnits);
+  return Number.isFinite(rounds) ? rounds : null;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { applyLedgerEvent, DAY_MS, emptyLedger } from './state';
 import { decideCharge, decideCorrection } from './decide';
-import { evenUnits, fitSchedule } from './allocation';
-import { type Budget } from './window';
+import { countRemainingRounds, evenUnits, fitSchedule } from './allocation';
+import { type Budget, ledgerBalance } from './window';
 
 const HOUR_MS = DAY_MS / 24;
 const budget: Budget = { units: 1_000_000, window: { days: 30 } };
@@ -67,4 +67,32 @@ it('rejects an invalid schedule', () => {
     expect(() => fitSchedule(budget, { chargeUnits: 2, costUnits: 1, everyMs: 1, ...wrong })).toThrow(
       expect.objectContaining({ code: 'invalid' }),
     );
+});
+
+describe('the number of remaining rounds', () => {
+  /** Spends the budget until the ledger rejects a round. Returns the prediction before each attempt. */
+  function listPredictions(chargeUnits: number, costUnits: number): (number | null)[] {
+    const predictions = [];
+    let state = emptyLedger();
+    for (let round = 1; ; round++) {
+      predictions.push(countRemainingRounds(ledgerBalance(state, budget, DAY_MS), chargeUnits));
+      const key = { cluster: 'c', round, configHash: 'x' };
+      const charge = decideCharge(state, budget, { ...key, units: chargeUnits }, DAY_MS);
+      if (charge.outcome !== 'charged') return predictions;
+      state = applyLedgerEvent(state, charge.event);
+      const correction = decideCorrection(state, key, costUnits, DAY_MS);
+      if (correction.outcome === 'settled') state = applyLedgerEvent(state, correction.event);
+    }
+  }
+
+  it('is exact if every round costs its charge', () => {
+    expect(listPredictions(250_000, 250_000)).toEqual([4, 3, 2, 1, 0]);
+    expect(listPredictions(250_001, 250_001)).toEqual([3, 2, 1, 0]);
+  });
+
+  it('reaches zero only at the rejection if rounds cost less', () =>
+    expect(listPredictions(300_000, 150_000)).toEqual([3, 2, 2, 1, 1, 0]));
+
+  it('has no limit if the budget applies to each request', () =>
+    expect(countRemainingRounds(ledgerBalance(emptyLedger(), { ...budget, protects: 'event' }, 0), 10)).toBeNull());
 });

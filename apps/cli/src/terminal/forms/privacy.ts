@@ -88,7 +88,7 @@ export const PRIVACY_FORMS = {
     }));
     return {
       fields: {
-        ...hide<BudgetReport>('ledger', 'rho', 'epsilon', 'bound', 'protects', 'window_days'),
+        ...hide<BudgetReport>('ledger', 'rho', 'epsilon', 'bound', 'protects', 'window_days', 'remaining_rounds'),
         delta: result.epsilon.delta,
         amounts,
       },
