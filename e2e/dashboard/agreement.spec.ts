@@ -217,6 +217,60 @@ function expectCell(text: string, { value, low = NaN, high = NaN }: Interval): v
     await page.close();
   });
 
+  it.each(['coordinator', 'node'] as const)("states the %s's remaining rounds as budget show does", async (service) => {
+    // The budget covers 40 rounds.
+    const sentence = 'The budget covers at least 39 more rounds.';
+    await eventually(
+      'the node knows the plan',
+      async () => (await fleet.status('router-0')).privacy?.remaining_rounds !== null,
+    );
+    const { out } = await secagg('budget', 'show', urls[service], '--token-file', fleet.at('token'), '--json');
+    expect(JSON.parse(out)).toMatchObject({ remaining_rounds: 39, summary: expect.arrayContaining([sentence]) });
+    const page = await logIn(urls[service]);
+    if (service === 'node') await page.getByText('Fleet, rounds and privacy').click();
+    expect(
+      await page
+        .getByRole('region', { name: /^Privacy (budget|ledger)/ })
+        .locator('p.fact')
+        .textContent(),
+    ).toContain(sentence);
+    await page.close();
+  });
+
+  it.each(['coordinator', 'node'] as const)("distinguishes encrypted pairs in the %s's heat map", async (service) => {
+    // Moving one model to another task leaves two empty cells, of which the result lists one as encrypted.
+    const page = await logIn(urls[service], async (opened) => {
+      await opened.route(/\/signal|\/v1\/priors/, async (route) => {
+        const text = (await (await get(route.request().url())).text())
+          .replaceAll('atlas-mini:general', 'atlas-mini:code')
+          .replaceAll('"model":"atlas-mini","task":"general"', '"model":"atlas-mini","task":"code"');
+        await route.fulfill({
+          json: { ...(JSON.parse(text) as object), withheld: [{ key: 'atlas-pro:code', reason: 'few_routers' }] },
+        });
+      });
+    });
+    await page.getByText(service === 'node' ? 'Fleet, rounds and privacy' : 'Results by task').click();
+    await page.getByRole('group', { name: 'Latest round' }).waitFor();
+    const gaps = page.locator('.heat-map td').filter({ hasText: /no data|not decrypted/ });
+    await gaps.first().waitFor();
+    expect(await gaps.allTextContents()).toEqual(['no data', 'not decrypted']);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await page.close();
+  });
+
+  it.each(['coordinator', 'node'] as const)(
+    "fits a short name on one line of the %s's phone layout",
+    async (service) => {
+      const page = await logIn(urls[service]);
+      if (service === 'node') await page.locator(OWN_SUCCESS).first().waitFor();
+      const name = page.getByRole('button', { name: 'atlas-pro' });
+      const desktop = await name.boundingBox();
+      await page.setViewportSize({ width: 360, height: 800 });
+      expect((await name.boundingBox())?.height).toBe(desktop?.height);
+      await page.close();
+    },
+  );
+
   it("fits all columns of a model's tasks on a laptop", async () => {
     const page = await logIn(urls.node);
     await page.getByRole('button', { name: MODELS[0] }).click();
