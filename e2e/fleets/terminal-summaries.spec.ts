@@ -78,7 +78,9 @@ it.each([
 ])('summarises %s with a next step that works', async (line, summary) => {
   const out = await show(line);
   expect(out).toMatch(summary);
-  const next = readNextCommand(out).replace(/^(npx )?secagg /, '');
+  // The user may have set the variable only for the first command.
+  const [variable, next] = readNextCommand(out).split(/ (?:npx )?secagg /);
+  expect(variable).toBe(`SECAGG_FLEET_DIR=${fleet.directory.path}`);
   expect(await onTerminal(...next.split(' '))).toMatchObject({ err: '', out: expect.stringMatching(/^\w/) });
 });
 

@@ -12,9 +12,12 @@ export function getExecutable(): string {
 
 /** Formats a command for the invocation's fleet directory. It uses the variable, because some commands lack `--dir`. */
 export function suggest({ options: { dir } }: Invocation, command: string, ...args: readonly unknown[]): string {
-  const isElsewhere = typeof dir === 'object' && dir.path !== getDefaultFleet().path;
+  const defaultPath = getDefaultFleet().path;
+  const path = typeof dir === 'object' ? dir.path : defaultPath;
+  // The user may have set the variable only for the current command.
+  const needsVariable = path !== 'fleet' || defaultPath !== 'fleet';
   const line = [getExecutable(), command, ...args.map((value) => shellQuote(String(value)))].join(' ');
-  return isElsewhere ? formatWithVariable('SECAGG_FLEET_DIR', dir.path, line) : line;
+  return needsVariable ? formatWithVariable('SECAGG_FLEET_DIR', path, line) : line;
 }
 
 /** Returns the flags and values of the named options, if the invocation has them. */
