@@ -21,7 +21,7 @@ import { alignColumns } from '../output';
 import { readCell, RESULT_COLUMNS } from './result-columns';
 
 type Result = Pick<PublishedResult, 'signal' | 'details' | 'withheld' | 'privacy'>;
-type Layout = Pick<RoundLayout, 'fields' | 'max_requests_per_router' | 'max_requests_per_pair'>;
+type Layout = Pick<RoundLayout, 'fields' | 'input' | 'max_requests_per_router' | 'max_requests_per_pair'>;
 
 const MAX_DECIMALS = 4;
 /** This is one week at the default interval. */
@@ -101,6 +101,8 @@ function describeLimits(layout: Layout): string[] {
   const effect = 'so counts can be lower than the traffic';
   if (!perPair) return [`Each router counts at most ${format(total)} requests per round, ${effect}.`];
   const signedLimit = `The policy allows each router at most ${format(perPair)} requests per pair and round, ${effect}.`;
+  // A node's own limit does not apply to signals.
+  if (layout.input === 'signals') return [signedLimit];
   // Only a policy with quotas has these fields.
   if (coversExchange(layout.fields)) return [signedLimit, "A node's own settings can lower that limit."];
   return [

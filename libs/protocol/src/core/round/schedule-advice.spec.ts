@@ -28,7 +28,7 @@ it('reports when the budget runs out and suggests alternatives', () => {
   ).toBeUndefined();
   expect(advice?.text).toBe(
     'a round every 1 h at epsilon 0.5 does not fit the budget of epsilon 8 per 30 days: the budget covers 158 of ' +
-      '744 rounds, and the next round is rejected 6.6 days after the first. Options that fit: a round every 4.8 h; ' +
+      '744 rounds, and at that rate the next round is rejected 6.6 days after the first. Options that fit: a round every 4.8 h; ' +
       'or the same number of rounds at epsilon 0.21 each, using a `horizon` allocation over 744 rounds; ' +
       'or per-request protection (`event`) at epsilon 0.5, which allows unlimited rounds',
   );

@@ -79,7 +79,7 @@ export function findScheduleProblem({
           'is rejected'
         : `a round every ${formatDuration(everyMs)} at epsilon ${price} does not fit the ` +
           (days === null ? `lifetime budget of epsilon ${limit}` : `budget of epsilon ${limit} per ${days} days`) +
-          `: the budget covers ${possible}${isFinite ? ` of ${wanted}` : ''} rounds, and the next round is ` +
+          `: the budget covers ${possible}${isFinite ? ` of ${wanted}` : ''} rounds, and at that rate the next round is ` +
           `rejected ${formatDuration(refusedAfterMs)} after the first`,
     action: possible === 0 ? undefined : describeAlternatives(alternatives, wanted),
   };
