@@ -5,7 +5,7 @@
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { parseArgs, TextDecoder } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 
 const STARTUP_WAIT_S = 120;

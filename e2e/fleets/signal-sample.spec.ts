@@ -203,6 +203,35 @@ it('marks a pair that the noise can leave encrypted', async () => {
   expect(prediction.pairs[0].borderline).toContain('total_samples');
 });
 
+describe('with a nightly batch above the limit per pair', () => {
+  let check: SignalCheck;
+  beforeAll(async () => {
+    check = await readCheck(createDay((hour) => ({ success_rate: 1, total_samples: hour === 20 ? 50_000 : 2 })));
+  });
+
+  it('applies the limit to each round', () => expect(check.prediction.pairs[0].requests).toBe((6 * (2500 + 36)) / 4));
+  it('marks the pairs that other rounds leave encrypted', () =>
+    expect(check.prediction.pairs[0].borderline).toContain('total_samples'));
+  it('includes the batch in the trial', () => expect(check.trial_commands.send).toContain('--to 2025-01-01T21:'));
+});
+
+it('selects a period that has the models of both day and night', async () => {
+  const day = createDay().map((signal, hour) => ({
+    ...signal,
+    reward_signals: { [hour < 12 ? 'night:chat' : 'day:chat']: signal.reward_signals['gpt-4:chat'] },
+  }));
+  expect((await readCheck(day)).trial_commands.send).toContain('--from 2025-01-01T10:');
+});
+
+it.each([{ period_start: '0001-01-01T00:00:00Z' }, { timestamp: '1970-01-01T00:00:00Z' }])(
+  'predicts the same traffic despite one %j',
+  async (change) => {
+    const [first, ...others] = createDay();
+    const { prediction } = await readCheck([{ ...first, ...change }, ...others]);
+    expect(prediction.pairs[0].requests / (36 * 301)).toBeCloseTo(1, 1);
+  },
+);
+
 it('predicts the traffic of workers that send in bursts', async () => {
   const signals = [0, 1, 2].flatMap((hour) =>
     [0, 1, 2, 3].map((worker) => createSignal(worker, hour, Date.UTC(2025, 0, 1, hour, 0, worker))),

@@ -4,6 +4,8 @@ import { createGunzip } from 'node:zlib';
 import { InvalidValueError } from '@secagg/host';
 
 const SIGNATURE_BYTES = 4;
+/** Matches the signatures of xz, Zstandard and bzip2. */
+const OTHER_COMPRESSION = /^(fd377a58|28b52ffd|425a683[1-9])/;
 /** Each conversion of a Windows file to Windows line endings adds a carriage return. */
 const LINE_BREAK = /\r{1,8}\n|\r/g;
 const FINAL_LINE_BREAK = /\r{0,8}\n?$/;
@@ -80,6 +82,8 @@ async function* decode(bytes: AsyncIterable<Buffer>, rules: TextRules): AsyncGen
   const [head, chunks] = await peek(bytes, SIGNATURE_BYTES);
   const signature = Buffer.concat(head).toString('hex', 0, SIGNATURE_BYTES);
   if (signature === '504b0304') throw new InvalidValueError(`is a spreadsheet or an archive; ${rules.archiveAdvice}`);
+  if (OTHER_COMPRESSION.test(signature))
+    throw new InvalidValueError('is compressed with another format than gzip; decompress it first');
   const encoding = detectEncoding(signature);
   const decoder = new TextDecoder(encoding, { fatal: encoding === 'utf-8' });
   let size = 0;

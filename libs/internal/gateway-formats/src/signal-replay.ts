@@ -29,8 +29,8 @@ export type SignalOutcome = 'accepted' | 'retry' | { readonly rejection: string 
 export interface SignalReplay {
   /** The outcome of each signal, in the order of the request. */
   readonly outcomes: readonly SignalOutcome[];
-  /** The sums of the listed pairs over all rounds, before the limit per pair applies. */
-  readonly totals: SignalTotals;
+  /** The sums of the listed pairs in each round that received a signal, before the limit per pair applies. */
+  readonly totals: readonly SignalTotals[];
   /** The number of requests that the rounds count. */
   readonly counted: number;
   /** Each warning and note of the node's status, from the first round that has it. */

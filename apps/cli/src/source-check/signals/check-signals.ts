@@ -1,11 +1,11 @@
 /** Proposes a fleet for a sample of one router's signals, and reports what its node would count. */
 import { type SignalOutcome, type SignalReplay } from '@secagg/gateway-formats/signal-replay';
-import { ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
+import { addTotals, ROUTED_REQUESTS_NOTE, sumPairs } from '@secagg/schema/internal';
 import { formatPeriod } from '../../authority/policy/signed-terms/describe';
 import { CommandError, CommandResult, ExitWithStatus } from '../../output';
 import { getExecutable } from '../../terminal/suggestions';
 import { replaySignals } from '../node-thread';
-import { formatFleetCommands, formatTrialCommands, MAX_TRIAL_NODES } from './commands';
+import { formatFleetCommands, formatTrialCommands } from './commands';
 import { gatherEvidence } from './evidence';
 import { contradict, type Finding, note } from './finding';
 import { type PlannedRounds } from './plan-rounds';
@@ -20,12 +20,13 @@ import {
   type ValidSignal,
 } from './read-sample';
 import { formatHours, formatReport, type Rejection, type SignalCheck } from './report';
+import { summariseTraffic } from './round-traffic';
 import { findTypicalPeriod, measureSpan } from './sample-periods';
 
 const PRIVATE_NOTICE = "Do not share this report: it contains exact values of your router's private traffic.";
 const BOUND_EXCEEDED = 'signal_bound_exceeded';
 /** The report states these among its findings and its promises. */
-const RESTATED = [BOUND_EXCEEDED, ROUTED_REQUESTS_NOTE.code];
+const RESTATED = [BOUND_EXCEEDED, ROUTED_REQUESTS_NOTE.code, 'signal_field_not_collected'];
 /** A node counts the requests of a signal with these warnings, but loses a measure. */
 const LOST_MEASURES = ['signal_mean_nan', 'signal_fields_withheld'];
 
@@ -53,8 +54,12 @@ export async function checkSignals(
     showProgress(`Checked ${count} of ${sample.length} signals`),
   );
   const counting = summariseReplay(sample, replay);
-  const spanMs = measureSpan(distinct, periodMs) ?? periodMs;
-  const prediction = predictRound(replay.totals, spanMs, proposal.rounds);
+  // The node may have rejected a signal because its times are wrong.
+  const accepted = listDistinctSignals(sample.filter((_, index) => replay.outcomes[index] === 'accepted'));
+  const timeline = accepted.length > 0 ? accepted : distinct;
+  const spanMs = measureSpan(timeline, periodMs) ?? periodMs;
+  const traffic = summariseTraffic(replay.totals, spanMs, proposal.rounds);
+  const prediction = predictRound(traffic, proposal.rounds);
   const findings = [
     ...evidence.findings,
     ...proposal.findings,
@@ -66,7 +71,7 @@ export async function checkSignals(
   const losesMeasure = replay.warnings.some(({ code }) => LOST_MEASURES.includes(code));
   const isContradicted = findings.some(({ isContradiction }) => isContradiction);
 
-  const period = findTypicalPeriod(distinct, spanMs, intervalMs);
+  const period = findTypicalPeriod(timeline, traffic.average, proposal.rounds);
   const trialPaths = [...new Set(paths.map((path) => (isRereadable(path) ? path : STANDARD_INPUT)))];
   const formatCommands = (executable: string): Pick<SignalCheck, 'commands' | 'trial_commands'> => ({
     commands: formatFleetCommands(proposal, executable),
@@ -91,7 +96,7 @@ export async function checkSignals(
     ...check,
     ...formatCommands(getExecutable()),
     result: prediction.result,
-    trialShare: period.share * Math.min(1, MAX_TRIAL_NODES / routers),
+    trialDifference: period.difference,
     isPiped: trialPaths.includes(STANDARD_INPUT),
   });
   return new CommandResult(check, text, check.agrees ? undefined : new ExitWithStatus(1));
@@ -110,7 +115,8 @@ function checkBudget({ periodMs, intervalMs }: PlannedRounds): Finding[] {
   if (intervalMs === periodMs) return [];
   const detail =
     `The privacy budget cannot pay for a round every ${formatPeriod(periodMs)}. The coordinator would space the rounds ` +
-    `about ${formatHours(intervalMs)} apart, or further if routers are absent, so the prediction is for that interval.`;
+    `about ${formatHours(intervalMs)} apart, or further if routers are absent, so the prediction is for that interval. ` +
+    'The status of the fleet would report this as a problem, so omit --every-s or choose a longer one.';
   return [note('budget_limits_rounds', detail)];
 }
 
@@ -146,7 +152,7 @@ function summariseReplay(
   const requests = sample.reduce((sum, signal, index) => sum + (outcomes[index] === 'retry' ? 0 : signal.requests), 0);
   return {
     requests,
-    lost: requests - sumPairs(totals, 'requests'),
+    lost: requests - sumPairs(addTotals(totals), 'requests'),
     counted,
     retries: outcomes.filter((outcome) => outcome === 'retry').length,
     rejections: groupRejections(sample, outcomes),

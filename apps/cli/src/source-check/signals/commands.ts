@@ -58,6 +58,7 @@ export function formatTrialCommands(
     everyS: undefined,
     ...declarations,
   };
+  const files = paths.map((path) => (/^-./.test(path) ? `./${path}` : path));
   const send = {
     from: new Date(fromMs).toISOString(),
     to: new Date(toMs).toISOString(),
@@ -65,7 +66,7 @@ export function formatTrialCommands(
   };
   return {
     up: formatCommand(executable, ['fleet', 'up', TRIAL_NAME], up),
-    send: formatCommand('node', [locateExample('send-sample.mjs'), ...paths], send),
+    send: formatCommand('node', [locateExample('send-sample.mjs'), ...files], send),
     round: formatWithVariable('SECAGG_FLEET_DIR', dir, `${executable} round start --wait`),
   };
 }

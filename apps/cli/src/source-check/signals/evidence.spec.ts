@@ -9,7 +9,7 @@ const none: Change = () => ({});
 function examine(changeEntry: Change, changeSignal = none, hours = 24) {
   const signals = Array.from({ length: hours }, (_, hour) => {
     const total = 301 + (hour % 2);
-    const entry = { success_rate: 200 / total, avg_latency: 1, total_samples: total, ...changeEntry(hour) };
+    const entry = { success_rate: 200 / total, avg_latency: 400 / total, total_samples: total, ...changeEntry(hour) };
     const header = {
       schema_version: 1,
       aggregation_round: hour + 1,
@@ -64,6 +64,7 @@ it.each<[string, Change, object]>([
   ],
   ['exact means', (hour) => ({ avg_latency: (900 + hour) / 301, cost_efficiency: hour / 301e4 }), { findings: [] }],
   ['rounded latencies', (hour) => ({ avg_latency: 0.001 * (8123 + hour) }), { findings: ['latency_rounded'] }],
+  ['latencies in whole seconds', () => ({ avg_latency: 2 }), { findings: ['latency_rounded'] }],
   ['rounded scores', (hour) => ({ quality_score: 0.7 + (hour % 2) / 10 }), { findings: ['quality_rounded'] }],
   ['rounded costs', (hour) => ({ cost_efficiency: (250 + hour) * 1e-8 }), { findings: ['cost_rounded'] }],
   ['a price that changes once', (hour) => ({ cost_efficiency: hour < 9 ? 3e-6 : 2e-6 }), { findings: [] }],
@@ -109,7 +110,7 @@ it("suggests only the commonest cluster's names that an option can list", () => 
 });
 
 it('remarks on a window that all pairs share', () => {
-  const entry = (total_samples: number) => ({ success_rate: 1, avg_latency: 1, total_samples });
+  const entry = (total_samples: number) => ({ success_rate: 1, avg_latency: 1 / 3, total_samples });
   const change: Change = (hour) => ({ reward_signals: { 'a:t': entry(300 + hour), 'b:t': entry(700 - hour) } });
   expect(examine(none, change).findings).toEqual(['constant_counts']);
 });
@@ -121,16 +122,19 @@ describe('with a day of hourly signals from several workers', () => {
   const countSinceMidnight = (rate: number, hour: number): number =>
     countHour(rate, hour) + (hour > 0 ? countSinceMidnight(rate, hour - 1) : 0);
 
-  function listFindings(count: typeof countHour, rates: number[], start: number) {
+  function listFindings(count: typeof countHour, rates: number[], start: number, hours = 24) {
     const getHour = (index: number) => start + Math.floor(index / rates.length);
     // The workers send in another order each hour.
     const getRate = (index: number) => rates[(index + 7 * getHour(index)) % rates.length];
     return examine(
       (index) => ({ success_rate: 1, total_samples: count(getRate(index), getHour(index) % 24) }),
       (index) => ({ aggregation_round: 1, timestamp: getTime(getHour(index)) }),
-      24 * rates.length,
+      hours * rates.length,
     ).findings;
   }
+
+  it("only remarks on a morning's growth", () =>
+    expect(listFindings(countHour, [900, 500, 700], 18, 12)).toEqual(['several_senders', 'running_totals']));
 
   it.each([
     ['rejects running totals', countSinceMidnight, ['several_senders', '!running_totals']],
@@ -140,5 +144,20 @@ describe('with a day of hourly signals from several workers', () => {
       expect(listFindings(count, rates, start)).toEqual(findings);
     });
     fc.assert(property, { numRuns: 30 });
+  });
+});
+
+describe('with running totals that restart every six signals', () => {
+  it.each([
+    [1, ['!running_totals']],
+    [4, ['several_senders', 'running_totals']],
+  ])('notices those of %d workers', (workers, findings) => {
+    const getRound = (index: number) => 1 + (Math.floor(index / workers) % 6);
+    const changeEntry: Change = (index) => ({
+      success_rate: 1,
+      total_samples: getRound(index) * (90 - (index % workers)),
+    });
+    const changeSignal: Change = (index) => ({ aggregation_round: getRound(index) });
+    expect(examine(changeEntry, changeSignal, 24 * workers).findings).toEqual(findings);
   });
 });

@@ -31,6 +31,8 @@ export interface Evidence {
 const HARMLESS_DECIMALS = 5;
 const MAX_DECIMALS = 15;
 const EPSILON = 1e-9;
+/** A counter that always falls to 1 indicates deployments rather than workers, so it may fall more often. */
+const MAX_RESET_SHARE = 0.25;
 
 /** @param sample valid signals without retries, in the order of their timestamps */
 export function gatherEvidence(sample: Sample): Evidence {
@@ -168,7 +170,9 @@ function findSenders(signals: readonly RequestSignal[], findings: Finding[]): Ev
       later.aggregation_round === earlier.aggregation_round ||
       Date.parse(later.timestamp) === Date.parse(earlier.timestamp),
   );
-  const isSingle = !hasTie && restarts.length <= Math.max(1, MAX_RESTART_SHARE * steps.length);
+  const isAlwaysReset = restarts.every(([, later]) => later.aggregation_round === 1);
+  const maxRestarts = (isAlwaysReset ? MAX_RESET_SHARE : MAX_RESTART_SHARE) * steps.length;
+  const isSingle = !hasTie && restarts.length <= Math.max(1, maxRestarts);
   if (!isSingle) {
     findings.push(
       note(

@@ -13,6 +13,7 @@ import {
   type SignalTotals,
 } from '@secagg/schema/internal';
 import { type PlannedRounds } from './plan-rounds';
+import { type RoundTraffic } from './round-traffic';
 
 type Field = keyof RewardSignal;
 
@@ -26,7 +27,7 @@ export interface PairPrediction {
   readonly standard_errors?: Partial<RewardSignal>;
   /** The fields that the result publishes. */
   readonly published: readonly Field[];
-  /** The fields that are so close to a threshold that the noise decides whether a round publishes them. */
+  /** The fields that only some rounds publish, depending on their traffic and their noise. */
   readonly borderline: readonly Field[];
 }
 
@@ -46,21 +47,17 @@ const HEADER = { aggregation_round: 1, cluster_hash: '', participant_count: 1, t
 /** Replaces a node's random rounding with rounding to the nearest integer, so that the prediction is repeatable. */
 const drawMidpoint = (length: number): Uint8Array => new Uint8Array(length).fill(0x80);
 
-/**
- * @param totals the sums of the whole sample
- * @param spanMs the time that the sample covers
- */
-export function predictRound(totals: SignalTotals, spanMs: number, rounds: PlannedRounds): Prediction {
-  const { layout, routers, intervalMs } = rounds;
-  const average = scaleTotals(totals, intervalMs / spanMs);
-  const { vector } = encodeAndReport(rounds, average, drawMidpoint);
-  const sums = vector.map((units) => units * routers);
+export function predictRound({ average, quietest, busiest }: RoundTraffic, rounds: PlannedRounds): Prediction {
+  const { layout, routers } = rounds;
+  const sumFleet = (totals: SignalTotals): Float64Array =>
+    encodeAndReport(rounds, totals, drawMidpoint).vector.map((units) => units * routers);
+  const sums = sumFleet(average);
 
   const noiseVariance = getNoiseVariance(rounds);
   const shift = Math.round(BORDERLINE_DEVIATIONS * Math.sqrt(noiseVariance));
   const result = publishSums(rounds, sums, 0);
-  const lowResult = publishSums(rounds, sums, -shift);
-  const highResult = publishSums(rounds, sums, shift);
+  const lowResult = publishSums(rounds, sumFleet(quietest), -shift);
+  const highResult = publishSums(rounds, sumFleet(busiest), shift);
   // The errors of a withheld value show how many rounds must be pooled to publish it.
   const { details } = decodeSums(layout, sums, { noiseVariance, header: HEADER, withholdBelow: 0 });
   const isOpen = listOpenPairs(rounds, routers, sums);
@@ -76,12 +73,6 @@ export function predictRound(totals: SignalTotals, spanMs: number, rounds: Plann
     return { key, requests, outcome, standard_errors: readErrors(details[key]), published, borderline };
   });
   return { pairs: pairs.sort((a, b) => b.requests - a.requests || (a.key < b.key ? -1 : 1)), result };
-}
-
-function scaleTotals({ pairs, bounds }: SignalTotals, factor: number): SignalTotals {
-  const scale = (sums: SignalTotals['pairs'][string]): Record<string, number> =>
-    Object.fromEntries(Object.entries(sums).map(([name, sum]) => [name, sum * factor]));
-  return { bounds, pairs: Object.fromEntries(Object.entries(pairs).map(([key, sums]) => [key, scale(sums)])) };
 }
 
 const getNoiseVariance = ({ routers, privacy }: PlannedRounds): number =>

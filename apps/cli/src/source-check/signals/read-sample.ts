@@ -74,6 +74,10 @@ async function readJsonText(path: string, maxBytes: number): Promise<{ text: str
   try {
     let text = '';
     for await (const chunk of streamText(stream, rules)) text += chunk;
+    if (text.includes('\0'))
+      throw new InvalidValueError(
+        'has zero bytes, so it is a tar archive or mixes encodings; pass each original file instead',
+      );
     return { text: quoteBareNumbers(Buffer.from(text)).toString(), bytes };
   } finally {
     stream.destroy();
@@ -110,6 +114,7 @@ function tryParse(value: unknown): RequestSignal | string {
 function countRequests(value: unknown): number {
   const pairs = (value as { reward_signals?: Record<string, { total_samples?: unknown } | null> } | null)
     ?.reward_signals;
-  const counts = Object.values(pairs ?? {}).map((entry) => Number(entry?.total_samples));
+  const stated = Object.values(pairs ?? {}).map((entry) => entry?.total_samples);
+  const counts = stated.filter((count) => typeof count !== 'object').map(Number);
   return counts.filter((count) => Number.isSafeInteger(count) && count > 0).reduce((sum, count) => sum + count, 0);
 }

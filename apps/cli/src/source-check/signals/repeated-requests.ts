@@ -8,10 +8,12 @@ import { groupByPair, listEntries, listSteps } from './series';
 export const MAX_RESTART_SHARE = 0.1;
 /** Independent counts rise this often in a row with a probability of 1 in 360,000. */
 const CONVINCING_RISES = 8;
-/** A larger group smooths the counts so much that a morning's growing traffic also rises steadily. */
+/** Above this size, only some sizes of groups are tried. */
 const MAX_SMALL_GROUP = 16;
 /** Traffic with a daily rhythm does not grow for this long. */
 const LONGER_THAN_GROWTH_MS = 20 * HOUR_MS;
+const MIN_RISING_ROUNDS = 3;
+const MIN_RISING_SHARE = 0.75;
 /** A smaller count often repeats by chance. */
 const MIN_WINDOW_REQUESTS = 10;
 const MIN_FULL_WINDOWS = 4;
@@ -27,17 +29,21 @@ const findMax = (counts: readonly number[]): number => counts.reduce((max, count
 
 /** @param signals in the order of their timestamps */
 export function checkRepeatedRequests(signals: readonly RequestSignal[], hasSeveralSenders: boolean): Finding[] {
-  const runningTotals = checkRunningTotals(signals) ?? checkInterleavedTotals(signals, hasSeveralSenders);
+  const runningTotals =
+    checkRunningTotals(signals, hasSeveralSenders) ?? checkInterleavedTotals(signals) ?? checkGrowthByRound(signals);
   const finding = runningTotals ?? checkConstantCounts(signals);
   return finding ? [finding] : [];
 }
 
-function checkRunningTotals(signals: readonly RequestSignal[]): Finding | undefined {
+function checkRunningTotals(signals: readonly RequestSignal[], hasSeveralSenders: boolean): Finding | undefined {
   const hasMore = (a: RequestSignal, b: RequestSignal): boolean =>
     Object.entries(a.reward_signals).some(
       ([key, entry]) => entry.total_samples > (b.reward_signals[key]?.total_samples ?? 0),
     );
-  const steps = listSteps(signals);
+  // A single sender's counter shows its restarts, which also reset its totals.
+  const steps = listSteps(signals).filter(
+    ([earlier, later]) => hasSeveralSenders || later.aggregation_round >= earlier.aggregation_round,
+  );
   const falls = steps.filter(([earlier, later]) => hasMore(earlier, later)).length;
   const rises = steps.filter(([earlier, later]) => !hasMore(earlier, later) && hasMore(later, earlier)).length;
   if (rises < 2 || falls > MAX_RESTART_SHARE * rises) return undefined;
@@ -49,7 +55,7 @@ function checkRunningTotals(signals: readonly RequestSignal[]): Finding | undefi
  * Signals do not name their worker. However, if a group of consecutive signals includes every worker, its highest count
  * is the running total of the busiest worker. The number of workers is unknown, so this function tries several sizes.
  */
-function checkInterleavedTotals(signals: readonly RequestSignal[], hasSeveralSenders: boolean): Finding | undefined {
+function checkInterleavedTotals(signals: readonly RequestSignal[]): Finding | undefined {
   const counts = signals.map(countRequests);
   const spanMs = Date.parse(signals[signals.length - 1].timestamp) - Date.parse(signals[0].timestamp);
   for (let size = 2; size * CONVINCING_RISES < counts.length; size += Math.ceil(size / MAX_SMALL_GROUP)) {
@@ -63,10 +69,31 @@ function checkInterleavedTotals(signals: readonly RequestSignal[], hasSeveralSen
     const detail =
       `In groups of ${size} signals, the highest count rises ${rises} times and falls ${falls} times, which suggests ` +
       `the running totals of several workers. ${RUNNING_TOTALS_ADVICE}`;
-    const isConvincing = hasSeveralSenders && (size <= MAX_SMALL_GROUP || spanMs >= LONGER_THAN_GROWTH_MS);
-    return (isConvincing ? contradict : note)('running_totals', detail);
+    // Groups smooth the counts, so a morning's growing traffic also rises steadily.
+    return (spanMs >= LONGER_THAN_GROWTH_MS ? contradict : note)('running_totals', detail);
   }
   return undefined;
+}
+
+/** Finds the totals of workers that restart often or send rarely, because their counts still follow their counters. */
+function checkGrowthByRound(signals: readonly RequestSignal[]): Finding | undefined {
+  const rounds = new Map<number, { senders: number; requests: number }>();
+  for (const signal of signals) {
+    const { senders = 0, requests = 0 } = rounds.get(signal.aggregation_round) ?? {};
+    rounds.set(signal.aggregation_round, { senders: senders + 1, requests: requests + countRequests(signal) });
+  }
+  const meanCounts = [...rounds]
+    .filter(([, { senders }]) => senders > 1)
+    .sort(([a], [b]) => a - b)
+    .map(([, { senders, requests }]) => requests / senders);
+  const steps = listSteps(meanCounts);
+  const rises = steps.filter(([earlier, later]) => later > earlier).length;
+  if (rises < MIN_RISING_ROUNDS || rises < MIN_RISING_SHARE * steps.length || findMax(meanCounts) < 2 * meanCounts[0])
+    return undefined;
+  return note(
+    'running_totals',
+    `The counts grow with aggregation_round, which suggests running totals. ${RUNNING_TOTALS_ADVICE}`,
+  );
 }
 
 /** A window of the latest requests has a constant count once it is full. */

@@ -52,8 +52,8 @@ export interface SignalCheck {
 interface Report extends SignalCheck {
   /** The predicted result of an average round. */
   readonly result: DecodedSums;
-  /** The requests in the trial's round, divided by those in the predicted round. */
-  readonly trialShare: number;
+  /** The share of requests by which the trial's period differs from the predicted round. */
+  readonly trialDifference: number;
   /** Whether a part of the sample came from a pipe. */
   readonly isPiped: boolean;
 }
@@ -100,12 +100,13 @@ function formatVerdict({ agrees, observations }: SignalCheck): string {
   return observations.length > 0 ? `${verdict} Review the remarks above before you run the commands.` : verdict;
 }
 
-function formatTrial({ trial_commands: commands, trialShare, isPiped, prediction }: Report): string[] {
+function formatTrial({ trial_commands: commands, trialDifference, isPiped, prediction }: Report): string[] {
   const nodes = Math.min(prediction.routers, MAX_TRIAL_NODES);
   const remarks = [
     isPiped && 'The example reads standard input, so pipe the same signals into it.',
-    Math.abs(trialShare - 1) > MAX_TRIAL_DIFFERENCE &&
-      `This round has about ${Number((100 * trialShare).toPrecision(2))}% of the predicted traffic, so its margins and the values that it withholds can differ from the prediction.`,
+    "The result describes only that period, whereas the prediction has the whole sample's means.",
+    (trialDifference > MAX_TRIAL_DIFFERENCE || nodes < prediction.routers) &&
+      "The trial's traffic also differs from that of the predicted round, so it can withhold other values and have other margins.",
   ].filter((remark) => remark !== false);
   return [
     '3. Try it on this machine',
@@ -118,7 +119,7 @@ function formatTrial({ trial_commands: commands, trialShare, isPiped, prediction
       commands.send,
       commands.round,
     ),
-    ...remarks.map(formatParagraph),
+    formatParagraph(remarks.join(' ')),
   ];
 }
 
@@ -209,7 +210,7 @@ function formatPrediction({ prediction: { routers, epsilon, period_s: periodS, p
     isAnyWithheld &&
       'A result withholds the values that are mostly noise, unless you combine enough rounds. Latencies and costs have less noise if your router allows a lower --max-latency-s or --max-usd-per-million-tokens.',
     pairs.some(({ borderline }) => borderline.length > 0) &&
-      'A question mark means that the noise decides whether a round publishes the value.',
+      'A question mark means that only some rounds publish the value, depending on their traffic and their noise.',
   ].filter((remark) => remark !== false);
   return [
     title,

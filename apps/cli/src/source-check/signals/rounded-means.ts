@@ -11,6 +11,8 @@ const MAX_SHORT_DIGITS = 9;
 const MIN_SHORT_SHARE = 0.9;
 /** A fixed price is short, and can change once within a sample. */
 const MIN_CHANGES = 3;
+/** The exact mean of fewer values is about as short as those values. */
+const MIN_VALUES = 3;
 
 const countSignificantDigits = (value: number): number => value.toExponential().replace(/\.|e.*/g, '').length;
 
@@ -19,8 +21,10 @@ function listVaryingMeans(entries: readonly SignalEntry[], { mean, count }: Meas
   const means = entries.flatMap((entry) => {
     const values = (count === 'samples' ? undefined : entry[count]) ?? entry.total_samples;
     const value = entry[mean];
-    return value !== undefined && values > 1 ? Number(value.toPrecision(RELIABLE_DIGITS)) : [];
+    return value !== undefined && values >= MIN_VALUES ? Number(value.toPrecision(RELIABLE_DIGITS)) : [];
   });
+  // Real latencies always vary, so a constant mean is evidence too.
+  if (mean === 'avg_latency') return means.length > MIN_CHANGES ? means : [];
   const changes = listSteps(means).filter(([earlier, later]) => earlier !== later).length;
   return changes >= MIN_CHANGES ? means : [];
 }

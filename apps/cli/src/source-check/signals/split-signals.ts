@@ -17,7 +17,7 @@ interface Extent {
 }
 
 /** Matches the start of an object or an array, but not a log prefix such as `[INFO]`. */
-const CONTAINER_START = /\{|\[(?! *[\w:.][^\]{\n]*\])/y;
+const CONTAINER_START = /\{|\[(?! *[\w:.][^\]{\n]{0,200}\][^{\n]{0,200}\{)/y;
 
 /**
  * @param text has `\n` as its line separator
@@ -64,6 +64,8 @@ function scanContainer(text: string, start: number, line: number): Extent {
     else if (character === ',' && isArray && depth === 1) signals += 1;
     if (depth === 0) return { end: index + 1, signals };
   }
+  // The parser can locate a bracket or quote that is missing in the middle of a complete array.
+  if (isArray && text.trimEnd().endsWith(']')) return { end: text.length, signals };
   throw new InvalidValueError(
     isArray
       ? `is truncated: the array that starts at line ${line} has no end; save the file again`
@@ -88,7 +90,7 @@ function scanOtherText(text: string, start: number, line: number): Extent {
     );
   if (text[start] !== '"' && text.slice(start, end).includes('{'))
     throw new InvalidValueError(
-      `has other text before the JSON at line ${line}, such as a log prefix; remove the text before each signal's first {`,
+      `has other text before the JSON at line ${line}, such as a log prefix or the rest of a truncated signal; remove everything but complete signals`,
     );
   return { end, signals: 1 };
 }

@@ -6,7 +6,7 @@ import { createAliases, NO_ALIASES } from '@secagg/gateway-formats/aliases';
 import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type SignalOutcome, type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { SecaggError } from '@secagg/schema';
-import { addTotals, selectPairs, type SignalWarning } from '@secagg/schema/internal';
+import { addTotals, selectPairs, type SignalTotals, type SignalWarning } from '@secagg/schema/internal';
 import { toWarning } from '../../conditions/reader';
 import { type ObservationTables, openObservationTables } from '../../store/observations/observation-tables';
 import { acceptSignal } from './accept-signal';
@@ -36,13 +36,13 @@ export async function replaySignals(
     const rules = { ...settings, aliases: createAliases(NO_ALIASES), maxUnlistedObservations: 0 };
     const getPeriod = (index: number): number => Math.floor((signals[index].atMs - signals[0].atMs) / intervalMs);
     const outcomes: SignalOutcome[] = [];
-    let rounds: Rounds = { totals: addTotals([]), counted: 0, warnings: [], notes: [] };
+    const rounds: Rounds = { totals: [], counted: 0, warnings: [], notes: [] };
     let unreported = 0;
     for (const [index, { body, atMs }] of signals.entries()) {
       nowMs = atMs;
       outcomes.push(submit(() => acceptSignal(tables, { body: Buffer.from(body) }, rules, nowMs)));
       if (index === signals.length - 1 || getPeriod(index + 1) > getPeriod(index))
-        rounds = addRound(rounds, tables, roundLayout, nowMs);
+        addRound(rounds, tables, roundLayout, nowMs);
       unreported += body.length;
       if (unreported >= CHARACTERS_PER_REPORT) {
         unreported = 0;
@@ -57,7 +57,12 @@ export async function replaySignals(
   }
 }
 
-type Rounds = Omit<SignalReplay, 'outcomes'>;
+interface Rounds {
+  totals: SignalTotals[];
+  counted: number;
+  warnings: SignalWarning[];
+  notes: SignalWarning[];
+}
 
 function submit(accept: () => number | 'retry'): SignalOutcome {
   try {
@@ -69,11 +74,11 @@ function submit(accept: () => number | 'retry'): SignalOutcome {
 }
 
 function addRound(
-  earlier: Rounds,
+  rounds: Rounds,
   tables: ObservationTables,
   layout: SignalReplayRequest['roundLayout'],
   nowMs: number,
-): Rounds {
+): void {
   const { localSignal } = tables;
   const state = describeSignals(tables, layout, nowMs);
   const matched = addTotals([localSignal.sumWaiting()], createRoundMatcher(layout));
@@ -81,12 +86,10 @@ function addRound(
     localSignal.takeAll(ROUND_KEY);
     localSignal.remove(ROUND_KEY);
   });
-  return {
-    totals: addTotals([earlier.totals, selectPairs(matched, layout, true)]),
-    counted: earlier.counted + (state?.counted ?? 0),
-    warnings: addNew(earlier.warnings, state?.warnings),
-    notes: addNew(earlier.notes, state?.notes),
-  };
+  rounds.totals.push(selectPairs(matched, layout, true));
+  rounds.counted += state?.counted ?? 0;
+  rounds.warnings = addNew(rounds.warnings, state?.warnings);
+  rounds.notes = addNew(rounds.notes, state?.notes);
 }
 
 const addNew = (known: readonly SignalWarning[], conditions: readonly Condition[] = []): SignalWarning[] => [
