@@ -15,9 +15,13 @@ export class ExcludedRequests {
   ) {}
 
   has(id: number): boolean {
-    const findTrialRow = `SELECT 1 FROM observation WHERE id = ? AND ${IS_TRIAL_OR_COMPARISON}`;
     const findExcluded = 'SELECT 1 FROM unsampled_request WHERE id = ? AND is_routed = 1';
-    return this.database.get(findTrialRow, id) !== undefined || this.database.get(findExcluded, id) !== undefined;
+    return this.hasTrialRow(id) || this.database.get(findExcluded, id) !== undefined;
+  }
+
+  hasTrialRow(id: number): boolean {
+    const findTrialRow = `SELECT 1 FROM observation WHERE id = ? AND ${IS_TRIAL_OR_COMPARISON}`;
+    return this.database.get(findTrialRow, id) !== undefined;
   }
 
   /**

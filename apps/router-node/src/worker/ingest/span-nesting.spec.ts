@@ -239,6 +239,16 @@ describe('when the middle of three spans does not count', () => {
     expect(store.readWaiting()).toEqual(inEveryArrival('success'));
   });
 
+  it("retains the innermost span's trial row if the outermost is excluded", async () => {
+    const values = { 'secagg.ranking_id': store.rankingIds.create('m', 0.01, NOW_MS) };
+    await sendSeparately(
+      parent('answer', { values: { ...values, 'llm.model_name': 'alias' } }),
+      createSpan('111', 'serverError', { values }),
+      child('cancelled', { values }),
+    );
+    expect(store.readWaiting()).toEqual({ m: ['failure'] });
+  });
+
   it("joins the outermost span's score", async () => {
     await sendInEveryArrival(['answer', 'cancelled', 'answer'], (call) => ({ 'gen_ai.response.id': call }));
     for (const call of ARRIVAL_CALLS) store.tables.requests.score([`response:${call}`], 0.5, NOW_MS);
