@@ -40,9 +40,7 @@ export class KnownNames {
   first(names: readonly string[]): number | undefined {
     let observation: number | undefined;
     for (const name of names) observation ??= this.known.get(name);
-    while (observation !== undefined && this.mergedInto.has(observation))
-      observation = this.mergedInto.get(observation);
-    return observation;
+    return observation === undefined ? undefined : this.followMerges(observation);
   }
 
   /**
@@ -100,7 +98,11 @@ export class KnownNames {
     }
     this.log.append([...entries.values()]);
     this.added.clear();
-    for (const duplicate of this.duplicates.splice(0)) this.absorb(duplicate);
+    for (const duplicate of this.duplicates.splice(0)) {
+      // Skipped spans can form a chain of merges, each of which would otherwise move all earlier names again.
+      const kept = duplicate.ids ? duplicate.kept : this.followMerges(duplicate.kept);
+      this.absorb({ ...duplicate, kept });
+    }
   }
 
   /** Reads these names from the store, so that {@link first} finds them. */
@@ -109,6 +111,18 @@ export class KnownNames {
     if (log.hasLegacyNames) this.find(names, (name) => hashWholeName(this.hash, name));
     const candidates = names.filter((name) => log.mayContainId(hasher.getIdPrefix(name)));
     this.find(candidates, (name) => hasher.hashName(name));
+  }
+
+  /** Returns the observation that remains after this batch's merges, and shortens the path for later calls. */
+  private followMerges(observation: number): number {
+    const path: number[] = [];
+    let last = observation;
+    for (let next = this.mergedInto.get(last); next !== undefined; next = this.mergedInto.get(last)) {
+      path.push(last);
+      last = next;
+    }
+    for (const merged of path) this.mergedInto.set(merged, last);
+    return last;
   }
 
   private find(names: readonly string[], hashName: (name: string) => string): void {
