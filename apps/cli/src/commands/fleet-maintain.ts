@@ -1,12 +1,13 @@
 /** The `fleet maintain` command, which admits preapproved nodes and renews the fleet's documents. */
 import { SecaggError } from '@secagg/schema';
+import { checkAuthority } from '../authority/directory/authority-key';
 import { command } from '../command';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { coordinatorOption, coordinatorUrl, fleetDir } from '../authority/directory/fleet-lookup';
 import { runPass } from '../authority/maintainer/pass';
 import { CommandResult, ExitWithStatus, type CommandOutput } from '../output';
 import { withCoordinator } from '../services';
-import { EXPIRY_WARNING, checkAuthority, createEventOutput, maintainForever } from '../authority/maintainer/loop';
+import { EXPIRY_WARNING, createEventOutput, maintainForever } from '../authority/maintainer/loop';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetMaintainCommand = () =>

@@ -1,6 +1,7 @@
 /** Changes one cluster's catalogue, measures, vector or schedule. */
 import { DEFAULT_TASKS, QUALITY_FIELD_OPTIONS, type ClusterHash } from '@secagg/schema';
 import { SAMPLED_ROUND_VERSION } from '@secagg/schema/internal';
+import { checkAuthority } from '../directory/authority-key';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName, onlyCluster } from '../directory/fleet-lookup';
 import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../output';
@@ -8,7 +9,6 @@ import { type CatalogueNames, type ChangedNames, publishNames } from '../policy/
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
 import { checkCatalogue, type NameKind } from '../policy/catalogue-names';
-import { checkAuthority } from '../maintainer/loop';
 import { warnAboutRefill } from '../policy/policy-warnings';
 import { describeSchedule, warnAboutDuration, warnAboutSchedule, warnAboutSuites } from '../policy/vector-advice';
 import { createVectorSettings, type VectorOptions } from '../policy/vector-options';

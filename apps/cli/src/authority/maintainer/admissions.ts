@@ -8,8 +8,9 @@
  */
 import { renewsAt } from '@secagg/protocol';
 import { type Certificate, SecaggError } from '@secagg/schema';
+import { type RelayedRequest } from '../membership/offline-transfer';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
-import { classifyRequests, issueAll, type RelayedRequest } from '../membership/approve';
+import { classifyRequests, issueAll } from '../membership/approve';
 import { getInvitationState } from '../membership/invitations';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { deferAdmissions, type LatestResults } from './deferrals';

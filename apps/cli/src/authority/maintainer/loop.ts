@@ -1,27 +1,17 @@
 /** Runs the maintainer's passes and reports their events. */
-import { existsSync } from 'node:fs';
 import { pause } from '@secagg/client';
-import { wipe } from '@secagg/crypto';
 import { escapeControls } from '@secagg/host';
 import { describeFailure } from '../../failure';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
 import { runPass } from './pass';
-import { CommandError, type Output } from '../../output';
+import { type Output } from '../../output';
 import { withCoordinator } from '../../services';
 
 const POLL_INTERVAL_MS = 5000;
 export const EXPIRY_WARNING =
   'every unrevoked certificate is renewed, so expiry no longer removes anyone; remove a node with secagg routers ' +
   'revoke, in this directory';
-
-/** Fails at startup if the directory cannot sign, because retrying would not help. */
-export function checkAuthority(directory: FleetDirectory): void {
-  const { fleet } = directory.record();
-  if (!existsSync(directory.at('authority.key')))
-    throw new CommandError(`${directory.path} has no authority.key; maintain ${fleet} in the directory that has it`);
-  wipe(directory.authority().secretKey);
-}
 
 /** Prints events and warnings as lines of text or of JSON. */
 export const createEventOutput = (output: Output, isJson = false): Output => ({

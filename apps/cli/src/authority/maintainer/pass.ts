@@ -8,9 +8,8 @@ import { type FleetDocuments, type FleetView, sameDocument, verifyFleet, verifyF
 import { type FreshnessProof, SecaggError, unlessRefused } from '@secagg/schema';
 import { isReadDenied } from '@secagg/schema/internal';
 import { checkColluders } from '../policy/colluders';
-import { type RelayedRequest } from '../membership/approve';
 import { warnAboutMembership } from '../membership/membership';
-import { decodeRequest } from '../membership/offline-transfer';
+import { decodeRequest, type RelayedRequest } from '../membership/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { isBehind, listDropped, mergePublished } from '../publishing/published-fleet';

@@ -12,28 +12,16 @@ import {
   verifyEnrolment,
   verifyFleet,
 } from '@secagg/protocol';
-import {
-  type Enrolment,
-  enrolmentMessage,
-  type EnrolmentRequest,
-  type Invitation,
-  type PartyId,
-  SecaggError,
-} from '@secagg/schema';
+import { type Enrolment, enrolmentMessage, type Invitation, type PartyId, SecaggError } from '@secagg/schema';
 import { predates } from '@secagg/protocol/internal';
 import { certify, changePolicy } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { getInvitationState } from './invitations';
+import { type RelayedRequest } from './offline-transfer';
 
 export interface PendingEnrolment extends VerifiedEnrolment {
   readonly id: PartyId;
-}
-
-export interface RelayedRequest {
-  /** The party's id according to the relay; not yet verified. */
-  readonly id: string;
-  readonly request: EnrolmentRequest;
 }
 
 export interface ClassifiedRequests {

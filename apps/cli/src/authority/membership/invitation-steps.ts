@@ -2,11 +2,11 @@
 import { accessSync, constants } from 'node:fs';
 import { shellQuote } from '@secagg/host';
 import { invitationText, LONGEST_INVITATION_MS } from '@secagg/protocol';
+import { checkAuthority } from '../directory/authority-key';
 import { issueInvitations, parsePartyName, locateInvitations } from './invitations';
 import { warnAboutMembership } from './membership';
 import { coordinatorUrl, onlyCluster, findOperatorDirectory } from '../directory/fleet-lookup';
 import { addWarnings, UsageError } from '../../output';
-import { checkAuthority } from '../maintainer/loop';
 import { asOperator } from '../signing/operator';
 import { assignRoles, warnAboutCertified } from './invitees';
 import { type FleetDirectory } from '../directory/fleet-directory';
