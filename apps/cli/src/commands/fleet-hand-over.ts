@@ -4,7 +4,7 @@
  */
 import { command } from '../command';
 import { coordinatorOption, fleetDir } from '../authority/directory/fleet-lookup';
-import { handOver } from '../authority/signing/hand-over';
+import { handOver } from '../authority/publishing/hand-over';
 import { parseOutputFile } from '../parse';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 

@@ -5,9 +5,9 @@ import { addWarnings } from '../output';
 import { collect, nameList, positiveCount } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { addPolicyOptions } from '../authority/policy/policy-options';
-import { applyPolicyOptions } from '../authority/policy/change-policy';
+import { applyPolicyOptions } from '../authority/policy-change/change-policy';
 import { quotasOption } from '../authority/policy/owners/options';
-import { checkQuotaReadiness } from '../authority/policy/quota-readiness';
+import { checkQuotaReadiness } from '../authority/policy-change/quota-readiness';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetPolicyCommand = () =>

@@ -5,7 +5,7 @@ import { ownersOption } from '../authority/policy/owners/options';
 import { oneOf } from '../parse';
 import { addSignedTermOptions } from '../authority/policy/signed-terms/options';
 import { readersOption } from '../authority/policy/signed-terms/readers';
-import { upgradeFleet } from '../authority/policy/fleet-upgrade';
+import { upgradeFleet } from '../authority/policy-change/fleet-upgrade';
 import { FLEET_FORMS } from '../terminal/forms/fleet';
 
 export const fleetUpgradeCommand = () =>

@@ -5,7 +5,7 @@ import { checkAuthority } from '../directory/authority-key';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName, onlyCluster } from '../directory/fleet-lookup';
 import { CommandError, type CommandResult, type Output, UsageError, type WithWarnings } from '../../output';
-import { type CatalogueNames, type ChangedNames, publishNames } from '../policy/owners/signed-names';
+import { type CatalogueNames, type ChangedNames, publishNames } from './signed-names';
 import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 import { createWatchSettings, DAILY_TRIGGER, describeWatch } from '../policy/fleet-watch';
 import { checkCatalogue, type NameKind } from '../policy/catalogue-names';

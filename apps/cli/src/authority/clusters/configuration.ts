@@ -17,7 +17,7 @@ import { getPlannedUnits } from '../directory/local-plan';
 import { CommandError, type Output, type Command } from '../../output';
 import { withCoordinator } from '../../services';
 import { formatRoundEpsilon } from '../policy/owners/describe';
-import { warnAboutClosedPairs, warnAboutLowCap } from '../policy/owners/pair-minimum';
+import { warnAboutClosedPairs, warnAboutLowCap } from '../signing/pair-minimum';
 import { checkPlanChanges, findSignedCluster, type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
 import { signRequest } from '../signing/operator';
 import { listCountedRouters } from '../signing/period-minimum';

@@ -8,7 +8,7 @@
  */
 import { renewsAt } from '@secagg/protocol';
 import { type Certificate, SecaggError } from '@secagg/schema';
-import { type RelayedRequest } from '../membership/offline-transfer';
+import { type RelayedRequest } from '../directory/offline-transfer';
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { classifyRequests, issueAll } from '../membership/approve';
 import { getInvitationState } from '../membership/invitations';

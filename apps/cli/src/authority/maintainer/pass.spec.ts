@@ -13,7 +13,7 @@ import { readJson } from '../../files';
 import { locateOwnInvitation, readInvitationFile } from '../../invitation-format/invitation-file';
 import { FleetDirectory } from '../directory/fleet-directory';
 import { runPass } from './pass';
-import { readStatement } from './renewals';
+import { readStatement } from '../signing/renewals';
 
 const root = mkdtempSync(join(tmpdir(), 'secagg-cli-'));
 const original = join(root, 'fleet');

@@ -9,13 +9,13 @@ import { type FreshnessProof, SecaggError, unlessRefused } from '@secagg/schema'
 import { isReadDenied } from '@secagg/schema/internal';
 import { checkColluders } from '../policy/colluders';
 import { warnAboutMembership } from '../membership/membership';
-import { decodeRequest, type RelayedRequest } from '../membership/offline-transfer';
+import { decodeRequest, type RelayedRequest } from '../directory/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { isBehind, listDropped, mergePublished } from '../publishing/published-fleet';
 import { approveRequests } from './admissions';
 import { fetchLatestResults, type LatestResults } from './deferrals';
-import { completeRoster, confirmsDocuments, readStatement, renewDocuments, renewStatement } from './renewals';
+import { completeRoster, confirmsDocuments, readStatement, renewDocuments, renewStatement } from '../signing/renewals';
 
 export interface Reporter {
   /** Reports a change, such as `approved eu-0`. */

@@ -18,7 +18,7 @@ import { certify, changePolicy } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
 import { getInvitationState } from './invitations';
-import { type RelayedRequest } from './offline-transfer';
+import { type RelayedRequest } from '../directory/offline-transfer';
 
 export interface PendingEnrolment extends VerifiedEnrolment {
   readonly id: PartyId;

@@ -6,7 +6,7 @@ import { type Certificate, type ClusterPolicy, type FleetPolicy, type Role } fro
 import { listUnrevoked, renewCertificate } from '../signing/documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
-import { readExpectedRounds, warnAboutClosedPairs, warnAboutLowCap } from '../policy/owners/pair-minimum';
+import { readExpectedRounds, warnAboutClosedPairs, warnAboutLowCap } from '../signing/pair-minimum';
 import { warnAboutRoundLimit } from '../policy/round-limit';
 import { listCountedRouters } from '../signing/period-minimum';
 import { listOpenInvitations } from './invitations';

@@ -1,12 +1,12 @@
 /**
  * Prepares, describes and saves the next version of the policy. `secagg fleet init` calls these functions directly, and
- * the other commands through change-policy.ts.
+ * the other commands through ../policy-change/change-policy.ts.
  *
  * {@link preparePolicy} applies the options in this order, because each step depends on the previous ones:
  * 1. The committee, the fleet-wide terms and the privacy limits (policy-terms.ts).
  * 2. The signed layout, pairs and periods (signed-terms/apply-terms.ts).
  * 3. The minimum number of participants, which periods tie to the size of the roster (../signing/period-minimum.ts).
- * 4. The cap of a minimum per pair, which depends on the noise that the other terms imply (owners/pair-minimum.ts).
+ * 4. The cap of a minimum per pair, which depends on the noise that the other terms imply (../signing/pair-minimum.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { lookAlike } from '@secagg/host';
@@ -19,7 +19,7 @@ import { applyMinimums, type ChosenMinimums } from '../signing/period-minimum';
 import { describeColluders } from './colluders';
 import { describeCommittee } from './committee';
 import { describePairs } from './owners/describe';
-import { derivePairMinimum, type ExpectedRounds, explainClosedPairs, reviewPairMinimum } from './owners/pair-minimum';
+import { derivePairMinimum, type ExpectedRounds, explainClosedPairs, reviewPairMinimum } from '../signing/pair-minimum';
 import { type PolicyOptions } from './policy-options';
 import { buildPolicyTerms } from './policy-terms';
 import { listPolicyWarnings } from './policy-warnings';

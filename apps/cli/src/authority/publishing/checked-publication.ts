@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { parseServiceUrl } from '@secagg/client';
 import { signNextRoster } from '../signing/documents';
-import { importSigned } from '../membership/offline-transfer';
+import { importSigned } from '../directory/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { addWarnings, CommandError } from '../../output';
 import { published, publishDirectory } from './publish';

@@ -22,7 +22,7 @@ import { BACKDATED_MS } from '@secagg/protocol/internal';
 import { DAY_MS, HOUR_MS } from '@secagg/schema/internal';
 import { type FleetDirectory, normaliseSerials } from '../directory/fleet-directory';
 import { CommandError } from '../../output';
-import { derivePairMinimum, needsHigherCap, readExpectedRounds } from '../policy/owners/pair-minimum';
+import { derivePairMinimum, needsHigherCap, readExpectedRounds } from './pair-minimum';
 import { applyMinimums, listCountedRouters } from './period-minimum';
 
 type Subject = Pick<CertificateRequest, 'id' | 'roles' | 'publicKey' | 'organisation'>;

@@ -13,7 +13,7 @@ import {
 } from '@secagg/schema';
 import * as z from 'zod';
 import { jsonText, readJson, replaceFile } from '../../files';
-import { type FleetDirectory } from '../directory/fleet-directory';
+import { type FleetDirectory } from './fleet-directory';
 import { CommandError } from '../../output';
 
 export interface RelayedRequest {

@@ -12,8 +12,8 @@ import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
 import { type PolicyChangeOptions } from './change-policy';
 import { listOldNodes } from './old-nodes';
-import { hasQuotas } from './owners/quotas';
-import { findSignedCluster } from './signed-terms/configured-terms';
+import { hasQuotas } from '../policy/owners/quotas';
+import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 
 const RELEASE = '0.13.0';
 

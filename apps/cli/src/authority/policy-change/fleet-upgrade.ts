@@ -11,11 +11,11 @@ import { clusterName, coordinatorUrl, onlyCluster } from '../directory/fleet-loo
 import { signAndPublish } from '../publishing/publish';
 import { applyPolicyOptions, type PolicyChange, type PolicyChangeOptions } from './change-policy';
 import { describeOldNodes, type RequiredRelease } from './old-nodes';
-import { MINIMUM_HINT, OWNERS_HINT } from './owners/options';
-import { hasQuotas, recommendQuotas } from './owners/quotas';
-import { warnAboutSharedInvitations } from './owners/shared-invitations';
-import { chooseUpgradeOptions, fetchRunningPlan, type RunningPlan } from './owners/upgrade';
-import { findSignedCluster } from './signed-terms/configured-terms';
+import { MINIMUM_HINT, OWNERS_HINT } from '../policy/owners/options';
+import { hasQuotas, recommendQuotas } from '../policy/owners/quotas';
+import { warnAboutSharedInvitations } from './shared-invitations';
+import { chooseUpgradeOptions, fetchRunningPlan, type RunningPlan } from './owner-upgrade';
+import { findSignedCluster } from '../policy/signed-terms/configured-terms';
 
 type UpgradeOptions = PolicyChangeOptions & {
   readonly coordinator?: string;

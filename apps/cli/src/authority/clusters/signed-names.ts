@@ -4,16 +4,16 @@ import { type CoordinatorClient } from '@secagg/client';
 import { shellQuote } from '@secagg/host';
 import { type ClusterCatalogue, type ClusterPolicy } from '@secagg/schema';
 import { countListedPairs, GENERAL_TASK } from '@secagg/schema/internal';
-import { changePolicy, refreshStatement } from '../../signing/documents';
-import { type FleetDirectory } from '../../directory/fleet-directory';
-import { clusterName, coordinatorUrl } from '../../directory/fleet-lookup';
-import { addWarnings, CommandError, type CommandResult } from '../../../output';
-import { signAndPublish } from '../../publishing/publish';
-import { withCoordinator } from '../../../services';
-import { findSignedCluster, haveSameNames } from '../signed-terms/configured-terms';
-import { applySignedTerms } from '../signed-terms/apply-terms';
-import { warnAboutDetectedTasks } from '../signed-terms/describe';
-import { countClusterRouters } from '../../signing/period-minimum';
+import { changePolicy, refreshStatement } from '../signing/documents';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { clusterName, coordinatorUrl } from '../directory/fleet-lookup';
+import { addWarnings, CommandError, type CommandResult } from '../../output';
+import { signAndPublish } from '../publishing/publish';
+import { withCoordinator } from '../../services';
+import { findSignedCluster, haveSameNames } from '../policy/signed-terms/configured-terms';
+import { applySignedTerms } from '../policy/signed-terms/apply-terms';
+import { warnAboutDetectedTasks } from '../policy/signed-terms/describe';
+import { countClusterRouters } from '../signing/period-minimum';
 import {
   type Capacity,
   describeDisk,
@@ -22,8 +22,8 @@ import {
   hasPairs,
   type Load,
   type PairCluster,
-} from './capacity';
-import { explainOversizedQuotas, hasQuotas } from './quotas';
+} from '../policy/owners/capacity';
+import { explainOversizedQuotas, hasQuotas } from '../policy/owners/quotas';
 
 export type CatalogueNames = Readonly<Record<'models' | 'tasks', readonly string[]>>;
 

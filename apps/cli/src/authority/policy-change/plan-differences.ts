@@ -1,9 +1,9 @@
 /** Compares the terms that `fleet upgrade --owners` gets from the coordinator with the fleet directory's plan. */
 import { DEFAULT_TASKS, splitSignalKey } from '@secagg/schema';
-import { getPlannedUnits } from '../../directory/local-plan';
-import { type ConfiguredPlan } from '../signed-terms/configured-terms';
-import { formatRoundEpsilon } from './describe';
-import { type CatalogueNames } from './signed-names';
+import { getPlannedUnits } from '../directory/local-plan';
+import { type ConfiguredPlan } from '../policy/signed-terms/configured-terms';
+import { formatRoundEpsilon } from '../policy/owners/describe';
+import { type CatalogueNames } from '../clusters/signed-names';
 
 interface ServedTerms extends CatalogueNames {
   readonly maxRoundUnits: number;

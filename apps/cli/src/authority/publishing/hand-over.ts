@@ -7,11 +7,11 @@
 import { shellQuote } from '@secagg/host';
 import { hex, isSignedBy, signDocument } from '@secagg/protocol';
 import { certificateMessage, freshnessKeyMessage, type Message, rosterMessage, type Signed } from '@secagg/schema';
-import { changePolicy, signNextRoster } from './documents';
-import { writeSigned } from '../membership/offline-transfer';
+import { changePolicy, signNextRoster } from '../signing/documents';
+import { writeSigned } from '../directory/offline-transfer';
 import { type FleetDirectory } from '../directory/fleet-directory';
 import { coordinatorUrl } from '../directory/fleet-lookup';
-import { catchUp, published, publishDirectory } from '../publishing/publish';
+import { catchUp, published, publishDirectory } from './publish';
 
 /** Re-signs all documents. The roster is signed last, because it shows that the hand-over is complete. */
 function signAll(directory: FleetDirectory): void {

@@ -3,7 +3,7 @@
  *
  * The command works in four steps, and writes nothing until the last one:
  * 1. Complete the options from the coordinator's plan, so that newly signed terms match the rounds that already run.
- * 2. Build and sign the policy in memory (next-policy.ts).
+ * 2. Build and sign the policy in memory (../policy/next-policy.ts).
  * 3. Check that rounds can run under it, and collect the warnings.
  * 4. Save it, unless this is a dry run. The caller publishes it.
  */
@@ -12,10 +12,10 @@ import { type ClusterPolicy, type FleetPolicy, policyMessage } from '@secagg/sch
 import { addWarnings, UsageError } from '../../output';
 import { type FleetDirectory, type FleetRecord } from '../directory/fleet-directory';
 import { clusterName } from '../directory/fleet-lookup';
-import { completeRoster } from '../maintainer/renewals';
+import { completeRoster } from '../signing/renewals';
 import { addCommitteeRoles, warnAboutMembership } from '../membership/membership';
 import { listCountedRouters } from '../signing/period-minimum';
-import { warnAboutNames } from './catalogue-names';
+import { warnAboutNames } from '../policy/catalogue-names';
 import {
   describePolicy,
   type KnownFleet,
@@ -25,17 +25,17 @@ import {
   preparePolicy,
   type SavedPolicy,
   savePolicy,
-} from './next-policy';
-import { readExpectedRounds, warnAboutLiars } from './owners/pair-minimum';
-import { checkFleetTerms, type PairReview, reviewPairTerms } from './owners/review';
+} from '../policy/next-policy';
+import { readExpectedRounds, warnAboutLiars } from '../signing/pair-minimum';
+import { checkFleetTerms, type PairReview, reviewPairTerms } from '../policy/owners/review';
 import {
   checkPlanFits,
   type ConfiguredPlan,
   findLocalPlan,
   readConfiguredBounds,
-} from './signed-terms/configured-terms';
-import { warnAboutNewTerms, warnAboutReleases } from './signed-terms/describe';
-import { needsSignedLayout } from './signed-terms/options';
+} from '../policy/signed-terms/configured-terms';
+import { warnAboutNewTerms, warnAboutReleases } from '../policy/signed-terms/describe';
+import { needsSignedLayout } from '../policy/signed-terms/options';
 
 export type PolicyChangeOptions = NextPolicyOptions & {
   readonly dir: FleetDirectory;

@@ -11,13 +11,13 @@ import { shellQuote } from '@secagg/host';
 import { allowsSampledRounds, type Owners } from '@secagg/protocol/internal';
 import { type ClusterPolicy, splitSignalKey } from '@secagg/schema';
 import { GENERAL_TASK, isWatchKey, REQUESTS_PER_PAIR } from '@secagg/schema/internal';
-import { type FleetDirectory } from '../../directory/fleet-directory';
-import { clusterName } from '../../directory/fleet-lookup';
-import { CommandError } from '../../../output';
-import { findLocalPlan, findSignedCluster, formatDetectableTasks } from '../signed-terms/configured-terms';
-import { rejectConflicts } from '../signed-terms/conflicts';
+import { type FleetDirectory } from '../directory/fleet-directory';
+import { clusterName } from '../directory/fleet-lookup';
+import { CommandError } from '../../output';
+import { findLocalPlan, findSignedCluster, formatDetectableTasks } from '../policy/signed-terms/configured-terms';
+import { rejectConflicts } from '../policy/signed-terms/conflicts';
 import { warnAboutServedTerms } from './plan-differences';
-import { type CatalogueNames, fetchCatalogue } from './signed-names';
+import { type CatalogueNames, fetchCatalogue } from '../clusters/signed-names';
 
 /** A cluster's plan, as the running coordinator reports it. */
 export interface RunningPlan extends CatalogueNames {

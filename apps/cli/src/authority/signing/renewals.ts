@@ -14,7 +14,7 @@ import {
   refreshStatement,
   renewCertificate,
   signNextRoster,
-} from '../signing/documents';
+} from './documents';
 import { type FleetDirectory } from '../directory/fleet-directory';
 
 /** With the default lifetime of a week, the maintainer signs a statement every day. */
