@@ -7,7 +7,7 @@
  *
  * The worker has its own database file, because SQLite allows one writer at a time, and a waiting ledger write would
  * also reveal traffic. Two files cannot share a transaction, so a round first claims its observations (see
- * store/observations/claims.ts).
+ * store/observations/claims/claims.ts).
  */
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';

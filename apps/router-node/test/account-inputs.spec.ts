@@ -1,6 +1,6 @@
 /** Checks the account of signals and observations, in fleets with and without periods. */
 import { createSignedLayout, HOUR_MS } from '@secagg/schema/internal';
-import { type ClaimOutcome } from '../src/store/observations/claims';
+import { type ClaimOutcome } from '../src/store/observations/claims/claims';
 import { createPayload } from './support/named-calls';
 import { SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';

@@ -3,7 +3,7 @@ import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type RewardObservation } from '@secagg/schema';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
-import { type ClaimOutcome } from '../src/store/observations/claims';
+import { type ClaimOutcome } from '../src/store/observations/claims/claims';
 import { type ObservationSettings } from '../src/worker/messages';
 import { readRequestCounts } from '../src/worker/account/request-counts';
 import { type PairLimits, PairStore } from './support/pair-store';

@@ -2,7 +2,7 @@
 import { type NameReport } from '@secagg/client';
 import { parseAliases } from '@secagg/gateway-formats/aliases';
 import { createSignedLayout } from '@secagg/schema/internal';
-import { type ClaimOutcome } from '../src/store/observations/claims';
+import { type ClaimOutcome } from '../src/store/observations/claims/claims';
 import { createPayload, createSpan, wrapSpans } from './support/named-calls';
 import { SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { createPayload } from '@secagg/test-support/mock-gateway';
-import { RankingIds } from '../src/store/observations/ranking-ids';
+import { RankingIds } from '../src/store/observations/sample/ranking-ids';
 import { type ObservationSettings } from '../src/worker/messages';
 import { ORDINARY, SharingStore } from './support/sharing-store';
 

@@ -128,8 +128,8 @@ it('bundles no code that reads observations into the main thread', async () => {
   };
   const ofObservations = [
     'store/observations/observation-tables.ts',
-    'store/observations/observations.ts',
-    'store/observations/claims.ts',
+    'store/observations/rows/observations.ts',
+    'store/observations/claims/claims.ts',
     'worker/rounds/choose-data.ts',
     'worker/observation-store.ts',
     'worker/ingest/atomic-batch.ts',

@@ -10,8 +10,8 @@ import { buildWatchKeys, createSignedLayout, DAY_MS } from '@secagg/schema/inter
 import { createPayload, MOCK_KEY, type MockCall, startMockGateway } from '@secagg/test-support/mock-gateway';
 import { CallTags } from '../src/worker/ingest/call-tags';
 import { observationMigrations, OBSERVATIONS_FILE } from '../src/store/observations/observation-migrations';
-import { RankingIds } from '../src/store/observations/ranking-ids';
-import { SharedComparisons } from '../src/store/observations/shared-comparisons';
+import { RankingIds } from '../src/store/observations/sample/ranking-ids';
+import { SharedComparisons } from '../src/store/observations/sample/shared-comparisons';
 import { ORDINARY, PAIR, SharingStore } from './support/sharing-store';
 import { useTestFolder } from './support/test-directory';
 

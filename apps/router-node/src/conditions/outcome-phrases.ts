@@ -1,5 +1,5 @@
 /** Describes the outcomes of requests in words, for the account and its symptoms. */
-import { type Outcome, type Outcomes } from '../store/observations/outcomes';
+import { type Outcome, type Outcomes } from '../store/observations/claims/outcomes';
 
 /** The verbs in the number of their subject, and the name of the period's round if it is known. */
 type Words = Readonly<Record<'are' | 'were', string> & { round: string | undefined }>;

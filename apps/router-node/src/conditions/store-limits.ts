@@ -1,7 +1,7 @@
 /** Detects the limits of the node's store that weaken its guarantees. */
 import { type Condition } from '@secagg/conditions';
 import { findPairQuota, type OwnLimits, type SignedPairs, WATCHED_PAIR_QUOTA } from '@secagg/schema/internal';
-import { type Sampler } from '../store/observations/sampler';
+import { type Sampler } from '../store/observations/sample/sampler';
 import { quotaLimited, storeFull } from './limit-conditions';
 
 /** With fewer places, withdrawn rows can use up a pair's spare places with more than negligible probability. */

@@ -5,7 +5,7 @@
 import { defineCondition, type Remedy } from '@secagg/conditions';
 import { formatNames } from '@secagg/schema/internal';
 import { named } from '../config';
-import { countOutcomes, type Loss, type Outcomes } from '../store/observations/outcomes';
+import { countOutcomes, type Loss, type Outcomes } from '../store/observations/claims/outcomes';
 import { adviseOnMissedRound, type MissedRound } from './missed-round-advice';
 import { adviseAliases, REPORT_BEHIND_ROUTER } from './name-conditions';
 import { formatOutcomes, formatRequests, getPredicate } from './outcome-phrases';

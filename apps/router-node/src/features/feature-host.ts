@@ -5,7 +5,7 @@ import { type Config } from '../config';
 import { CallTags } from '../worker/ingest/call-tags';
 import { type RouterParts } from '../rounds/router-parts';
 import { drawUniform } from '../secrets/secret-random';
-import { requesterHash } from '../store/observations/requester-hash';
+import { requesterHash } from '../store/observations/rows/requester-hash';
 
 export function createFeatureHost<Jobs>(router: RouterParts, feature: string): FeatureHost<Config, Jobs> {
   const { config, log, metrics, warnings, tasks, aliases, names, trial, now, random, observations, store } = router;

@@ -9,7 +9,7 @@ import { findConflict, getModes } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { type ValueLog } from './values';
-import { type SignalSubmission } from '../store/observations/accepted-signals';
+import { type SignalSubmission } from '../store/observations/signals/accepted-signals';
 import { toWarning } from '../conditions/reader';
 import { signalRejected, signalRequesterLimit, signalUnused } from '../conditions/signal-conditions';
 import { type SignalState } from '../worker/signals/describe-signals';

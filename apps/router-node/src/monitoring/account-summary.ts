@@ -1,7 +1,7 @@
 /** Renders the account of each period for the status. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
 import { formatMinute } from '../rounds/result-schedule';
-import { countOutcomes, LOSSES, type Outcome } from '../store/observations/outcomes';
+import { countOutcomes, LOSSES, type Outcome } from '../store/observations/claims/outcomes';
 import { formatOutcomes, formatRequests, getPredicate } from '../conditions/outcome-phrases';
 import { type AccountReport, type ReportedPeriod } from '../worker/account/account';
 

@@ -3,7 +3,7 @@ import { createSignedLayout } from '@secagg/schema/internal';
 import { createPayload, createSpan, wrapSpans } from '../../test/support/named-calls';
 import { SharingStore } from '../../test/support/sharing-store';
 import { useTestFolder } from '../../test/support/test-directory';
-import { ServedKeys } from '../store/observations/served-keys';
+import { ServedKeys } from '../store/observations/rows/served-keys';
 import { namesStoppedMatching } from '../conditions/symptom-conditions';
 import { checkNames } from './name-problems';
 

@@ -1,6 +1,6 @@
 /** Divides the reports since startup into those that count, and those that are omitted, skipped or rejected. */
 import { type RouterNodeStatus as Status } from '@secagg/client';
-import { addOutcomes, countOutcomes, LOSSES, type Outcome } from '../store/observations/outcomes';
+import { addOutcomes, countOutcomes, LOSSES, type Outcome } from '../store/observations/claims/outcomes';
 import { type AccountReport } from '../worker/account/account';
 import { type StoreStatus } from '../worker/messages';
 

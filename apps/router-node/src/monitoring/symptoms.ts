@@ -6,7 +6,7 @@ import { DAY_MS } from '@secagg/schema/internal';
 import { type RejectedBatch } from '../ingest/rejected-batches';
 import { formatMinute, type ScheduleFacts } from '../rounds/result-schedule';
 import { OBSERVATIONS_FILE } from '../store/observations/observation-migrations';
-import { addOutcomes, countOutcomes, LOSSES } from '../store/observations/outcomes';
+import { addOutcomes, countOutcomes, LOSSES } from '../store/observations/claims/outcomes';
 import { type MissedRound } from '../conditions/missed-round-advice';
 import {
   batchesRejected,

@@ -7,7 +7,7 @@ import { MINUTE_MS, type SignedPairs } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { HOUR_MS } from '../store/retention-limits';
-import { continuesPeriod, type Expiry, type PeriodTerms, type StoreAge } from '../store/observations/periods';
+import { continuesPeriod, type Expiry, type PeriodTerms, type StoreAge } from '../store/observations/claims/periods';
 import { type RouterStore } from '../store/router/router-store';
 
 /** A polled mark must remain acceptable for this long, although the retention limit advances with the clock. */

@@ -8,7 +8,7 @@ import { findQuotaRowsMs, PREPARATION_MS } from '@secagg/protocol/internal';
 import { layoutDimension, type RoundConfig } from '@secagg/schema';
 import { type SignedPairs } from '@secagg/schema/internal';
 import { type Config } from '../config';
-import { getSampleLimits } from '../store/observations/sample-limits';
+import { getSampleLimits } from '../store/observations/sample/sample-limits';
 import { getRequestLimit } from '../worker/messages';
 
 export interface Slot {

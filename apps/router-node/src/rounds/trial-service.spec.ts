@@ -3,7 +3,7 @@ import { createTasks } from '@secagg/fixtures/tasks';
 import { createAliases } from '@secagg/gateway-formats/aliases';
 import { computePublishedPriors } from '@secagg/priors/internal';
 import { type Node } from '../node';
-import { RankingIds } from '../store/observations/ranking-ids';
+import { RankingIds } from '../store/observations/sample/ranking-ids';
 import { TrialService } from './trial-service';
 
 jest.mock('../secrets/secret-random', () => ({

@@ -12,7 +12,7 @@ import { drawTrial, type PublishedPriors, type TrialRequest } from '@secagg/prio
 import { type Node } from '../node';
 import { type ObservationStore } from '../worker/observation-store';
 import { drawUniform } from '../secrets/secret-random';
-import { RankingIds } from '../store/observations/ranking-ids';
+import { RankingIds } from '../store/observations/sample/ranking-ids';
 import { TASKS } from '../tasks';
 
 export class TrialService implements Trial {

@@ -19,7 +19,7 @@ import { TrialService } from '../rounds/trial-service';
 import { BudgetForecast } from '../rounds/budget-forecast';
 import { findExhaustedBudget } from '../rounds/vector-budget';
 import { VectorService } from '../rounds/vector-service';
-import { isSignedTask } from '../store/observations/periods';
+import { isSignedTask } from '../store/observations/claims/periods';
 import { TASKS } from '../tasks';
 import { logCondition } from '../conditions/reader';
 import { budgetExhausted } from '../conditions/round-conditions';

@@ -12,9 +12,9 @@ import { type ObservationSettings } from '../worker/messages';
 import { openObservationStore } from '../worker/observation-store';
 import { openCommitteeStore } from './committee/committee-store';
 import { observationMigrations } from './observations/observation-migrations';
-import { RankingIds } from './observations/ranking-ids';
-import { requesterHash } from './observations/requester-hash';
-import { openRowSeal } from './observations/row-seal';
+import { RankingIds } from './observations/sample/ranking-ids';
+import { requesterHash } from './observations/rows/requester-hash';
+import { openRowSeal } from './observations/rows/row-seal';
 
 const folder = useTestFolder();
 const id = 'router-0' as PartyId;

@@ -3,8 +3,8 @@ import { createAliases } from '@secagg/gateway-formats/aliases';
 import { createStoreKey, systemRandom } from '@secagg/host';
 import { toDrawRules } from '@secagg/node-feature/pair-draw/draw';
 import { type ObservationTables, openObservationTables } from '../store/observations/observation-tables';
-import { RankingIds } from '../store/observations/ranking-ids';
-import { requesterHash } from '../store/observations/requester-hash';
+import { RankingIds } from '../store/observations/sample/ranking-ids';
+import { requesterHash } from '../store/observations/rows/requester-hash';
 import { type ObservationStoreOptions } from './messages';
 
 /** Derives the store's keys from the node's secrets and opens the tables. Wipes the previous store key. */

@@ -3,7 +3,7 @@
  * fixed, one request may cause one exchange, in one pair and one round, within the norm that the ledger is charged for.
  */
 import { UnsafeDraw } from '@secagg/test-support/random';
-import { RetainedNames } from '../../src/store/observations/retained-names';
+import { RetainedNames } from '../../src/store/observations/links/retained-names';
 import { useTestFolder } from '../support/test-directory';
 import {
   compareRounds,

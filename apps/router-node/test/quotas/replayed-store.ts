@@ -8,7 +8,7 @@ import { type IncomingRow } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
 import { requestNorm, type RoundConfig } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
-import { type ClaimOutcome } from '../../src/store/observations/claims';
+import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { deleteExpiredChunk, releaseExpiredRows } from '../../src/store/observations/expiry';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
 import { RowAdder } from '../../src/worker/ingest/row-adder';

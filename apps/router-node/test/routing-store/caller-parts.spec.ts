@@ -13,7 +13,7 @@ import {
 import { addStatistics, noOwnStatistics, statisticsOf } from '@secagg/priors';
 import { RowAdder } from '../../src/worker/ingest/row-adder';
 import { observationMigrations, OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
-import { requesterHash } from '../../src/store/observations/requester-hash';
+import { requesterHash } from '../../src/store/observations/rows/requester-hash';
 import { openRoutingTables } from '../support/routing-tables';
 import { useTestFolder } from '../support/test-directory';
 

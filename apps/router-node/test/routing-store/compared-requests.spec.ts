@@ -4,7 +4,7 @@ import { Jobs } from '@secagg/host';
 import { type RewardObservation } from '@secagg/schema';
 import { ReportWriter } from '../../src/worker/ingest/report-writer';
 import { RowAdder } from '../../src/worker/ingest/row-adder';
-import { RankingIds } from '../../src/store/observations/ranking-ids';
+import { RankingIds } from '../../src/store/observations/sample/ranking-ids';
 import { openRoutingTables, type RoutingTables } from '../support/routing-tables';
 import { useTestFolder } from '../support/test-directory';
 

@@ -10,7 +10,7 @@ import { defaultFields } from '@secagg/schema';
 import { configSchema } from '../../src/config';
 import { openFeatures } from '../../src/features/worker';
 import { OBSERVATIONS_FILE } from '../../src/store/observations/observation-migrations';
-import { getSampleLimits } from '../../src/store/observations/sample-limits';
+import { getSampleLimits } from '../../src/store/observations/sample/sample-limits';
 import { observationSettings } from '../../src/worker/messages';
 import { openObservationStore } from '../../src/worker/observation-store';
 

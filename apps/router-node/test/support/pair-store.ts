@@ -2,7 +2,7 @@
 import { type RewardObservation, type RoundConfig } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
-import { type SampleLimits } from '../../src/store/observations/sample-limits';
+import { type SampleLimits } from '../../src/store/observations/sample/sample-limits';
 import { chooseData } from '../../src/worker/rounds/choose-data';
 import { RowAdder } from '../../src/worker/ingest/row-adder';
 

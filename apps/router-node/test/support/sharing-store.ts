@@ -10,7 +10,7 @@ import { LocalFleet, type LocalFleetOptions, type RoundPlan, type RoundState } f
 import { random } from '@secagg/test-support/random';
 import { defaultFields } from '@secagg/schema';
 import { buildWatchKeys, getKeyFields } from '@secagg/schema/internal';
-import { type ClaimOutcome } from '../../src/store/observations/claims';
+import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationSettings } from '../../src/worker/messages';
 import { type ObservationStore, openObservationStore } from '../../src/worker/observation-store';
 import { type OpenFeatures } from '../../src/worker/store-parts';

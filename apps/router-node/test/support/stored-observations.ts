@@ -1,5 +1,5 @@
 /** Helpers for tests that use the observation tables directly. */
-import { type ClaimOutcome } from '../../src/store/observations/claims';
+import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { type ObservationTables } from '../../src/store/observations/observation-tables';
 
 /** Reads the waiting observations of these keys, in the order of arrival. */

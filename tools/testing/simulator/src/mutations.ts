@@ -96,7 +96,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a retried batch is counted as a new batch',
     formerName: 'a retried batch is taken for a new one',
-    file: 'apps/router-node/src/store/observations/accepted-batches.ts',
+    file: 'apps/router-node/src/store/observations/links/accepted-batches.ts',
     find: 'if (!before) return undefined;',
     replace: 'return undefined;',
   },

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Database } from '@secagg/journal/sqlite';
 import { useTestFolder } from '../../../test/support/test-directory';
-import { NameLog } from './name-log';
+import { NameLog } from './links/name-log';
 import { migrateSomeNames } from './name-migration';
 import { observationMigrations, OBSERVATIONS_FILE } from './observation-migrations';
 

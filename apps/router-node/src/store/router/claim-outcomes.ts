@@ -6,7 +6,7 @@
 import { type BackgroundTasks } from '@secagg/host';
 import { type Database } from '@secagg/journal/sqlite';
 import { TASKS } from '../../tasks';
-import { type ClaimOutcome } from '../observations/claims';
+import { type ClaimOutcome } from '../observations/claims/claims';
 
 export class ClaimSettler {
   constructor(

@@ -6,10 +6,14 @@ import { type Aliases } from '@secagg/gateway-formats/aliases';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey as getRoundKey } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
-import { type AccountPeriod, type OpenClaim, type StoredSettlement } from '../../store/observations/account-table';
-import { type ClaimOutcome } from '../../store/observations/claims';
+import {
+  type AccountPeriod,
+  type OpenClaim,
+  type StoredSettlement,
+} from '../../store/observations/claims/account-table';
+import { type ClaimOutcome } from '../../store/observations/claims/claims';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { addOutcomes, moveOutcome, type Outcome, type Outcomes } from '../../store/observations/outcomes';
+import { addOutcomes, moveOutcome, type Outcome, type Outcomes } from '../../store/observations/claims/outcomes';
 import { countEncrypted } from '../diagnostics/own-rounds';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { type WaitingNames } from '../diagnostics/waiting-names';

@@ -3,9 +3,9 @@
  * therefore shows as soon as the node has verified it, although its rows are deleted only by the node's next round.
  */
 import { ofRoundKey } from '@secagg/protocol';
-import { type AccountPeriod, type OpenClaim } from '../../store/observations/account-table';
+import { type AccountPeriod, type OpenClaim } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { addOutcomes, countOutcomes, moveOutcome, type Outcomes } from '../../store/observations/outcomes';
+import { addOutcomes, countOutcomes, moveOutcome, type Outcomes } from '../../store/observations/claims/outcomes';
 import { type VerifiedRounds } from '../rounds/verified-rounds';
 import { getPeriodEnd, listSkippedSpans, type SkippedSpan, type Span } from './skipped-spans';
 import { type Arrivals, type StoredRequests } from './stored-requests';

@@ -1,5 +1,5 @@
 /** Detects that the traffic of a listed model has moved to names that the fleet does not list. */
-import { type AccountPeriod } from '../../store/observations/account-table';
+import { type AccountPeriod } from '../../store/observations/claims/account-table';
 
 /** The old name needs this many requests in one period, and the new names together as many since then. */
 const MIN_REQUESTS = 200;

@@ -1,6 +1,6 @@
 /** Counts the stored requests by their time of arrival and their name. It never reads an observation's values. */
 import { isWatchKey } from '@secagg/schema/internal';
-import { type AccountPeriod } from '../../store/observations/account-table';
+import { type AccountPeriod } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { LastResult } from '../last-result';
 import { type WaitingNames } from '../diagnostics/waiting-names';

@@ -1,7 +1,7 @@
 import { accumulate, type RewardObservation } from '@secagg/schema';
 import { gaussianFrom, uniform } from '@secagg/test-support/random';
 import { createLayout, createRows, PAIRS, sumRound } from '../../../test/support/summed-rounds';
-import { listUsedPairs } from '../../store/observations/contributed-pairs';
+import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { checkAgainstFleet } from './fleet-differences';
 
 const TRIALS = 300;

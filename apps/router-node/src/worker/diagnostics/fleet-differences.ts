@@ -20,7 +20,7 @@ import {
   KNOTS,
   readKnotCounts,
 } from '@secagg/schema/internal';
-import { type ContributedPair, type ContributedPairs } from '../../store/observations/contributed-pairs';
+import { type ContributedPair, type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { differsFromFleet } from './contribution-conditions';
 
 /** Both this node and the other routers together need this many values of a measure. */

@@ -23,7 +23,7 @@ import {
   type ContributedPair,
   type ContributedPairs,
   REVIEWED_ROUNDS,
-} from '../../store/observations/contributed-pairs';
+} from '../../store/observations/claims/contributed-pairs';
 import { type DominatedMeasures, dominatesMeasure } from './contribution-conditions';
 
 /** If two routers supply a measure, each can subtract its own part and read the other's, so this is below one half. */

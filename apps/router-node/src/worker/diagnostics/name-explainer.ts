@@ -8,7 +8,7 @@ import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { type PairMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { compareKeys, joinKey, signalKeySchema, splitSignalKey } from '@secagg/schema';
 import { GENERAL_TASK, isWatchKey } from '@secagg/schema/internal';
-import { renameServedKey } from '../../store/observations/served-keys';
+import { renameServedKey } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';
 import { HostNames } from './host-names';
 

@@ -11,7 +11,7 @@ import { roundKey } from '@secagg/protocol';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
 import { createSignedLayout, findPresence } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
-import { type ContributedPair, listUsedPairs } from '../../store/observations/contributed-pairs';
+import { type ContributedPair, listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { checkMeasureShares } from './measure-shares';
 import { checkClosedPairs } from './own-rounds';
 

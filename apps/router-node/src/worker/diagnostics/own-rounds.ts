@@ -7,7 +7,7 @@ import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol';
 import { splitSignalKey } from '@secagg/schema';
 import { isClosed, isWatchKey, type PairMinimum } from '@secagg/schema/internal';
-import { type ContributedPairs } from '../../store/observations/contributed-pairs';
+import { type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { requestsEncrypted } from './contribution-conditions';
 import { checkAgainstFleet } from './fleet-differences';

@@ -15,7 +15,7 @@ import { decodeText, parseJson, type Step } from '@secagg/host';
 import { compareKeys, withoutNulls } from '@secagg/schema';
 import { listSignedKeys } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type ServedCount } from '../../store/observations/served-keys';
+import { type ServedCount } from '../../store/observations/rows/served-keys';
 import { type NearMatch } from '../../conditions/name-conditions';
 import { LastResult } from '../last-result';
 import { type NameCounts, type StoreStatus } from '../messages';

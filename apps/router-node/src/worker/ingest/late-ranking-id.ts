@@ -2,7 +2,7 @@
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { readServedColumns } from '../../store/observations/served-keys';
+import { readServedColumns } from '../../store/observations/rows/served-keys';
 import { admitToTrial } from './row-fate';
 
 export type LateRankingTables = Pick<

@@ -1,7 +1,7 @@
 /** The store's service for reports: observations, LiteLLM's logs, spans and scores. */
 import { isEmpty } from '@secagg/gateway-formats/aliases';
 import { createNames } from '@secagg/gateway-formats/names';
-import { isSignedTask } from '../../store/observations/periods';
+import { isSignedTask } from '../../store/observations/claims/periods';
 import { type BatchOutcome, type IngestProgress, type IngestState, type IngestStep, type RawBatch } from '../messages';
 import { type StoreParts } from '../store-parts';
 import { AtomicBatches } from './atomic-batch';

@@ -4,10 +4,10 @@ import { type IncomingRow, type ReportedRow } from '@secagg/gateway-formats/rows
 import { addOutputTokens, readAnswerLength } from '@secagg/gateway-formats/token-usage';
 import { type AddedRequest } from '@secagg/node-feature/worker';
 import { type RewardObservation } from '@secagg/schema';
-import { type KnownNames } from '../../store/observations/known-names';
+import { type KnownNames } from '../../store/observations/links/known-names';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type StoredRow } from '../../store/observations/observations';
-import { type UnsampledRequest } from '../../store/observations/unsampled-requests';
+import { type StoredRow } from '../../store/observations/rows/observations';
+import { type UnsampledRequest } from '../../store/observations/rows/unsampled-requests';
 import { isRouted, type RequestFate } from './row-fate';
 
 export class RowBatch {

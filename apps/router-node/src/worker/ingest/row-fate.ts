@@ -5,9 +5,9 @@
 import { type ReportedRow } from '@secagg/gateway-formats/rows';
 import { type RewardObservation, signalKey } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
-import { type KnownNames } from '../../store/observations/known-names';
+import { type KnownNames } from '../../store/observations/links/known-names';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { readServedColumns, type ServedColumns } from '../../store/observations/served-keys';
+import { readServedColumns, type ServedColumns } from '../../store/observations/rows/served-keys';
 import { type ExclusionReason } from './row-counts';
 import { type WaitingSample } from './waiting-sample';
 

@@ -12,7 +12,7 @@ import { type RequestIds } from '@secagg/gateway-formats/request-ids';
 import { type IncomingRow, type ReportedRow, type SpanPlace } from '@secagg/gateway-formats/rows';
 import { addOutputTokens } from '@secagg/gateway-formats/token-usage';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { SpanJunctions } from '../../store/observations/span-junctions';
+import { SpanJunctions } from '../../store/observations/links/span-junctions';
 import { type RowBatch } from './row-batch';
 import { type Fate, isRouted } from './row-fate';
 

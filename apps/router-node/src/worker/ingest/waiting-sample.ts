@@ -1,7 +1,7 @@
 /** Keeps the rows that wait for a round within their limits. It caches their numbers, because counting is slow. */
 import { type JobOptions, type Jobs, type Urgency } from '@secagg/host';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type StoredBatch } from '../../store/observations/sampler';
+import { type StoredBatch } from '../../store/observations/sample/sampler';
 
 export interface WaitingLimits {
   readonly maxUnlistedObservations: number;

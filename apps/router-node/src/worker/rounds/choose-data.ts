@@ -20,10 +20,10 @@ import {
   TRIAL_SAMPLING_PPM,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type ExpiredCounts } from '../../store/observations/periods';
-import { type QuotaSampler } from '../../store/observations/quota-sampler';
-import { type Reservoir } from '../../store/observations/reservoir';
-import { findMaxTrialDraw } from '../../store/observations/trial';
+import { type ExpiredCounts } from '../../store/observations/claims/periods';
+import { type QuotaSampler } from '../../store/observations/sample/quota-sampler';
+import { type Reservoir } from '../../store/observations/sample/reservoir';
+import { findMaxTrialDraw } from '../../store/observations/sample/trial';
 import { countClaimedRows } from './count-claimed';
 import { PlaceReader, type Steps } from './read-places';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';

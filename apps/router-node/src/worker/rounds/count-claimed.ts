@@ -1,7 +1,7 @@
 /** Counts the rows that a round with quotas is about to claim, from the stored totals. */
 import { type RoundConfig } from '@secagg/schema';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type QuotaSampler } from '../../store/observations/quota-sampler';
+import { type QuotaSampler } from '../../store/observations/sample/quota-sampler';
 
 export interface ClaimedRows extends Record<'earlier' | 'listed' | 'unlisted', number> {
   /** An upper bound on the listed rows that the round will count. */

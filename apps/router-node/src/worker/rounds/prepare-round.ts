@@ -7,7 +7,7 @@ import { describeRound } from '@secagg/node-feature/pair-draw/ledger';
 import { type AnnouncedRound, deriveEpoch, ensure, prepareContribution, readAnnouncement } from '@secagg/protocol';
 import { type RoundConfig } from '@secagg/schema';
 import { coversExchange } from '@secagg/schema/internal';
-import { listUsedPairs } from '../../store/observations/contributed-pairs';
+import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { chooseData, type ChosenData, type SelectionLimits } from './choose-data';
 import { getRequestLimit, type ObservationStoreOptions, type Preparation, type Prepared } from '../messages';

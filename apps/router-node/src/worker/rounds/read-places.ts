@@ -13,9 +13,9 @@ import {
   selectLowest,
 } from '@secagg/schema/internal';
 import { nodeLimitReached, quotaDepleted } from '../../conditions/limit-conditions';
-import { MIN_TRIAL_DRAW } from '../../store/observations/draws';
-import { CHUNK, type ObservationTable } from '../../store/observations/observations';
-import { type PlacedRow, type QuotaSampler } from '../../store/observations/quota-sampler';
+import { MIN_TRIAL_DRAW } from '../../store/observations/sample/draws';
+import { CHUNK, type ObservationTable } from '../../store/observations/rows/observations';
+import { type PlacedRow, type QuotaSampler } from '../../store/observations/sample/quota-sampler';
 import { RequesterLimit } from './requester-limit';
 import { RowSum } from './sum-rows';
 import { readUncountedScores } from './uncounted-scores';

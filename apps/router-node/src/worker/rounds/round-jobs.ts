@@ -1,7 +1,7 @@
 /** The store's service for rounds. It applies the policy's terms, builds contributions and settles their claims. */
 import { type SignedPairs } from '@secagg/schema/internal';
-import { type ClaimOutcome } from '../../store/observations/claims';
-import { type PeriodTerms, type StoreAge } from '../../store/observations/periods';
+import { type ClaimOutcome } from '../../store/observations/claims/claims';
+import { type PeriodTerms, type StoreAge } from '../../store/observations/claims/periods';
 import { type Preparation, type Prepared } from '../messages';
 import { type StoreParts } from '../store-parts';
 import { RoundPreparation } from './prepare-round';

@@ -5,7 +5,7 @@ import { type DrawnRow, selectRows } from '@secagg/schema/internal';
 import { UnsafeDraw } from '@secagg/test-support/random';
 import { type PairLimits, PairStore } from '../../../test/support/pair-store';
 import { useTestFolder } from '../../../test/support/test-directory';
-import { countRetainedRows } from '../../store/observations/sample-limits';
+import { countRetainedRows } from '../../store/observations/sample/sample-limits';
 import { type RowLimits, type Sample, samplePairs } from './sample-pairs';
 
 const directory = useTestFolder();

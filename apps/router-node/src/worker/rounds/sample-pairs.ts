@@ -4,9 +4,9 @@ import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
 import { type RoundConfig, splitSignalKey } from '@secagg/schema';
 import { type DrawnRow, isWatchKey, ROWS_PER_NODE, selectRows, trimLargest } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { type PairName } from '../../store/observations/observations';
-import { MIN_TRIAL_DRAW } from '../../store/observations/draws';
-import { type ClaimedKeys } from '../../store/observations/waiting-rows';
+import { type PairName } from '../../store/observations/rows/observations';
+import { MIN_TRIAL_DRAW } from '../../store/observations/sample/draws';
+import { type ClaimedKeys } from '../../store/observations/rows/waiting-rows';
 import { nodeLimitReached } from '../../conditions/limit-conditions';
 
 export interface RowLimits {

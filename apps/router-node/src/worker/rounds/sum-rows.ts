@@ -2,7 +2,7 @@
 import { clipToL2Ball } from '@secagg/dp-noise';
 import { encodeObservation, type RoundConfig } from '@secagg/schema';
 import { isWatchKey } from '@secagg/schema/internal';
-import { type HeldObservation } from '../../store/observations/row-body';
+import { type HeldObservation } from '../../store/observations/rows/row-body';
 import { type ScoreLimit } from './score-limit';
 
 /** The caller must apply `limitPresence` to the vector once it has added all rows. */

@@ -1,6 +1,6 @@
 /** Reads the scores of the requests that a pair's or the node's limit excluded from a round. */
 import { type DrawnRow, type ScoredRow } from '@secagg/schema/internal';
-import { type ObservationTable } from '../../store/observations/observations';
+import { type ObservationTable } from '../../store/observations/rows/observations';
 
 /**
  * Reads every row, even if its pair already has enough scores, so that the scores do not decide whether the node meets

@@ -24,7 +24,7 @@ import {
   sumRequestSignal,
   sumRouterSignal,
 } from '@secagg/schema/internal';
-import { type SignalSubmission } from '../../store/observations/accepted-signals';
+import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { checkPeriodTerms } from './check-period-terms';
 import { checkOrder, findRetry, isKeyedRetry } from './check-repetition';

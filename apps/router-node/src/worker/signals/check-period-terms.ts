@@ -2,7 +2,7 @@
 import { type RequestSignal, SecaggError } from '@secagg/schema';
 import { getSignedBounds, type SignalTotals } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { PERIOD_STEPS } from '../../store/observations/periods';
+import { PERIOD_STEPS } from '../../store/observations/claims/periods';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'transaction'>;
 

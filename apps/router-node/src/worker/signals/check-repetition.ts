@@ -7,7 +7,7 @@
  */
 import { type RequestSignal, SecaggError } from '@secagg/schema';
 import { checkPeriod, MAX_SIGNAL_SKEW_MS, type SignalDeclarations } from '@secagg/schema/internal';
-import { type SignalDigests } from '../../store/observations/accepted-signals';
+import { type SignalDigests } from '../../store/observations/signals/accepted-signals';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 
 type Tables = Pick<ObservationTables, 'localSignal' | 'periods' | 'transaction'>;

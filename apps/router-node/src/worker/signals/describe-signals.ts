@@ -11,7 +11,7 @@ import {
   type SignalWarning,
 } from '@secagg/schema/internal';
 import { type ObservationTables } from '../../store/observations/observation-tables';
-import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../../store/observations/signal-records';
+import { FALSE_BOUND_MS, RECENT_MS, type SignalRecords } from '../../store/observations/signals/signal-records';
 import { LastResult } from '../last-result';
 import {
   signalAndObservations,

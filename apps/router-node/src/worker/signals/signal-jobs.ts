@@ -1,6 +1,6 @@
 /** The store's service for precomputed signals. */
 import { type SignalLayout, type SignalReport } from '@secagg/schema/internal';
-import { type SignalSubmission } from '../../store/observations/accepted-signals';
+import { type SignalSubmission } from '../../store/observations/signals/accepted-signals';
 import { LastResult } from '../last-result';
 import { type StoreParts } from '../store-parts';
 import { acceptSignal } from './accept-signal';

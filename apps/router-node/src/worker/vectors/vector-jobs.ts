@@ -1,5 +1,5 @@
 /** The store's service for the vectors of vector rounds. */
-import { type LocalVector, type StoredVectorStatus } from '../../store/observations/local-vector';
+import { type LocalVector, type StoredVectorStatus } from '../../store/observations/signals/local-vector';
 import { type StoreParts } from '../store-parts';
 import { formatVectorJson, parseVectorBody, type VectorBody, type VectorFields } from './vector-bodies';
 

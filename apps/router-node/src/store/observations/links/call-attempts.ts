@@ -1,0 +1,134 @@
+/**
+ * Lets one attempt of each call enter rounds, however often the gateway retries or falls back. The other
+ * attempts count only in the node's own statistics (docs/design/privacy-analysis.md, "Retries and fallbacks").
+ */
+import { type CallAttempt, type IncomingRow, type ReportedRow } from '@secagg/gateway-formats/rows';
+import { type ReportedRequests } from './reported-requests';
+import { type ExcludedRequests } from '../sample/excluded-requests';
+
+/** Attempts are linked if they start or end in the same or adjacent intervals of this length. */
+const INTERVAL_S = 300;
+const NEIGHBOURS = [0, -1, 1];
+
+interface Tables {
+  readonly requests: ReportedRequests;
+  readonly excluded: ExcludedRequests;
+}
+
+type Attempt = ReportedRow & Required<Pick<ReportedRow, 'ids' | 'attempt'>>;
+
+/** A routed call needs no link, because its ranking id admits at most one report. */
+const isAttempt = (row: IncomingRow): row is Attempt =>
+  row.kind === 'observation' && !!row.ids && !!row.attempt && row.observation.ranking_id === undefined;
+
+/** Names the call in each interval. The name includes the gateway key, because a caller can choose the call id. */
+function listNames(
+  { attempt, keyHash = '' }: Pick<Attempt, 'attempt' | 'keyHash'>,
+  kind: 'attempt' | 'failure',
+  offsets = [0],
+): string[] {
+  const prefix = `${kind}-${Buffer.from(keyHash).toString('hex')}:${attempt.callId}`;
+  const intervals = new Set([attempt.start, attempt.end].map((time) => Math.floor(time / INTERVAL_S)));
+  return [...intervals].flatMap((interval) => offsets.map((offset) => `${prefix}~${interval + offset}`));
+}
+
+interface Exclusions {
+  /** The reports of later attempts. */
+  readonly later: ReadonlySet<IncomingRow>;
+  /** The number of requests that were newly excluded. */
+  readonly removed: number;
+}
+
+/** Excludes all but the earliest attempt of each call from rounds. Run it in the transaction that added the rows. */
+export function excludeLaterAttempts(tables: Tables, rows: readonly IncomingRow[], nowMs: number): Exclusions {
+  const attempts = rows.filter(isAttempt).sort((a, b) => a.attempt.end - b.attempt.end);
+  const withOwnCallId = attempts.filter(({ attempt }) => !attempt.sequence);
+  const inSequence = attempts.filter(({ attempt }) => attempt.sequence);
+  const { later, removed } = excludeAttemptsOfOneCall(tables, withOwnCallId, nowMs);
+  return { later, removed: removed + excludeRetriesInSequence(tables, inSequence, nowMs) };
+}
+
+/**
+ * Handles the attempts whose call id belongs to a single call. Each attempt stores the names of its call, and a failed
+ * attempt also stores the call's failure names. These names refer to the request that counts for the call.
+ */
+function excludeAttemptsOfOneCall({ requests, excluded }: Tables, rows: readonly Attempt[], nowMs: number): Exclusions {
+  const attempts = rows.map((row) => ({
+    row,
+    callNames: listNames(row, 'attempt', NEIGHBOURS),
+    failureNames: row.observation.success ? [] : listNames(row, 'failure', NEIGHBOURS),
+  }));
+  const names = requests.known(
+    attempts.flatMap(({ row, callNames, failureNames }) => [row.ids.own, ...callNames, ...failureNames]),
+  );
+  const later = new Set<IncomingRow>();
+  let removed = 0;
+  for (const { row, callNames, failureNames } of attempts) {
+    const reported = names.first([row.ids.own]);
+    if (reported === undefined) continue;
+    const hasFailed = !row.observation.success;
+    const countedSoFar = names.first(callNames) ?? reported;
+    // A call's first failure precedes its success, even if the report of the failure arrives later.
+    const isEarliest = hasFailed && names.first(failureNames) === undefined;
+    const [counted, surplus] =
+      isEarliest && isReplaceable(excluded, countedSoFar) ? [reported, countedSoFar] : [countedSoFar, reported];
+    if (surplus !== counted) {
+      later.add(row);
+      if (excludeOnce(excluded, surplus)) removed += 1;
+    }
+    const [own, ...others] = [...listNames(row, 'attempt'), ...(hasFailed ? listNames(row, 'failure') : [])];
+    names.put({ own, others, scoredAs: [] }, counted);
+  }
+  names.write(nowMs);
+  return { later, removed };
+}
+
+/**
+ * Another attempt cannot replace a request that a round or a comparison may have used, or the call would count twice.
+ */
+function isReplaceable(excluded: ExcludedRequests, id: number): boolean {
+  const mayBeInRound = excluded.precedesClaim(id);
+  const mayBeCompared = excluded.has(id);
+  return !mayBeInRound && !mayBeCompared;
+}
+
+/** Excludes a request from rounds. Returns false if the request was already excluded. */
+function excludeOnce(excluded: ExcludedRequests, id: number): boolean {
+  if (excluded.has(id)) return false;
+  excluded.add(id);
+  return true;
+}
+
+/**
+ * Handles the attempts whose call id is shared by consecutive calls. Such an attempt is a retry if the previous one had
+ * an error.
+ * @returns the number of requests that were newly excluded
+ */
+function excludeRetriesInSequence({ requests, excluded }: Tables, rows: readonly Attempt[], nowMs: number): number {
+  const listPositions = ({ attempt }: Attempt): string[] => [`latest:${attempt.callId}`, `error:${attempt.callId}`];
+  const names = requests.known(rows.flatMap(listPositions));
+  let removed = 0;
+  for (const [row, id] of requests.selectOnce(rows, 'sequence', nowMs)) {
+    const [latest, latestError] = listPositions(row);
+    const previous = names.first([latest]) ?? id;
+    const isRetry = previous !== id && previous === names.first([latestError]);
+    if (isRetry && excludeOnce(excluded, id)) removed += 1;
+    names.put({ own: latest, others: row.attempt.sequence === 'error' ? [latestError] : [], scoredAs: [] }, id);
+  }
+  names.write(nowMs);
+  return removed;
+}
+
+/** Removes the failed attempts of these calls from the rows that wait for a round. Returns the number removed. */
+export function withdrawFailures({ requests, excluded }: Tables, attempts: readonly CallAttempt[]): number {
+  const calls = attempts.map((attempt) => listNames({ attempt }, 'failure', NEIGHBOURS));
+  const names = requests.known(calls.flat());
+  let removed = 0;
+  for (const call of calls) {
+    const id = names.first(call);
+    if (id === undefined || !excludeOnce(excluded, id)) continue;
+    // A request that a round has claimed already has another outcome in the account.
+    if (!excluded.precedesClaim(id)) removed += 1;
+  }
+  return removed;
+}

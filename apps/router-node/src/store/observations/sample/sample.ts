@@ -1,0 +1,146 @@
+/** Selects the kind of sample that the policy requires, and applies changes of the signed pairs to it. */
+import { isDeepStrictEqual } from 'node:util';
+import { type RouterNodeStatus } from '@secagg/client';
+import { type Database } from '@secagg/journal/sqlite';
+import {
+  findPairQuota,
+  isWatchKey,
+  type OwnLimits,
+  type SignedPairs,
+  WATCHED_PAIR_QUOTA,
+} from '@secagg/schema/internal';
+import { type Catalogue } from './catalogue';
+import { type Claims } from '../claims/claims';
+import { type Discards } from './discards';
+import { type ObservationTable } from '../rows/observations';
+import { type PairBuckets } from './pair-buckets';
+import { type PeriodTable } from '../claims/periods';
+import { type PlaceTable } from './place-table';
+import { QuotaSampler } from './quota-sampler';
+import { indexRequesters, Reservoir } from './reservoir';
+import { getSampleLimits } from './sample-limits';
+
+export type Sampling = NonNullable<RouterNodeStatus['sampling']>;
+
+export interface SampleSettings extends OwnLimits {
+  /** The maximum number of requests from one requester in a round. */
+  readonly requestsPerRequester?: number | undefined;
+}
+
+interface Tables {
+  readonly observations: ObservationTable;
+  readonly buckets: PairBuckets;
+  readonly catalogue: Catalogue;
+  readonly periods: PeriodTable;
+  readonly discards: Discards;
+  readonly places: PlaceTable;
+  readonly claims: Claims;
+}
+
+export class Sample {
+  sampler: Reservoir | QuotaSampler;
+
+  constructor(
+    private readonly database: Database,
+    private readonly tables: Tables,
+    private readonly settings: SampleSettings,
+  ) {
+    this.sampler = database.transaction(() => this.createSampler());
+  }
+
+  /** Counts the waiting rows that a round can select. Without a quota of unlisted rows, that is all of them. */
+  get size(): number {
+    return this.tables.catalogue.countAdmitted(this.tables.observations);
+  }
+
+  /** Adopts the policy's pairs. A switch of quotas discards all rows, because they were sampled under the other rules. */
+  setSignedPairs(signed: SignedPairs | undefined): void {
+    const { buckets, discards } = this.tables;
+    if (isDeepStrictEqual(signed, buckets.signed)) return;
+    const { sampler } = this;
+    const { unlistedSinceStart } = discards;
+    try {
+      this.database.transaction(() => this.changePairs(signed));
+    } catch (error) {
+      this.sampler = sampler;
+      discards.unlistedSinceStart = unlistedSinceStart;
+      buckets.reload();
+      throw error;
+    } finally {
+      this.sampler.reset();
+    }
+  }
+
+  /** Records how many requests the latest round could take, in the caller's transaction. */
+  setRoundLimit(maxRequests: number): void {
+    this.database.run('UPDATE state SET round_limit = ?', maxRequests);
+  }
+
+  /** Estimates the sample that a round would take now. */
+  describe(): Sampling {
+    const { listed, allowed } = this.countUsable();
+    const reported = listed + this.tables.discards.omitted;
+    const sampled = Math.min(allowed, this.sampler.nodeLimit);
+    return { reported, sampled, rate: reported === 0 ? 1 : sampled / reported };
+  }
+
+  private createSampler(): Reservoir | QuotaSampler {
+    const { database, tables, settings } = this;
+    const quota = findPairQuota(tables.buckets.signed, settings);
+    indexRequesters(database, !quota && settings.requestsPerRequester !== undefined);
+    if (quota) return new QuotaSampler(tables, quota);
+    return new Reservoir(database, tables, getSampleLimits(settings), settings.requestsPerRequester);
+  }
+
+  private changePairs(signed: SignedPairs | undefined): void {
+    const { buckets, claims } = this.tables;
+    while (!claims.assignNextChunk());
+    const isSwitch = (signed?.quota === undefined) !== (this.sampler.quota === undefined);
+    // New buckets would otherwise expose the spare rows to a round.
+    if (!isSwitch || this.isBeforeFirstPolicy()) this.sampler.evictSpareRows();
+    else this.discardAllRows();
+    buckets.set(signed);
+    this.sampler = this.createSampler();
+    if (isSwitch) this.sampler.addBatch({ firstId: 0, rows: [], nowMs: 0 }, 0);
+    else this.sampler.reviewPairs();
+  }
+
+  /** A new node accepts reports before it has received its fleet's policy, and must not lose them. */
+  private isBeforeFirstPolicy(): boolean {
+    const { buckets, periods, catalogue, claims } = this.tables;
+    return !buckets.signed && !periods.terms && !catalogue.isKnown && claims.all().length === 0;
+  }
+
+  /** This includes the rows of open claims, whose contributions have been built, so that an abort returns nothing. */
+  private discardAllRows(): void {
+    const { observations, discards, periods, places } = this.tables;
+    const waitingIds = observations.waiting.listEarlier(0, Number.MAX_SAFE_INTEGER);
+    discards.evict(waitingIds, 'period_restarted');
+    const deferExpiry = (roundKey: string, rows: number): void => void periods.deferExpiry(roundKey, rows);
+    while (!observations.deleteChunkOlderThan(Number.MAX_SAFE_INTEGER, deferExpiry));
+    places.clear();
+    discards.settleOmitted(Number.MAX_SAFE_INTEGER);
+    periods.recordSwitch();
+  }
+
+  /** Counts the waiting rows that a round can select, and how many of them the limit per bucket allows. */
+  private countUsable(): { listed: number; allowed: number } {
+    const { observations, buckets } = this.tables;
+    const { bucketLimit } = this.sampler;
+    if (!buckets.signed) {
+      const { size } = this;
+      return { listed: size, allowed: Math.min(size, bucketLimit) };
+    }
+    const counts = { listed: 0, allowed: 0 };
+    const pairs = new Map<string, number>();
+    for (const { servedKey, waiting } of observations.served.countWaiting()) {
+      const key = buckets.getBucket(servedKey);
+      if (!buckets.isUnlisted(servedKey)) pairs.set(key, (pairs.get(key) ?? 0) + waiting);
+    }
+    for (const [key, waiting] of pairs) {
+      counts.listed += waiting;
+      counts.allowed += Math.min(waiting, isWatchKey(key) ? WATCHED_PAIR_QUOTA.requests : bucketLimit);
+    }
+    return counts;
+  }
+}

@@ -1,0 +1,318 @@
+/**
+ * Stores the totals of precomputed signals. One row has the signals since the last round. Further rows have the pairs
+ * that rounds did not list, until they expire, and the totals that rounds have claimed. With periods, each row has
+ * the signals that arrived within a short time, and a round claims every row unchanged.
+ */
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { createRoundMatcher } from '@secagg/gateway-formats/pair-matcher';
+import { type Database, type SqlValue } from '@secagg/journal/sqlite';
+import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
+import { type RequestSignal } from '@secagg/schema';
+import {
+  addTotals,
+  type PreviousSignal,
+  selectPairs,
+  type SignalLayout,
+  type SignalReport,
+  type SignalTotals,
+  sumPairs,
+  sumRequestSignal,
+  sumRouterSignal,
+} from '@secagg/schema/internal';
+import { AcceptedSignals } from './accepted-signals';
+import { type PeriodTable, PERIOD_STEPS } from '../claims/periods';
+import { SignalRecords } from './signal-records';
+import { type SignalGroup, SignalSummary } from './signal-summary';
+
+/** The totals of one or more consecutive signals. */
+export interface SignalBatch extends SignalTotals {
+  /** The batch has no request of a signal that ended by this time. Undefined if it may have any earlier request. */
+  readonly startMs?: number | undefined;
+  readonly endMs: number;
+  /** When the batch's first signal arrived. Undefined in the rows of earlier releases. */
+  readonly arrivedAtMs?: number | undefined;
+}
+
+interface Row extends SignalBatch {
+  readonly id: number;
+  readonly cluster: string;
+  readonly isPerRequest: boolean;
+  readonly unlistedIn: string | null;
+  readonly sinceMs: number | null;
+}
+
+export interface SignalScope {
+  readonly cluster: string;
+  /** True if the node's privacy unit is `request`. */
+  readonly isPerRequest: boolean;
+  readonly retentionMs: number;
+}
+
+type Catalogue = Pick<SignalLayout, 'keys' | 'max_requests_per_pair'>;
+
+/** Unlisted pairs expire in this many steps, which limits the number of rows. */
+const RETENTION_STEPS = 7;
+
+const hashCatalogue = ({ keys }: Catalogue): string => createHash('sha256').update(keys.join('\n')).digest('hex');
+const countRequests = (rows: readonly Row[]): number => rows.reduce((sum, row) => sum + sumPairs(row, 'requests'), 0);
+
+/** The unlisted pairs that a round without a period left behind are older than any period. */
+const isInPeriod = (row: Row, startMs: number): boolean => row.unlistedIn === null && (row.arrivedAtMs ?? 0) >= startMs;
+
+const merge = (batches: readonly SignalBatch[]): SignalBatch => ({
+  ...addTotals(batches),
+  startMs: batches[0].startMs,
+  arrivedAtMs: batches[0].arrivedAtMs,
+  endMs: Math.max(...batches.map(({ endMs }) => endMs)),
+});
+
+/** Lists the reported names that a round counts. Rows retain these names, because the round may abort. */
+function listMatchingKeys(rows: readonly Row[], catalogue: Catalogue): Catalogue {
+  const matchKey = createRoundMatcher(catalogue);
+  const listed = new Set(catalogue.keys);
+  const reported = new Set(rows.flatMap(({ pairs }) => Object.keys(pairs)));
+  return { keys: [...reported].filter((key) => listed.has(matchKey(key))).sort() };
+}
+
+/** Releases before 0.5 stored the signal itself. */
+function parseBody(text: string, isPerRequest: boolean): SignalBatch & Pick<Row, 'cluster'> {
+  const body = JSON.parse(text) as RequestSignal | Row;
+  if ('pairs' in body) return body;
+  const startMs = body.period_start === undefined ? undefined : Date.parse(body.period_start);
+  const totals = isPerRequest ? sumRequestSignal(body) : sumRouterSignal(body);
+  return { ...totals, cluster: body.cluster_hash, startMs, endMs: Date.parse(body.timestamp) };
+}
+
+/** All methods that write run in the caller's transaction. */
+export class LocalSignalTable {
+  readonly records: SignalRecords;
+  readonly accepted: AcceptedSignals;
+  /** Increases with every change to the rows. A rollback does not change it, so read it only outside a transaction. */
+  revision = 0;
+  /** Covers only committed rows, and is discarded when one of them changes, so a rollback cannot make it wrong. */
+  private summary = new SignalSummary();
+
+  constructor(
+    private readonly database: Database,
+    private readonly sealed: RowSeal,
+    readonly scope: SignalScope,
+    private readonly periods: PeriodTable,
+  ) {
+    this.records = new SignalRecords(database, sealed);
+    this.accepted = new AcceptedSignals(database, sealed, this.records);
+  }
+
+  get previous(): PreviousSignal | undefined {
+    const [endMs, sequence] = this.database.get('SELECT signal_end_ms, signal_sequence FROM state') as (
+      | number
+      | null
+    )[];
+    return endMs === null ? undefined : { endMs, sequence: sequence ?? undefined };
+  }
+
+  set previous(signal: PreviousSignal | undefined) {
+    const sql = 'UPDATE state SET signal_end_ms = ?, signal_sequence = ?';
+    this.database.run(sql, signal?.endMs ?? null, signal?.sequence ?? null);
+  }
+
+  add(batch: SignalBatch, nowMs: number): void {
+    const { terms, claimedMs } = this.periods;
+    const arrivedAtMs = this.periods.stamp();
+    const openSinceMs = terms ? Math.max(claimedMs, arrivedAtMs - terms.minMs / PERIOD_STEPS) : 0;
+    const { lastId, latestArrivalMs, latestEndMs } = this.summary;
+    const affectsSummary = latestArrivalMs >= openSinceMs || this.supersedes(batch, { endMs: latestEndMs });
+    const rows = this.read(affectsSummary ? 0 : lastId);
+    const replaced = rows.filter((row) => this.supersedes(batch, row));
+    this.delete(replaced);
+    const pending = rows.filter((row) => !replaced.includes(row) && isInPeriod(row, openSinceMs));
+    this.delete(pending);
+    this.insert(merge([...pending, { ...batch, arrivedAtMs }]));
+    this.records.count('replaced', countRequests(replaced), nowMs);
+  }
+
+  /** Returns everything that waits for a round with this catalogue, including the pairs that it does not list. */
+  sumWaiting(catalogue?: Catalogue): SignalTotals {
+    const rows = this.groupWaiting();
+    const hash = catalogue && rows.length > 0 ? hashCatalogue(catalogue) : undefined;
+    // The bounds of a row without listed pairs must not withhold the values of later signals.
+    return addTotals(rows.map((row) => (row.unlistedIn === hash ? { ...row, bounds: {} } : row)));
+  }
+
+  /**
+   * Lists the totals that a round has claimed, or the waiting ones.
+   * @param boundariesMs rows are combined only if none of these times separates their arrivals
+   */
+  listBatches(roundKey: string | null, boundariesMs: readonly number[]): SignalGroup[] {
+    if (roundKey !== null) return this.readAll(roundKey);
+    if (!isDeepStrictEqual(boundariesMs, this.summary.boundariesMs)) this.summary = new SignalSummary(boundariesMs);
+    return this.groupWaiting();
+  }
+
+  countByKey(): [key: string, requests: number][] {
+    return Object.entries(this.sumWaiting().pairs).map(([key, { requests = 0 }]) => [key, requests]);
+  }
+
+  /**
+   * Returns true if a round with this catalogue uses signals instead of observations. With the privacy unit `request`,
+   * this depends only on when signals arrived, and never on their pairs.
+   */
+  hasData(catalogue: Catalogue): boolean {
+    const rows = this.read();
+    const hash = rows.length > 0 && hashCatalogue(catalogue);
+    return rows.some((row) => row.unlistedIn !== hash);
+  }
+
+  /** Claims the listed pairs for a round, and retains the others. Requires {@link hasData}. */
+  take(roundKey: string, catalogue: Catalogue, report: SignalReport, nowMs: number): void {
+    const hash = hashCatalogue(catalogue);
+    const rows = this.read();
+    this.delete(rows);
+    const listed = listMatchingKeys(rows, catalogue);
+    const offered = merge(rows.filter((row) => row.unlistedIn !== hash));
+    this.insert({ ...offered, ...selectPairs(offered, listed, true) }, { taken_by: roundKey });
+    this.records.putRound(roundKey, report, nowMs);
+    this.records.put('claimedUntilMs', offered.endMs, nowMs);
+
+    const stepMs = Math.ceil(this.scope.retentionMs / RETENTION_STEPS);
+    const getSinceMs = (row: Row): number => row.sinceMs ?? nowMs - (nowMs % stepMs);
+    for (const sinceMs of new Set(rows.map(getSinceMs))) {
+      const batch = merge(rows.filter((row) => getSinceMs(row) === sinceMs));
+      const unlisted = selectPairs(batch, listed, false);
+      // An empty row is also stored, because otherwise one request could decide the result of `hasData`.
+      if (this.scope.isPerRequest || Object.keys(unlisted.pairs).length > 0)
+        this.insert({ ...batch, ...unlisted }, { unlisted_in: hash, since_ms: sinceMs });
+    }
+  }
+
+  /** Returns the totals of the signals that have arrived since `startMs`, if any, and the number of earlier requests. */
+  sumPeriod(startMs: number): { totals: SignalTotals | undefined; earlier: number } {
+    const rows = this.read();
+    const current = rows.filter((row) => isInPeriod(row, startMs));
+    return {
+      totals: current.length > 0 ? addTotals(current) : undefined,
+      earlier: countRequests(rows) - countRequests(current),
+    };
+  }
+
+  /** Claims every waiting row for a round with a period. */
+  takeAll(roundKey: string): void {
+    this.change('UPDATE local_signal SET taken_by = ? WHERE taken_by IS NULL', roundKey);
+  }
+
+  remove(roundKey: string): void {
+    this.change('DELETE FROM local_signal WHERE taken_by = ?', roundKey);
+  }
+
+  /** Returns a round's totals to the waiting state, unless a later signal includes them. */
+  requeue(roundKey: string): void {
+    const [returned] = this.readAll(roundKey);
+    if (!returned) return;
+    this.records.remove(roundKey);
+    this.records.remove('claimedUntilMs');
+    const later = this.read().find((row) => row.unlistedIn === null && this.supersedes(row, returned));
+    if (later) {
+      this.remove(roundKey);
+      this.records.count('replaced', countRequests([returned]), later.endMs);
+    } else this.change('UPDATE local_signal SET taken_by = NULL WHERE taken_by = ?', roundKey);
+  }
+
+  /** Renames the waiting pairs, and offers the unlisted ones to the next round again. */
+  rename(rename: (key: string) => string): void {
+    for (const row of this.read()) {
+      this.delete([row]);
+      const columns = { unlisted_in: row.unlistedIn && 'renamed', since_ms: row.sinceMs };
+      this.insert({ ...row, ...addTotals([row], rename) }, columns);
+    }
+  }
+
+  /**
+   * Deletes the expired pairs, and the signals that were accepted for another cluster or privacy unit.
+   * @returns the deleted requests that were waiting for a round
+   */
+  dropExpired(nowMs: number): [key: string, requests: number][] {
+    const { periods } = this;
+    const getSinceMs = (row: Row): number => row.sinceMs ?? (periods.terms && row.arrivedAtMs) ?? Infinity;
+    const expired = this.readAll(null).filter(
+      (row) => !this.isInScope(row) || getSinceMs(row) < nowMs - this.scope.retentionMs,
+    );
+    if (periods.terms) periods.countExpired({ retention: countRequests(expired) });
+    this.delete(expired);
+    this.records.correctFutureTimes(nowMs);
+    this.records.count('discarded', countRequests(expired), nowMs);
+    return expired
+      .filter((row) => this.isInScope(row))
+      .flatMap(({ pairs }) =>
+        Object.entries(pairs).map(([key, { requests = 0 }]): [string, number] => [key, requests]),
+      );
+  }
+
+  /** Deletes all signals after a restore. Any request before `nowMs` may have been published since the backup. */
+  clear(nowMs: number): void {
+    this.records.count('discarded', countRequests(this.read()), nowMs);
+    this.change('DELETE FROM local_signal');
+    this.previous = { endMs: nowMs };
+    this.accepted.horizonMs = Math.max(this.accepted.horizonMs, nowMs);
+  }
+
+  /** With the privacy unit `router`, a signal that may overlap an earlier one is assumed to include it. */
+  private supersedes(later: SignalBatch, earlier: Pick<SignalBatch, 'endMs'>): boolean {
+    return !this.scope.isPerRequest && (later.startMs ?? -Infinity) < earlier.endMs;
+  }
+
+  private isInScope({ cluster, isPerRequest }: Row): boolean {
+    return cluster === this.scope.cluster && isPerRequest === this.scope.isPerRequest;
+  }
+
+  /** Reads only the rows that the summary lacks. The last row stays outside it, because the next signal may extend that row. */
+  private groupWaiting(): SignalGroup[] {
+    if (this.database.inTransaction) return this.read();
+    const rows = this.read(this.summary.lastId);
+    for (const row of rows.slice(0, -1)) this.summary.add(row);
+    return [...this.summary.listGroups(), ...rows.slice(-1)];
+  }
+
+  private read(afterId = 0): Row[] {
+    return this.readAll(null, afterId).filter((row) => this.isInScope(row));
+  }
+
+  private readAll(takenBy: string | null, afterId = 0): Row[] {
+    const rows = this.database.rows<Pick<Row, 'id' | 'unlistedIn' | 'sinceMs'> & { body: SqlValue; unit: number }>(
+      `SELECT id, body, is_per_request AS unit, unlisted_in AS unlistedIn, since_ms AS sinceMs FROM local_signal
+       WHERE taken_by IS ? AND id > ? ORDER BY id`,
+      takenBy,
+      afterId,
+    );
+    return rows.map(({ body, unit, ...row }) => {
+      const isPerRequest = unit === 1;
+      return { ...parseBody(this.sealed.open(body, 'local_signal', row.id), isPerRequest), ...row, isPerRequest };
+    });
+  }
+
+  private insert(
+    { pairs, bounds, startMs, endMs, arrivedAtMs }: SignalBatch,
+    columns: Record<string, SqlValue> = {},
+  ): void {
+    const { cluster, isPerRequest } = this.scope;
+    const id = nextId(this.database, 'local_signal');
+    const body = this.sealed.seal(
+      JSON.stringify({ cluster, pairs, bounds, startMs, endMs, arrivedAtMs }),
+      'local_signal',
+      id,
+    );
+    this.revision += 1;
+    this.database.insert('local_signal', { id, body, is_per_request: Number(isPerRequest), ...columns });
+  }
+
+  private change(sql: string, ...values: SqlValue[]): void {
+    this.revision += 1;
+    this.summary = new SignalSummary(this.summary.boundariesMs);
+    this.database.run(sql, ...values);
+  }
+
+  private delete(rows: readonly Row[]): void {
+    const { summary } = this;
+    for (const { id } of rows) this.change('DELETE FROM local_signal WHERE id = ?', id);
+    if (rows.every(({ id }) => id > summary.lastId)) this.summary = summary;
+  }
+}
