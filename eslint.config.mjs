@@ -197,6 +197,37 @@ const nodeZones = nodeLayers.slice(0, -1).flatMap((layer, index) => {
   return [zone('.ts', '\\.\\.?/'), ...nested];
 });
 
+/** The directories of apps/cli/src/authority, from the lowest to the highest. Each may import only earlier ones. */
+const authorityLayers = [
+  'directory',
+  'signing',
+  'policy',
+  'publishing',
+  'membership',
+  'clusters',
+  'policy-change',
+  'init',
+  'maintainer',
+];
+const authorityZones = authorityLayers.slice(0, -1).map((layer, index) => ({
+  files: [`apps/cli/src/authority/${layer}/**/*.ts`],
+  ignores: ['**/*.spec.ts'],
+  rules: {
+    '@typescript-eslint/no-restricted-imports': [
+      'error',
+      {
+        patterns: [
+          {
+            regex: `^(\\.\\./)+(authority/)?(${authorityLayers.slice(index + 1).join('|')})/`,
+            message:
+              'this module is in a higher layer of the authority; move the shared code down (apps/cli/README.md)',
+          },
+        ],
+      },
+    ],
+  },
+}));
+
 const pureLibraries = [
   'schema',
   'dp-noise',
@@ -426,4 +457,5 @@ export default tseslint.config(
   featureBoundary,
   ...protocolZones,
   ...nodeZones,
+  ...authorityZones,
 );
