@@ -2,7 +2,8 @@
 import { partyId } from '@secagg/schema';
 import { chooseOwnLimits, type SignedPairs } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
-import { type InitOptions, LOCAL_DEFAULTS } from '../authority/init/init-options';
+import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
+import { type InitOptions } from '../authority/init/init-options';
 import { type NodeDeclarations } from '../joining/signal-declarations';
 import { NEW_NODE_SETTINGS } from '../node/node-directory';
 import { UsageError } from '../output';

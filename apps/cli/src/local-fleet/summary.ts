@@ -3,7 +3,7 @@ import { detectShell, formatWithVariable, shellQuote } from '@secagg/host';
 import { findPairQuota } from '@secagg/schema/internal';
 import { type FleetDirectory } from '../authority/directory/fleet-directory';
 import { findOperatorDirectory } from '../authority/directory/fleet-lookup';
-import { LOCAL_DEFAULTS } from '../authority/init/init-options';
+import { LOCAL_DEFAULTS } from '../authority/init/fleet-definition';
 import { createLoginLink } from '../authority/signing/login-link';
 import { alignColumns } from '../output';
 import { locateExample } from '../programs';

@@ -1,4 +1,4 @@
-/** Derives a new fleet from the options of `fleet init`, in memory. */
+/** Derives a new fleet from its definition, in memory. */
 import { systemRandom } from '@secagg/host';
 import { type Authority, createAuthority, type PolicyTerms } from '@secagg/protocol';
 import { DEFAULT_ROUND_PLAN, type PartyId } from '@secagg/schema';
@@ -17,7 +17,7 @@ import {
   type SignalSettings,
   type VectorSettings,
 } from '../policy/vector-options';
-import { type InitOptions, LOCAL_DEFAULTS } from './init-options';
+import { type FleetDefinition, LOCAL_DEFAULTS } from './fleet-definition';
 import { chooseNodeDefaults } from './node-defaults';
 import { chooseDefaultMinimum, chooseOwnerDefaults, chooseQuotas } from './owner-defaults';
 
@@ -33,7 +33,7 @@ interface LocalRounds {
 /** A fleet that has passed validation, but has no directory yet. */
 export interface FleetDraft {
   /** The operator's options, with the defaults that they imply. */
-  readonly options: InitOptions;
+  readonly options: FleetDefinition;
   readonly authority: Authority;
   readonly policy: NextPolicy;
   readonly content: Content;
@@ -50,7 +50,7 @@ export interface FleetDraft {
  * @param given only the options that the operator passed
  * @throws UsageError if the options are incomplete, or contradict each other
  */
-export function draftFleet(name: string, given: InitOptions, isMaintained: boolean): FleetDraft {
+export function draftFleet(name: string, given: FleetDefinition, isMaintained: boolean): FleetDraft {
   checkGivenOptions(given, isMaintained);
   const options = addDefaults(given, isMaintained);
   checkDecay(options);
@@ -71,7 +71,7 @@ export function draftFleet(name: string, given: InitOptions, isMaintained: boole
   return { options, authority, policy, content, localRounds, cost, capacity, omittedDefaults };
 }
 
-function checkGivenOptions(given: InitOptions, isMaintained: boolean): void {
+function checkGivenOptions(given: FleetDefinition, isMaintained: boolean): void {
   if (given.dev && !isMaintained) throw new UsageError('--dev requires --nodes');
   if (given.dev && given.periods) throw new UsageError('--dev and --periods are mutually exclusive');
   const hasContent = (given.models ?? given.watch ?? given.vectorLength) !== undefined;
@@ -79,14 +79,14 @@ function checkGivenOptions(given: InitOptions, isMaintained: boolean): void {
 }
 
 /** Adds the defaults of a maintained fleet, then those of `--owners`, and then those of `--nodes`. */
-function addDefaults(given: InitOptions, isMaintained: boolean): InitOptions {
+function addDefaults(given: FleetDefinition, isMaintained: boolean): FleetDefinition {
   const options = { ...(isMaintained && LOCAL_DEFAULTS), ...given, ...chooseOwnerDefaults(given) };
   if (!options.nodes) return options;
   return { ...options, ...chooseNodeDefaults(options.nodes, options) };
 }
 
 /** Completes the options with the privacy unit, the models and the interval that the policy must allow. */
-function buildPolicyOptions(options: InitOptions, content: Content, isMaintained: boolean): NextPolicyOptions {
+function buildPolicyOptions(options: FleetDefinition, content: Content, isMaintained: boolean): NextPolicyOptions {
   const unit = options.unit ?? ('vector' in content ? 'router' : undefined);
   const defaultIntervalMs = options.sampled ? SAMPLED_ROUND_INTERVAL_MS : DEFAULT_ROUND_PLAN.intervalMs;
   const intervalMs = content.trigger?.everyMs ?? defaultIntervalMs;
@@ -103,7 +103,7 @@ function buildPolicyOptions(options: InitOptions, content: Content, isMaintained
  * By default, a maintained fleet signs a layout and periods. It signs neither if another option conflicts with one of
  * them, and `--dev` omits only the periods.
  */
-function chooseSignedDefaults(options: InitOptions): SignedTermOptions {
+function chooseSignedDefaults(options: FleetDefinition): SignedTermOptions {
   const { unit = 'request', verifiedInputs, maxGroups = 1, dev } = options;
   const modes = { otherUnit: unit !== 'request', verified: typeof verifiedInputs === 'object', groups: maxGroups > 1 };
   if (findConflict({ ...modes, layout: true, periods: true }, 'layout', 'periods')) return {};
@@ -118,7 +118,7 @@ function chooseSignedDefaults(options: InitOptions): SignedTermOptions {
 function prepareFirstPolicy(
   authority: Authority,
   options: NextPolicyOptions,
-  given: InitOptions,
+  given: FleetDefinition,
 ): { readonly policy: NextPolicy; readonly minimumWarnings: readonly string[] } {
   const fleet: KnownFleet = {
     clusters: {},
@@ -134,14 +134,14 @@ function prepareFirstPolicy(
 }
 
 /** A local fleet's round closes as soon as every node has contributed. Without `--every-s`, it starts on request. */
-function planLocalRounds({ nodes = [], everyS }: InitOptions, minRouters: number): LocalRounds {
+function planLocalRounds({ nodes = [], everyS }: FleetDefinition, minRouters: number): LocalRounds {
   if (nodes.length < minRouters)
     throw new UsageError(`a round needs ${minRouters} routers, got ${nodes.length}; name more in --nodes`);
   return { maxParticipants: nodes.length, ...(everyS === undefined && { trigger: { kind: 'manual' } }) };
 }
 
 /** With `--rounds`, a round requests the whole budget, and the policy's limit per round then reduces that cost. */
-function chooseRoundCost({ rounds, epsilon = 1, budgetEpsilon = 8, decay }: InitOptions): RoundCost {
+function chooseRoundCost({ rounds, epsilon = 1, budgetEpsilon = 8, decay }: FleetDefinition): RoundCost {
   return { epsilon: rounds === undefined ? epsilon : budgetEpsilon, decay };
 }
 

@@ -12,9 +12,10 @@ import { type FleetDirectory } from '../directory/fleet-directory';
 import { issueInvitations, locateInvitations } from '../membership/invitations';
 import { type SavedPolicy, savePolicy } from '../policy/next-policy';
 import { addCoordinator } from './first-coordinator';
+import { LOCAL_DEFAULTS } from './fleet-definition';
 import { draftFleet, type FleetDraft } from './fleet-draft';
 import { type FleetSummary, summariseFleet } from './fleet-summary';
-import { type InitOptions, listGivenOptions, LOCAL_DEFAULTS } from './init-options';
+import { type InitOptions, listGivenOptions } from './init-options';
 import { listInvitees } from './node-defaults';
 
 interface FirstInvitations {
@@ -37,9 +38,9 @@ export interface InitialisedFleet
  * @throws UsageError if the options are incomplete, or contradict each other
  */
 export async function initFleet(name: string, given: InitOptions, isMaintained: boolean): Promise<InitialisedFleet> {
-  const draft = draftFleet(name, given, isMaintained);
+  const { dir: directory, dryRun, json: _json, ...definition } = given;
+  const draft = draftFleet(name, definition, isMaintained);
   const summary = summariseFleet(draft);
-  const { dir: directory, coordinator: url, dryRun } = draft.options;
   if (dryRun) return summary;
 
   makeDirectory(directory.path);
@@ -48,6 +49,7 @@ export async function initFleet(name: string, given: InitOptions, isMaintained: 
     const recordedOptions = isMaintained ? listGivenOptions({ ...LOCAL_DEFAULTS, ...given }) : undefined;
     directory.create(draft.authority, recordedOptions);
     const saved = { ...savePolicy(directory, draft.policy), ...summary };
+    const url = draft.options.coordinator;
     if (url === undefined) return saved;
     const coordinator = addCoordinator(directory, draft, url);
     if (!isMaintained) return { ...saved, coordinator };

@@ -13,9 +13,6 @@ import { addPolicyOptions } from '../policy/policy-options';
 import { addVectorOptions } from '../policy/vector-options';
 import { readersOption } from '../policy/signed-terms/readers';
 
-/** The defaults of `fleet up`, and of `fleet init` with `--nodes`. */
-export const LOCAL_DEFAULTS = { cluster: 'default', coordinator: 'http://127.0.0.1:8400' };
-
 export const addInitOptions = <Result>(base: Command<Result>) =>
   addPolicyOptions(
     addVectorOptions(

@@ -12,10 +12,10 @@ import { type NextPolicy } from '../policy/next-policy';
 import { hasPairs } from '../policy/owners/capacity';
 import { explainOversizedQuotas } from '../policy/owners/quotas';
 import { rejectConflicts } from '../policy/signed-terms/conflicts';
-import { type InitOptions } from './init-options';
+import { type FleetDefinition } from './fleet-definition';
 import { resolveChoices } from './node-defaults';
 
-function recommend(options: InitOptions): RecommendedTerms | undefined {
+function recommend(options: FleetDefinition): RecommendedTerms | undefined {
   const { owners, nodes, sampled } = options;
   if (!owners) return undefined;
   if (!nodes) throw new UsageError('--owners requires --nodes, the names of the first nodes');
@@ -32,7 +32,7 @@ function recommend(options: InitOptions): RecommendedTerms | undefined {
 }
 
 /** Returns the options that `--owners` implies for a new fleet. It retains every explicit value. */
-export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> {
+export function chooseOwnerDefaults(options: FleetDefinition): Partial<FleetDefinition> {
   const terms = recommend(options);
   if (!terms) return {};
   const { tasks = [] } = options;
@@ -54,9 +54,9 @@ export function chooseOwnerDefaults(options: InitOptions): Partial<InitOptions> 
  * @param options only the options that the operator passed
  */
 export function chooseQuotas(
-  options: InitOptions,
+  options: FleetDefinition,
   models: readonly string[],
-): { readonly quotas: InitOptions['quotas']; readonly warnings: string[] } {
+): { readonly quotas: FleetDefinition['quotas']; readonly warnings: string[] } {
   const pairs = recommend(options)?.pairs;
   if (options.quotas !== undefined || !pairs?.quotas) return { quotas: options.quotas, warnings: [] };
   const problem = explainOversizedQuotas(countListedPairs(models, options.tasks), pairs.maxRequests);
@@ -71,7 +71,7 @@ export function chooseQuotas(
  * @param policy the fleet's first policy, without the default minimum
  */
 export function chooseDefaultMinimum(
-  options: InitOptions,
+  options: FleetDefinition,
   { terms, expected }: NextPolicy,
 ): { readonly routers?: number; readonly warnings: string[] } {
   const [cluster] = terms.clusters;

@@ -92,8 +92,8 @@ export function createVectorSettings(options: VectorOptions, before?: VectorShap
 
 type FirstContentOptions = VectorOptions & {
   readonly coordinator?: string;
-  readonly models?: string[];
-  readonly tasks?: string[];
+  readonly models?: readonly string[];
+  readonly tasks?: readonly string[];
   readonly unit?: string;
   readonly verifiedInputs?: unknown;
 };

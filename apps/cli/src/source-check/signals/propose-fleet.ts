@@ -5,7 +5,7 @@ import { type Owners } from '@secagg/protocol/internal';
 import { type PartyId, partyId } from '@secagg/schema';
 import { countListedPairs, DEFAULT_MEASURES, getSignedBounds, type SignedLayout } from '@secagg/schema/internal';
 import { draftFleet, type FleetDraft } from '../../authority/init/fleet-draft';
-import { type InitOptions, LOCAL_DEFAULTS } from '../../authority/init/init-options';
+import { type FleetDefinition, LOCAL_DEFAULTS } from '../../authority/init/fleet-definition';
 import { declareMeasures, type NodeDeclarations, pickDeclarations } from '../../joining/signal-declarations';
 import { pluralise, UsageError } from '../../output';
 import { type Evidence } from './evidence';
@@ -15,7 +15,7 @@ import { type PlannedRounds, planRounds } from './plan-rounds';
 export const FLEET_NAME = 'my-fleet';
 
 /** The options of `fleet init` that only the owner may choose. */
-export interface FleetChoices extends Pick<InitOptions, 'maxLatencyS' | 'maxUsdPerMillionTokens' | 'everyS'> {
+export interface FleetChoices extends Pick<FleetDefinition, 'maxLatencyS' | 'maxUsdPerMillionTokens' | 'everyS'> {
   readonly owners: Owners;
   readonly routers: number;
 }
@@ -26,7 +26,7 @@ interface ProposedOptions extends Omit<FleetChoices, 'routers'> {
   readonly input: 'signals';
   readonly models: readonly string[];
   readonly tasks?: readonly string[];
-  readonly measures?: readonly string[];
+  readonly measures?: string[];
 }
 
 export interface Proposal {
@@ -94,7 +94,7 @@ const chooseDeclarations = ({ clusterHash, declaredMeasures, rateDecimals, sende
 /** Returns the fleet, or the error with which `fleet init` would reject the options. */
 function tryDraft(options: ProposedOptions): FleetDraft | UsageError {
   try {
-    return draftFleet(FLEET_NAME, options as unknown as InitOptions, true);
+    return draftFleet(FLEET_NAME, options, true);
   } catch (error) {
     if (error instanceof UsageError) return error;
     throw error;
