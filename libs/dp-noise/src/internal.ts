@@ -1,4 +1,5 @@
 /** Exports for Secagg's own projects. They are not public, and may change in any release. */
+export { DEFAULT_DELTA, DEFAULT_DELTA_INVERSE } from './accountant/default-delta';
 export {
   amplifiedUnits,
   coversSampledRounds,

@@ -1,4 +1,5 @@
 import { tolerance } from '@secagg/crypto';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getErrorMessage } from '@secagg/host';
 import { numberBetween, oneOf, outputFile, toolCommand, wholeNumber } from '@secagg/sandbox/command-line';
 
@@ -39,7 +40,7 @@ const command = () =>
       'observations as .csv, .jsonl or .json; rows are assigned to routers in rotation (default: generated traffic)',
     )
     .option('--epsilon <e>', 'privacy cost of one round, per request', numberBetween(0, 1000), 1)
-    .option('--delta <d>', 'delta for --epsilon', numberBetween(0, 0.5), 1e-6)
+    .option('--delta <d>', 'delta for --epsilon', numberBetween(0, 0.5), DEFAULT_DELTA)
     .option('--rounds <n>', 'number of rounds to divide the rows among', wholeNumber(1, 1000), 1)
     .option(
       '--unsafe-no-noise',

@@ -1,4 +1,5 @@
 /** The `budget` commands, which read the privacy spending from the ledger of a node or a coordinator. */
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { command, group } from '../command';
 import { cluster } from '../authority/directory/fleet-lookup';
 import { delta, positiveCount, serviceUrl } from '../parse';
@@ -14,7 +15,7 @@ export const budgetCommand = () =>
       .argument('[url]', 'URL of the router-node or the coordinator (default: the local node)', serviceUrl)
       .option('--cluster <name>', "with a coordinator, the cluster's name or hash (default: its only cluster)", cluster)
       .addOption(tokenFile())
-      .option('--delta <d>', 'delta at which to report epsilon', delta, 1e-6)
+      .option('--delta <d>', 'delta at which to report epsilon', delta, DEFAULT_DELTA)
       .action(fetchBudget),
     command(
       'history',

@@ -3,6 +3,7 @@
  * without a meaningful result are rejected with an error code.
  */
 import { DpNoiseError, epsilonToRho, privacyOfSum, rhoToEpsilon } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { parseRoutersPerPair } from '../authority/policy/owners/options';
 import { command, group } from '../command';
 import { type CommandOutput, ErrorReport } from '../output';
@@ -89,7 +90,7 @@ const planOptions = () =>
       oneOf('window', 'event'),
       'window' as const,
     )
-    .option('--delta <d>', 'delta at which epsilon is measured', delta, 1e-6)
+    .option('--delta <d>', 'delta at which epsilon is measured', delta, DEFAULT_DELTA)
     .option(
       '--owners <one|several>',
       'with --routers, use the measures, quorum, quotas and minimum per pair of `fleet init --owners`',

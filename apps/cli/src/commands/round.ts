@@ -1,4 +1,5 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
 import { command, group } from '../command';
 import {
@@ -39,7 +40,7 @@ export const roundCommand = () =>
       .option('--min-participants <n>', 'minimum number of routers in a group', positiveCount)
       .option('--max-participants <n>', 'close the round once it has this many contributions', positiveCount)
       .option('--epsilon <e>', 'target privacy cost of the round', positive)
-      .option('--delta <d>', 'delta for --epsilon', delta, 1e-6)
+      .option('--delta <d>', 'delta for --epsilon', delta, DEFAULT_DELTA)
       .option('--force', 'start even if another round in the cluster is still accepting contributions')
       .option('--wait', 'wait for the round to finish, and print its verified result as `round result` does')
       .action(async (url, { cluster = onlyCluster(), operator, force, epsilon, wait, ...options }, output) => {

@@ -1,5 +1,6 @@
 /** States the privacy guarantee of the fleet that a node joins, and records what the node's owner accepts. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { clusterBudget, type FleetView, protectionStatement } from '@secagg/protocol';
 import { DEFAULT_NODE_LIMITS, getDrawnEpsilonLimit } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
@@ -18,7 +19,6 @@ import { pluralise } from '../output';
 import { roundUpCost } from '../privacy/round-up';
 import { describeOwnLimits } from './own-limits';
 
-const DEFAULT_DELTA = 1e-6;
 const NO_NOISE_NOTE = 'The policy also allows rounds without noise, which have no guarantee.';
 
 const EXTRA_SCORES_NOTE = 'Scores beyond the limit let a large router dominate quality, and reveal its volume.';

@@ -1,5 +1,6 @@
 /** A privacy budget for a single data holder, built on the same ledger and accountant that the services use. */
 import { epsilonToRho, rhoToEpsilon } from '../accountant/conversion';
+import { DEFAULT_DELTA } from '../accountant/default-delta';
 import { rhoToBudgetUnits, UNITS_PER_RHO, unitsToRho } from '../accountant/round-cost';
 import { DpNoiseError } from '../errors';
 import { readCount, readList, readObject } from '../ledger/from-json';
@@ -90,7 +91,7 @@ export class PrivacyBudget {
   /** @throws DpNoiseError `invalid` if the limit is out of range or has an unknown field, or an option is misspelt */
   constructor(limit: PrivacyLimit, options: PrivacyBudgetOptions = {}) {
     assertObject('limit', limit);
-    const { epsilon, delta = 1e-6, windowDays, ...unknown } = limit;
+    const { epsilon, delta = DEFAULT_DELTA, windowDays, ...unknown } = limit;
     const [unknownField] = Object.keys(unknown);
     if (unknownField !== undefined) throw invalid('field', 'epsilon, delta or windowDays', unknownField);
     const given = { epsilon, delta: limit.delta, windowDays } satisfies Record<keyof PrivacyLimit, unknown>;

@@ -1,5 +1,6 @@
 /** Derives the policy and the round plan of the aggregator classes without `owners`. Released programs rely on them. */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_DELTA_INVERSE } from '@secagg/dp-noise/internal';
 import { defaultFields, requestNorm, SecaggError } from '@secagg/schema';
 import { getDecayedUnits } from './decay';
 import { BOUND_OPTIONS, type FleetSetup, type SecureAggregationOptions } from './secure-aggregation-options';
@@ -20,7 +21,7 @@ export function createDefaultSetup(n: number, options: SecureAggregationOptions)
     throw invalid('unit', `invalid unit: expected router or request, got ${unit}`);
   warnOfIgnoredBounds(options);
   const { minParticipants = Math.min(2, n), maxRequestsPerRouter = DEFAULT_MAX_REQUESTS[unit] } = options;
-  const { epsilon = 1, deltaInverse = 1_000_000, rounds = 100, decay } = options.privacy ?? {};
+  const { epsilon = 1, deltaInverse = DEFAULT_DELTA_INVERSE, rounds = 100, decay } = options.privacy ?? {};
   const noNoise = options.unsafeNoNoise === true;
   const committee = options.committee ?? defaultCommittee(n);
   // Committee members are also routers of the cluster, so noise from those that may be corrupt does not count.

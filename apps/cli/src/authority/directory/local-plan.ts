@@ -1,6 +1,7 @@
 /** Reads the fleet directory's copy of the coordinator's plans. */
 import { existsSync } from 'node:fs';
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DEFAULT_DELTA_INVERSE } from '@secagg/dp-noise/internal';
 import { readJson } from '../../files';
 import { type FleetDirectory } from './fleet-directory';
 
@@ -24,7 +25,7 @@ export function readLocalPlan(directory: FleetDirectory, hash: string | undefine
 }
 
 /** Returns the cost of a round, or Infinity if the plan has no fixed cost. */
-export function getPlannedUnits({ epsilon, rho, deltaInverse = 1e6 }: PlannedPrivacy = {}): number {
+export function getPlannedUnits({ epsilon, rho, deltaInverse = DEFAULT_DELTA_INVERSE }: PlannedPrivacy = {}): number {
   if (typeof epsilon === 'number') return rhoToBudgetUnits(epsilonToRho(epsilon, 1 / deltaInverse));
   return typeof rho === 'number' ? rhoToBudgetUnits(rho) : Infinity;
 }

@@ -1,5 +1,6 @@
 /** Describes the plan of a new vector fleet: what its noise assumes, what it spends, and how accurate it is. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { type PolicyTerms } from '@secagg/protocol';
 import { type ClusterPolicy, getAdaptiveMinimum } from '@secagg/schema';
 import { predictDecayedRho } from '../policy/decay-option';
@@ -100,7 +101,7 @@ function warnAboutNoise(policy: ClusterPolicy, settings: VectorSettings, options
 function describePlan(policy: ClusterPolicy, settings: VectorSettings, options: PlanOptions): VectorPlanSummary {
   const { min_participants_per_group: minimum, budget_window_days: days } = policy;
   const { participants, rho, spentRho, sumError } = predictRound(policy, settings, options, minimum);
-  const toEpsilon = (cost: number): number => shorten(rhoToEpsilon(cost, options.delta ?? 1e-6));
+  const toEpsilon = (cost: number): number => shorten(rhoToEpsilon(cost, options.delta ?? DEFAULT_DELTA));
   const hasFixedCost = options.decay === undefined;
   const rounds = settings.maxRounds ?? countRounds(policy);
   const totalRho = rounds * spentRho;

@@ -1,5 +1,6 @@
 /** The option `fleet init --decay`, which adjusts each round's noise to the remaining privacy budget. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { createDecayAllocation } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { InvalidArgumentError } from 'commander';
@@ -34,7 +35,7 @@ export function predictDecayedRho(policy: ClusterPolicy, fraction: number, round
   return unitsToRho(allocate(remaining));
 }
 
-export function describeDecay(policy: ClusterPolicy, fraction: number, delta = 1e-6): string {
+export function describeDecay(policy: ClusterPolicy, fraction: number, delta = DEFAULT_DELTA): string {
   const predictEpsilon = (round: number): number => {
     const rho = predictDecayedRho(policy, fraction, round);
     return Number(rhoToEpsilon(rho, delta).toPrecision(3));

@@ -4,6 +4,7 @@
  * limits.
  */
 import { epsilonToRho, rhoToBudgetUnits, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { createDecayAllocation, type DecayAllocation, DEFAULT_NODE_LIMITS } from '@secagg/protocol/internal';
 import {
   type ClusterPolicy,
@@ -23,8 +24,6 @@ export const MAX_PARTICIPANTS = 1000;
 /** Long enough to recompute regressions from daily rounds, even if a quarter of the rounds fail. */
 export const TRANSCRIPT_RETENTION_DAYS = 120;
 export const FIRST_FIELDS = { ...DEFAULT_ROUND_PLAN.fields, latencySamples: true };
-/** The delta at which the coordinator interprets `epsilon` by default. */
-const DELTA = 1e-6;
 /** With unit `router`, the noise hides this many requests of each router. */
 const REQUESTS_PER_ROUTER = 1000;
 /** A resolution at which the sums fit the 36-bit words of the suite `rlwe-2048`. */
@@ -160,7 +159,7 @@ function planCost(policy: ClusterPolicy, epsilon: number, decay?: number): Plann
       rho: predictDecayedRho(policy, decay, ROUNDS_PER_WINDOW),
       setting: { allocation: createDecayAllocation(decay) },
     };
-  const requestedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DELTA));
+  const requestedUnits = rhoToBudgetUnits(epsilonToRho(epsilon, DEFAULT_DELTA));
   const units = Math.min(requestedUnits, policy.max_round_rho_units, policy.budget_rho_units);
   const rho = unitsToRho(units);
   if (policy.unsafe_no_noise) return { rho, setting: { rho: 'unsafe-none' } };

@@ -6,6 +6,7 @@
  * The cluster options apply only to the selected cluster.
  */
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { type ClusterTerms, clusterTerms, corruptCandidates, type PolicyTerms, policyTerms } from '@secagg/protocol';
 import { HONEST_BY_DEFAULT } from '@secagg/protocol/internal';
 import { type ClusterHash, type ClusterPolicy, type PartyId } from '@secagg/schema';
@@ -21,7 +22,6 @@ const DEFAULT_THRESHOLD = 2;
 const DEFAULT_MAX_EPOCH_MS = 7 * DAY_MS;
 const DEFAULT_CLOCK_TOLERANCE_MS = MINUTE_MS;
 const DEFAULT_FRESHNESS = { max_age_ms: 7 * DAY_MS, grace_ms: DAY_MS };
-const DEFAULT_DELTA = 1e-6;
 const DEFAULT_ROUND_EPSILON = 1;
 export const DEFAULT_BUDGET_EPSILON = 8;
 const DEFAULT_OTHER_COLLUDERS = 1;

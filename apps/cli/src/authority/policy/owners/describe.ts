@@ -1,5 +1,6 @@
 /** Describes a cluster's signed pairs, and how a new policy changes its terms. */
 import { rhoToEpsilon, unitsToRho } from '@secagg/dp-noise';
+import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { type ClusterPolicy } from '@secagg/schema';
 import { describePairMinimum, type SignedPairs } from '@secagg/schema/internal';
 import { describeLayout, formatPeriod } from '../signed-terms/describe';
@@ -11,7 +12,7 @@ export const describePairs = ({ models, tasks, max_requests: limit, proofs, mini
   (quota ? `; each node retains a quota of up to ${quota} requests per pair` : '');
 
 export const formatRoundEpsilon = (units: number): string =>
-  String(Number(rhoToEpsilon(unitsToRho(units), 1e-6).toPrecision(3)));
+  String(Number(rhoToEpsilon(unitsToRho(units), DEFAULT_DELTA).toPrecision(3)));
 
 function listTerms(cluster: ClusterPolicy): Record<string, string> {
   const { layout, periods, verified_inputs: limits, max_round_rho_units: units } = cluster;
