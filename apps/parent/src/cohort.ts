@@ -7,7 +7,7 @@ import { failureFields } from '@secagg/host';
 import { clusterPolicy, type FleetView, observeAttested, updateFleet, verifyFleet } from '@secagg/protocol';
 import { type AttestedOutcome, roundConfigMessage, type RoundPhase, SecaggError } from '@secagg/schema';
 import { type Logger } from 'pino';
-import { isReadDenied } from '@secagg/schema/internal';
+import { isFinalPhase, isReadDenied } from '@secagg/schema/internal';
 import { type CohortConfig } from './config';
 import { type NewestRound, type ParentStore } from './store';
 
@@ -26,7 +26,6 @@ const MAX_BYTES = 64 * 1024 * 1024;
 
 const BACKOFF = { firstMs: 1_000, mostMs: 30_000 };
 
-const FINAL_PHASES: ReadonlySet<RoundPhase> = new Set<RoundPhase>(['published', 'aborted', 'undecided']);
 /** Error codes that indicate an outage rather than a problem with the round. So do a proxy and a denied read. */
 const OUTAGE_CODES: ReadonlySet<string> = new Set(['unavailable', 'overloaded', 'too_slow', 'internal']);
 const isOutage = (error: SecaggError): boolean =>
@@ -178,7 +177,7 @@ export class Cohort {
           if (isGap) return undefined;
           throw error;
         });
-      if (!status || FINAL_PHASES.has(status.phase)) return status?.phase;
+      if (!status || isFinalPhase(status.phase)) return status?.phase;
       // Pause in case the coordinator responds without waiting, which would cause a busy loop.
       await pause(BACKOFF.firstMs, signal);
     }

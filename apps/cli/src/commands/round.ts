@@ -1,6 +1,7 @@
 import { epsilonToRho, rhoToBudgetUnits } from '@secagg/dp-noise';
 import { DEFAULT_DELTA } from '@secagg/dp-noise/internal';
 import { getVectorShape, roundConfigMessage, voteBodyMessage } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { command, group } from '../command';
 import {
   clusterOption,
@@ -16,7 +17,7 @@ import { tokenFile, withCoordinator } from '../services';
 import { signRequest } from '../authority/signing/operator';
 import { followRound, startWhenReady } from '../rounds/follow-round';
 import { type ResultSource } from '../rounds/verified-results';
-import { fetchLatestRound, FINAL_PHASES, resolveRound, waitForRound } from '../rounds/waiting';
+import { fetchLatestRound, resolveRound, waitForRound } from '../rounds/waiting';
 import { checkResultFormat, showEarlierResult, showResult } from '../rounds/show-result';
 import { ROUND_FORMS } from '../terminal/forms/rounds';
 
@@ -124,7 +125,7 @@ export const roundCommand = () =>
           if (selected !== undefined) return showResult(source, selected, shown);
           const latest = await fetchLatestRound(client, cluster);
           // With --rounds, a round without a result is skipped anyway.
-          if (FINAL_PHASES.includes(latest.phase) || format.rounds) return showResult(source, latest.round, shown);
+          if (isFinalPhase(latest.phase) || format.rounds) return showResult(source, latest.round, shown);
           return showEarlierResult(source, latest.round, shown);
         });
       }),

@@ -10,12 +10,12 @@ import { nextIdentityFile, readCertificates, settingName } from '@secagg/host';
 import { type FleetView, hex, sameBytes, verifyFleet } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
 import { type PartyId, partyId, SecaggError } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { FleetDirectory, readAuthorityKey, readCertificate } from '../authority/directory/fleet-directory';
 import { coordinatorUrl, readTrustedKey } from '../authority/directory/fleet-lookup';
 import { readLocalSetUp } from '../node/node-directory';
 import { CommandError } from '../output';
 import { findReaderKeys } from '../reader-keys';
-import { FINAL_PHASES } from '../rounds/waiting';
 import { getServiceUrl, isNode, readServiceSetUp, type SetUp } from '../service-set-up';
 import { withClient } from '../services';
 
@@ -58,7 +58,7 @@ async function hasEarlierRound(client: CoordinatorClient, { policy, roster }: Fl
   return rounds.some((latest) => {
     if (!latest) return false;
     // An earlier coordinator does not report the version, so any round in progress may need the old key.
-    const version = latest.oldest_roster_version ?? (FINAL_PHASES.includes(latest.phase) ? Infinity : 0);
+    const version = latest.oldest_roster_version ?? (isFinalPhase(latest.phase) ? Infinity : 0);
     return version < roster.version;
   });
 }

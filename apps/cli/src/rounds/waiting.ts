@@ -1,9 +1,9 @@
 /** Finds a round and waits for it to finish. */
 import { type CoordinatorClient, pause } from '@secagg/client';
 import { type ClusterHash, type RoundStatus, SecaggError } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { CommandError } from '../output';
 
-export const FINAL_PHASES = ['published', 'aborted', 'undecided'];
 const POLL_INTERVAL_MS = 1000;
 const MAX_LONG_POLL_MS = 25_000;
 
@@ -47,7 +47,7 @@ export async function waitForRound(
   const number = round ?? latest.round;
   for (;;) {
     const found = await client.roundStatus(cluster, number, { waitMs: Math.min(MAX_LONG_POLL_MS, getRemainingMs()) });
-    if (found && FINAL_PHASES.includes(found.phase)) return found;
+    if (found && isFinalPhase(found.phase)) return found;
     if (getRemainingMs() === 0)
       throw new CommandError(`round ${number} has not finished after ${waitS} s${found ? `: ${found.phase}` : ''}`);
   }

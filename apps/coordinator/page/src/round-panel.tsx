@@ -2,6 +2,7 @@
 import { type ListedRound, type Overview, type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCountdown, formatDuration } from '@secagg/dashboard/parts/format';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type VNode } from 'preact';
 import { Command, Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
 
@@ -142,7 +143,7 @@ const phases: Readonly<Record<string, VNode>> = {
   undecided: <Status tone="bad">Undecided</Status>,
 };
 
-export const isRunning = (phase: string): boolean => !['published', 'aborted', 'undecided'].includes(phase);
+export const isRunning = (phase: string): boolean => !isFinalPhase(phase);
 
 const renderPhase = (phase: string): VNode => phases[phase] ?? <Status tone="quiet">{phase}</Status>;
 

@@ -8,10 +8,10 @@ import {
   isOpenable,
   type RoundState,
 } from '@secagg/protocol';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { sql } from 'kysely';
 import { type RuntimeState } from '../runtime-state';
 import { getRoundKey } from '../journal/journal-entries';
-import { isFinal } from '../rounds/live-rounds';
 import { publish } from '../rounds/round-driver';
 import { type RoundFinisher } from '../rounds/round-finisher';
 import { type TaskChange, type TaskKind } from '../store/journal-log';
@@ -25,7 +25,7 @@ export function getTaskChanges(event: CoordinatorEvent, state: CoordinatorState)
   const round = roundKey === undefined ? undefined : state.rounds.get(roundKey);
   if (roundKey === undefined || !round) return [];
   if (event.type === 'round-closed') return [queueSums(roundKey)];
-  if (isFinal(round.phase)) {
+  if (isFinalPhase(round.phase)) {
     // Retain the sums of an undecided round, because late votes may still decide it.
     const over = round.phase === 'undecided' ? [] : [removeTasks(['sum', 'publish'], roundKey)];
     return [...over, queueTask('finish', roundKey)];
@@ -184,7 +184,7 @@ export class TaskRunner implements Part {
   }
 
   private async publish(key: string, round: RoundState): Promise<void> {
-    if (isFinal(round.phase)) return;
+    if (isFinalPhase(round.phase)) return;
     const sums = Array.from({ length: round.verified.config.groups }, () => round.verified.cipher().newSum());
     for (const { group, words } of await this.store.partialSums(key)) sums[group].addPacked(words);
     try {

@@ -9,10 +9,11 @@ import {
 import { type CoordinatorMetrics } from '@secagg/metrics';
 import { type CoordinatorState, roundKey } from '@secagg/protocol';
 import { decisionMessage, voteBodyMessage } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type RuntimeState } from '../runtime-state';
 import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundStore } from '../store/round-store';
-import { isFinal, getRoundStatus } from '../rounds/live-rounds';
+import { getRoundStatus } from '../rounds/live-rounds';
 import { roundAdvice } from './round-advice';
 
 type Result = ListedRound['result'];
@@ -42,7 +43,7 @@ export class RoundLister {
 
   private async running({ rounds }: CoordinatorState, cluster: string, before: number): Promise<ListedRound[]> {
     const found = [...rounds.values()].filter(
-      ({ phase, verified: { config } }) => config.cluster === cluster && config.round < before && !isFinal(phase),
+      ({ phase, verified: { config } }) => config.cluster === cluster && config.round < before && !isFinalPhase(phase),
     );
     return Promise.all(
       found.map(async (live) => {

@@ -4,12 +4,11 @@
  */
 import { type Part } from '@secagg/host';
 import { type CoordinatorState, releaseEpochs } from '@secagg/protocol';
-import { clamp, MINUTE_MS } from '@secagg/schema/internal';
+import { clamp, isFinalPhase, MINUTE_MS } from '@secagg/schema/internal';
 import { type Config } from '../config';
 import { type RuntimeState } from '../runtime-state';
 import { TRUST_MS } from '../retention-limits';
 import { TASKS } from '../tasks';
-import { isFinal } from '../rounds/live-rounds';
 
 /** Pruning resumes in the next run after this long, so that a backlog does not delay the removal of rounds. */
 const MAX_PRUNE_MS = 30_000;
@@ -57,7 +56,7 @@ async function deleteExpiredData(
   const { journal, store } = runtime;
   clock.sample();
   for (const [key, round] of [...journal.state.rounds]) {
-    if (!isFinal(round.phase)) continue;
+    if (!isFinalPhase(round.phase)) continue;
     const record = await store.finishedRound(key);
     // If the phase has changed since the record was written, a new record is about to replace it.
     if (record?.phase !== round.phase || record.finishedAtMs > clock.before(retention.finishedRoundRetentionMs))

@@ -22,12 +22,6 @@ export const waitOfPhase: Partial<Record<RoundPhase, 'contributions' | 'reports'
   answering: 'answers',
 };
 
-/**
- * Returns whether the coordinator has nothing more to do in a phase. Late votes can still decide an undecided round.
- */
-export const isFinal = (phase: RoundPhase): boolean =>
-  phase === 'published' || phase === 'aborted' || phase === 'undecided';
-
 /** Returns the cluster's rounds that are accepting contributions, in ascending order. */
 export const collectingRounds = (state: CoordinatorState, cluster: string): RoundState[] =>
   [...state.rounds.values()]

@@ -33,8 +33,9 @@ import {
   transcriptMessage,
   voteBodyMessage,
 } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type RuntimeState } from '../runtime-state';
-import { isFinal, recordedStatus } from './live-rounds';
+import { recordedStatus } from './live-rounds';
 import { type RoundStore } from '../store/round-store';
 
 interface ProvableRound {
@@ -158,7 +159,7 @@ export class ViewSource {
   async views(key: string, round: RoundState, member: MemberIndex, closing?: Signed): Promise<Bytes> {
     const isInvalid = !round.headersRoot || member >= round.verified.epoch.size;
     const shown = isInvalid ? new Map<PartyId, ShownContribution>() : await this.loadShown(key);
-    if (isFinal(round.phase)) this.forget(key);
+    if (isFinalPhase(round.phase)) this.forget(key);
     const getShownContribution = (party: PartyId): ShownContribution => {
       const found = shown.get(party);
       if (!found) throw new SecaggError('internal', 'an accepted contribution is missing from the store', { party });

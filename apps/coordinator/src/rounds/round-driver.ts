@@ -23,11 +23,11 @@ import {
   tickRound,
 } from '@secagg/protocol';
 import { type Bytes, type PartyId } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { getRoundKey } from '../journal/journal-entries';
 import { type RuntimeState } from '../runtime-state';
 import { type RoundStore } from '../store/round-store';
 import { TASKS } from '../tasks';
-import { isFinal } from './live-rounds';
 
 /** How often live rounds are checked for timeouts, in milliseconds. */
 const TICK_MS = 50;
@@ -56,7 +56,7 @@ export class RoundDriver implements Part {
       if (journal.state.rounds.get(key)?.phase !== 'answering') this.answerTurns.delete(key);
     for (const [key, round] of journal.state.rounds) {
       if (round.phase === 'answering') this.notifyTurnChange(key, round);
-      if (!isFinal(round.phase)) tasks.runIfIdle(TASKS.roundProgress, () => this.advanceRound(key), key);
+      if (!isFinalPhase(round.phase)) tasks.runIfIdle(TASKS.roundProgress, () => this.advanceRound(key), key);
     }
   }
 
@@ -71,12 +71,12 @@ export class RoundDriver implements Part {
     const { journal, contributionStore, context, now } = this.runtime;
     await journal.recordIfDue((state) => {
       const round = state.rounds.get(key);
-      if (!round || isFinal(round.phase)) return [];
+      if (!round || isFinalPhase(round.phase)) return [];
       return tickRound(state, context, key, now(), contributionStore.known(key, round));
     });
     const round = journal.state.rounds.get(key);
     // On replicas the state has no sums, and background tasks aggregate and publish instead (replicas/tasks.ts).
-    if (round?.sums && !isFinal(round.phase) && isOpenable(round)) await publish(this.runtime, key, round);
+    if (round?.sums && !isFinalPhase(round.phase) && isOpenable(round)) await publish(this.runtime, key, round);
   }
 
   /**

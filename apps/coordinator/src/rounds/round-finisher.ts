@@ -22,7 +22,7 @@ import {
   type VerifiedDecision,
 } from '@secagg/protocol';
 import { decisionMessage, SecaggError } from '@secagg/schema';
-import { addBounds, omitWatchKeys } from '@secagg/schema/internal';
+import { addBounds, isFinalPhase, omitWatchKeys } from '@secagg/schema/internal';
 import { addRound, type PollRecords } from '../fleet/round-attendance';
 import { countRound } from '../fleet/scores';
 import { encodeSummary } from '../results/round-summaries';
@@ -31,7 +31,6 @@ import { type AttendanceHistory } from '../store/attendance-store';
 import { type FinishedRound, type RoundOutput } from '../store/round-store';
 import { encodeOutline } from '../store/transcript-parts';
 import { TASKS } from '../tasks';
-import { isFinal } from './live-rounds';
 
 /** The maximum wait for a transcript that is being written, and the polling interval during that wait. */
 const MAX_WAIT_MS = 8000;
@@ -106,14 +105,14 @@ export class RoundFinisher {
   /** Returns the round if it has finished but its stored record is missing or out of date. */
   private async findUnwrittenRound(key: string): Promise<RoundState | undefined> {
     const round = this.runtime.journal.state.rounds.get(key);
-    if (!round || !isFinal(round.phase)) return undefined;
+    if (!round || !isFinalPhase(round.phase)) return undefined;
     const record = await this.runtime.store.finishedRound(key);
     return record?.phase === round.phase ? undefined : round;
   }
 
   private finishInBackground(key: string): void {
     const round = this.runtime.journal.state.rounds.get(key);
-    if (!round || !isFinal(round.phase)) return;
+    if (!round || !isFinalPhase(round.phase)) return;
     // If a late vote decides the round during a write, its event makes the task run again.
     void this.runtime.tasks.runUntilDone(TASKS.roundRecord, () => this.finishOnce(key), key);
   }

@@ -5,8 +5,9 @@
 import { type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
 import { type RoundState } from '@secagg/protocol';
 import { type MemberIndex, type PartyId } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { formatTime } from '../conditions/format';
-import { isFinal, waitOfPhase } from './live-rounds';
+import { waitOfPhase } from './live-rounds';
 
 /** The maximum number of parties listed per step. In a large fleet, a sample is enough to see who is missing. */
 const MAX_LISTED_PARTIES = 100;
@@ -65,7 +66,7 @@ export function describeProgress(
 function getStepState(step: StepName, round: RoundState): StepState {
   const { phase } = round;
   if (step === 'audits') {
-    if (phase !== 'published') return isFinal(phase) ? 'skipped' : 'pending';
+    if (phase !== 'published') return isFinalPhase(phase) ? 'skipped' : 'pending';
     // Members recompute the published result and sign an attestation.
     return round.outcomes.size >= round.verified.epoch.threshold ? 'done' : 'running';
   }
@@ -87,7 +88,7 @@ function getPastStepState(step: Exclude<StepName, 'audits'>, round: RoundState):
       if (proposal) return 'done';
       return abortReason === 'no_valid_proposal' ? 'failed' : 'skipped';
     case 'votes':
-      return !decision && isFinal(phase) ? 'failed' : 'done';
+      return !decision && isFinalPhase(phase) ? 'failed' : 'done';
     case 'answers':
       return decision?.body.kind === 'ready' ? 'failed' : 'skipped';
   }

@@ -1,9 +1,9 @@
 /** Emits an OpenTelemetry span at the end of each phase of a round, and another at the end of the whole round. */
 import { type Traces } from '@secagg/host';
 import { type RoundState } from '@secagg/protocol';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { getRoundKey } from '../journal/journal-entries';
 import { type RuntimeState } from '../runtime-state';
-import { isFinal } from './live-rounds';
 
 /** The phase in which a round was last seen. Its span has not been emitted yet. */
 interface OpenSpan {
@@ -15,7 +15,7 @@ export function traceRounds({ journal, now }: Pick<RuntimeState, 'journal' | 'no
   const openSpans = new Map<string, OpenSpan>();
   // If a phase began before this process started, trace only the remainder.
   for (const [key, { phase }] of journal.state.rounds) {
-    if (!isFinal(phase)) openSpans.set(key, { phase, startMs: now() });
+    if (!isFinalPhase(phase)) openSpans.set(key, { phase, startMs: now() });
   }
 
   journal.onEvent((event, isFromOtherReplica) => {
@@ -29,7 +29,7 @@ export function traceRounds({ journal, now }: Pick<RuntimeState, 'journal' | 'no
     const span = openSpans.get(key);
     if (!span) {
       const startMs = event.type === 'round-announced' ? announcedMs : now();
-      if (!isFinal(phase)) openSpans.set(key, { phase, startMs });
+      if (!isFinalPhase(phase)) openSpans.set(key, { phase, startMs });
       return;
     }
     if (span.phase === phase) return;
@@ -37,7 +37,7 @@ export function traceRounds({ journal, now }: Pick<RuntimeState, 'journal' | 'no
     // Every replica follows the phases, but only the one that performed the step emits the spans.
     const endMs = now();
     if (!isFromOtherReplica) traces.step(key, span.phase, span.startMs, endMs);
-    if (isFinal(phase)) {
+    if (isFinalPhase(phase)) {
       openSpans.delete(key);
       if (!isFromOtherReplica) traces.round(key, phase, announcedMs, endMs);
     } else {

@@ -1,10 +1,10 @@
 /** Detects a late result from the journal, so that every replica agrees and a restart changes nothing. */
 import { type Condition } from '@secagg/conditions';
 import { type CoordinatorState, pastRounds } from '@secagg/protocol';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type TriggeredCluster } from '../cluster-config';
 import { resultOverdue } from '../conditions/schedule-conditions';
 import { getActiveDuration } from '../planning/duration';
-import { isFinal } from '../rounds/live-rounds';
 import { type NextRound } from './next-round';
 
 /** A round waits up to ten minutes for absent routers, and the committee has 5 to 14 minutes to decide. */
@@ -25,7 +25,7 @@ export function checkOverdue(
   const skipped = state.numbering.skippedTo.get(cluster) ?? 0;
   for (const { phase, verified } of state.rounds.values()) {
     const { cluster: own, round, deadline_ms: deadlineMs } = verified.config;
-    if (own === cluster && round > Math.max(ended, skipped) && !isFinal(phase) && nowMs > deadlineMs + GRACE_MS)
+    if (own === cluster && round > Math.max(ended, skipped) && !isFinalPhase(phase) && nowMs > deadlineMs + GRACE_MS)
       return [resultOverdue({ ...facts, cause: 'unfinished', round })];
   }
   if (trigger.kind === 'manual' || next.finishedAfter !== undefined) return [];

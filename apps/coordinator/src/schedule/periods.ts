@@ -9,10 +9,10 @@
 import { type CoordinatorState, type FleetView, pastRounds } from '@secagg/protocol';
 import { getPeriodMinimum } from '@secagg/protocol/internal';
 import { SecaggError } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan } from '../cluster-config';
 import { listInvalidSenders } from '../fleet/invalid-inputs';
 import { eligibleRouters, findCluster } from '../fleet/routers';
-import { isFinal } from '../rounds/live-rounds';
 
 /** The longest delay of a round for the sake of nodes that it does not need. */
 export const MAX_WAIT_MS = 600_000;
@@ -95,7 +95,7 @@ export function findNextPeriod(state: CoordinatorState, plan: ClusterPlan, marks
 /** The period of a round ends at the round's time, so a new period must not start before any of these times. */
 export function listRoundTimesInProgress({ rounds }: CoordinatorState, cluster: string): number[] {
   return [...rounds.values()]
-    .filter(({ phase, verified }) => verified.config.cluster === cluster && !isFinal(phase))
+    .filter(({ phase, verified }) => verified.config.cluster === cluster && !isFinalPhase(phase))
     .map(({ verified }) => verified.config.round_time_ms);
 }
 

@@ -5,7 +5,7 @@
 import { asSecaggError } from '@secagg/http';
 import { announceRound, type CoordinatorEvent, type CoordinatorState, pastRounds, type Step } from '@secagg/protocol';
 import { type OpenRound, type ProblemCode, roundConfigMessage, type SecaggError, type Signed } from '@secagg/schema';
-import { clamp } from '@secagg/schema/internal';
+import { clamp, isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger, type TriggeredCluster } from '../cluster-config';
 import { type RuntimeState } from '../runtime-state';
 import { type WaitingRouters } from '../fleet/waiting-routers';
@@ -14,7 +14,7 @@ import { TASKS } from '../tasks';
 import { withAdaptiveMinimum } from '../planning/adaptive-minimum';
 import { withTargetCost } from '../planning/round-cost';
 import { getActiveDuration } from '../planning/duration';
-import { collectingRounds, isFinal, liveRound, toOpenRound } from '../rounds/live-rounds';
+import { collectingRounds, liveRound, toOpenRound } from '../rounds/live-rounds';
 import { nextDue, type NextRound, type Deferral, type Situation, waitsFor } from './next-round';
 import { withRosterLimit } from '../planning/participant-limit';
 import { PeriodWaits } from './period-wait';
@@ -153,7 +153,7 @@ export class RoundTriggers {
   private reportDeferral(state: CoordinatorState, plan: ClusterPlan, trigger: Trigger): void {
     const { cluster } = plan;
     for (const { phase, verified: round } of state.rounds.values())
-      if (round.config.cluster === cluster && !isFinal(phase)) return;
+      if (round.config.cluster === cluster && !isFinalPhase(phase)) return;
     const found = this.findStart(state, plan, trigger, this.situation(state, cluster))?.deferral;
     const before = this.reportedDeferrals.get(cluster);
     this.reportedDeferrals.set(cluster, found?.reason);

@@ -6,8 +6,8 @@
  * starts at the previous result. `maxRounds` counts published rounds, because round numbers include aborts.
  */
 import { type CoordinatorState, pastRounds, roundKey } from '@secagg/protocol';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type ClusterPlan, type Trigger } from '../cluster-config';
-import { isFinal } from '../rounds/live-rounds';
 
 /** The longest time that nodes get to reconnect and fetch the last result after the coordinator has started. */
 const MAX_START_DELAY_MS = 60_000;
@@ -21,7 +21,7 @@ export const isScheduleFinished = (state: CoordinatorState, { cluster, maxRounds
 /** Returns true if the cluster sums vectors and its latest round has not finished. */
 export function isAwaitingResult(state: CoordinatorState, { cluster, vector }: ClusterPlan, nowMs: number): boolean {
   const latest = vector && state.rounds.get(roundKey(cluster, pastRounds(state, cluster).announced));
-  if (!latest || isFinal(latest.phase)) return false;
+  if (!latest || isFinalPhase(latest.phase)) return false;
   return nowMs < latest.verified.config.deadline_ms + MAX_RESULT_WAIT_MS;
 }
 

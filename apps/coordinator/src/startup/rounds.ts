@@ -1,7 +1,7 @@
 /** Creates the parts that advance a round after its announcement, and that store and serve its result. */
+import { isFinalPhase } from '@secagg/schema/internal';
 import { EvidenceRecorder } from '../fleet/misbehaviour';
 import { RegressionReports } from '../results/regression-reports';
-import { isFinal } from '../rounds/live-rounds';
 import { ProofSource, ViewSource } from '../rounds/proofs';
 import { RoundLister, ServedSignals } from '../results/results';
 import { RoundDriver } from '../rounds/round-driver';
@@ -47,7 +47,7 @@ export function createRoundParts({ runtime, presence, scores, logger, metrics, o
 
 /** Caches the contributions that committee members download, until their round has finished. */
 function createViewSource({ journal, store }: RuntimeState): ViewSource {
-  const hasFinished = (key: string) => isFinal(journal.state.rounds.get(key)?.phase ?? 'published');
+  const hasFinished = (key: string) => isFinalPhase(journal.state.rounds.get(key)?.phase ?? 'published');
   const views = new ViewSource(store, hasFinished);
   journal.onEvent((event) => {
     if ('key' in event && hasFinished(event.key)) views.forget(event.key);

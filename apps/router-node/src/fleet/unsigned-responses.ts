@@ -4,6 +4,7 @@
  */
 import { pause } from '@secagg/client';
 import { type RoundStatus } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { type Node } from '../node';
 import { assertSecaggError } from '../connection/coordinator-contact';
 
@@ -67,7 +68,7 @@ export async function pollRoundStatus(
 
 /** Returns true if the coordinator reports the round as finished. An `undecided` round may still be decided later. */
 export const isReportedFinished = (reported: ReportedStatus): boolean =>
-  reported === 'unknown' || (reported !== 'away' && ['published', 'aborted', 'undecided'].includes(reported.phase));
+  reported === 'unknown' || (reported !== 'away' && isFinalPhase(reported.phase));
 
 const MAX_BACKOFF_MS = 600_000;
 

@@ -8,7 +8,7 @@ import {
   SecaggError,
   transcriptMessage,
 } from '@secagg/schema';
-import { checkOptions, DAY_MS } from '@secagg/schema/internal';
+import { checkOptions, DAY_MS, isFinalPhase } from '@secagg/schema/internal';
 import { type ImplausibleGroup } from '../accountability/robust/plausibility';
 import { auditTranscript } from '../auditor/audit-round';
 import { epochInForce, releaseEpochs, startEpoch } from '../core/coordinator/epochs';
@@ -327,7 +327,7 @@ export class SecureRewardAggregatorCoordinator implements RoundSource {
       const { steps } = party;
       party.tick(clock());
       if (party.steps !== steps) this.endpoint.notify();
-      return ['published', 'aborted', 'undecided'].includes(round.phase);
+      return isFinalPhase(round.phase);
     }, options.committeeMs);
     const outcome = this.finishRound(key);
     // Stop requesting work for a round that timed out, because its result would never be delivered.

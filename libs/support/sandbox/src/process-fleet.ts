@@ -10,6 +10,7 @@ import { FleetFiles } from '@secagg/fixtures/fleet';
 import { type ProcessSpec, type ServiceProcess } from '@secagg/fixtures/processes';
 import { type Identity } from '@secagg/protocol';
 import { type OpenRound, type OperatorRequest, roundConfigMessage, type RoundPhase } from '@secagg/schema';
+import { isFinalPhase } from '@secagg/schema/internal';
 import { Launcher } from './launcher';
 import { pollUntil } from '@secagg/test-support/wait';
 
@@ -90,7 +91,7 @@ export abstract class ProcessFleet extends FleetFiles {
   waitForOutcome(round: number, limitMs = 120_000): Promise<RoundPhase> {
     return this.waitFor(`round ${round} to finish`, 'coordinator', limitMs, async () => {
       const phase = (await this.api.roundStatus(this.cluster, round, { waitMs: 25_000 }))?.phase;
-      return phase === 'published' || phase === 'aborted' || phase === 'undecided' ? phase : undefined;
+      return phase && isFinalPhase(phase) ? phase : undefined;
     });
   }
 
