@@ -6,6 +6,7 @@ import { buffer as readAll } from 'node:stream/consumers';
 import { expandHome } from '@secagg/host';
 import { sameDocument } from '@secagg/protocol';
 import { enrolmentRequestMessage, type InvitationToken, unlessRefused } from '@secagg/schema';
+import { formatShortList } from '@secagg/schema/internal';
 import { CommandError, UsageError } from '../output';
 import {
   getInvitedId,
@@ -81,9 +82,7 @@ function findInFile(file: string, location: NodeLocation, warn: (text: string) =
 
 function listInvitees(tokens: ReadonlyMap<string, InvitationToken>): string {
   if (tokens.size === 0) return '';
-  const shown = [...tokens.keys()].slice(0, MAX_NAMES_SHOWN);
-  const rest = tokens.size > shown.length ? ` and ${tokens.size - shown.length} more` : '';
-  return `, only for ${shown.join(', ')}${rest}`;
+  return `, only for ${formatShortList([...tokens.keys()], MAX_NAMES_SHOWN)}`;
 }
 
 const readChosenId = (): string | undefined => process.env.SECAGG_ID?.trim();

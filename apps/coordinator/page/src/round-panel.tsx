@@ -2,7 +2,7 @@
 import { type ListedRound, type Overview, type RoundProgress, type RoundStep } from '@secagg/coordinator-api';
 import { type Polled } from '@secagg/dashboard/api/request';
 import { formatTime, formatCountdown, formatDuration } from '@secagg/dashboard/parts/format';
-import { isFinalPhase } from '@secagg/schema/internal';
+import { formatOmitted, isFinalPhase } from '@secagg/schema/internal';
 import { type VNode } from 'preact';
 import { Command, Empty, Loaded, Panel, Sign, Status, type Tone } from '@secagg/dashboard/parts/panel';
 
@@ -124,7 +124,7 @@ function Parties({ parties, more }: Pick<RoundStep, 'parties' | 'more'>) {
         return [
           <li key={state} class={state}>
             {label} {shown.join(', ')}
-            {others > 0 ? ` and ${others} more` : ''}
+            {formatOmitted(others)}
           </li>,
         ];
       })}

@@ -1,4 +1,4 @@
-import { HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
+import { formatShortList, HOUR_MS, MINUTE_MS } from '@secagg/schema/internal';
 
 export const formatTime = (ms: number | undefined): string | null =>
   ms === undefined ? null : new Date(ms).toISOString();
@@ -6,8 +6,7 @@ export const formatTime = (ms: number | undefined): string | null =>
 export const formatDate = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 
 /** Formats a list of names, truncated after the first `limit`. */
-export const formatNames = (all: readonly string[], limit = 3): string =>
-  all.length > limit ? `${all.slice(0, limit).join(', ')} and ${all.length - limit} more` : all.join(', ');
+export const formatNames = (all: readonly string[], limit = 3): string => formatShortList(all, limit);
 
 /** Returns a suffix that names the missing parties. The list is empty if the caller may not see them. */
 export const formatMissing = (names: readonly string[]): string =>

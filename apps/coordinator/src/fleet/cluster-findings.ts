@@ -3,6 +3,7 @@ import { type Condition } from '@secagg/conditions';
 import { type ListedRound } from '@secagg/coordinator-api';
 import { describeMissingPeriods, findPeriodsConflict } from '@secagg/protocol/internal';
 import { type ClusterPolicy } from '@secagg/schema';
+import { formatOmitted } from '@secagg/schema/internal';
 import {
   type Excuse,
   insufficientParticipants,
@@ -44,7 +45,7 @@ const LIMITS: Readonly<Record<string, string>> = {
 function formatAbsent({ absent }: ClusterFacts, round: number | undefined): string {
   if (!absent || absent.round !== round) return '';
   const { count, ids } = absent;
-  return ` (no contribution from ${ids.join(', ')}${count > ids.length ? ` and ${count - ids.length} more` : ''})`;
+  return ` (no contribution from ${ids.join(', ')}${formatOmitted(count - ids.length)})`;
 }
 
 function checkLastRound(facts: ClusterFacts): Condition[] {

@@ -1,4 +1,5 @@
 import { type RoutingDecisions } from '@secagg/client';
+import { formatShortList } from '@secagg/schema/internal';
 
 type Decision = Pick<RoutingDecisions['decisions'][number], 'reason' | 'explanation' | 'switched_from'>;
 
@@ -27,9 +28,8 @@ export function explainDecision({ reason, explanation, switched_from: previous }
   if (previous !== null) lines.push(`the conversation had to leave ${previous}`);
   for (const cause of new Set(losers.map((loser) => loser.rule))) {
     const names = losers.filter((loser) => loser.rule === cause).map(({ model }) => model);
-    const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : '';
     const why = RULES[cause]?.[1] ?? (cause === rule ? undefined : (RULES[cause]?.[0] ?? cause));
-    lines.push(`${names.slice(0, MAX_NAMES).join(', ')}${more} scored higher${why ? ` (${why})` : ''}`);
+    lines.push(`${formatShortList(names, MAX_NAMES)} scored higher${why ? ` (${why})` : ''}`);
   }
   return lines;
 }

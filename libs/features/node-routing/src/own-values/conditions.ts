@@ -1,5 +1,6 @@
 /** The conditions that follow from comparing the gateway with the other members. */
 import { defineCondition } from '@secagg/conditions';
+import { formatShortList } from '@secagg/schema/internal';
 
 const MAX_MODELS = 3;
 const LABELS: Readonly<Record<string, string>> = { success_rate: 'success rate', quality_score: 'quality' };
@@ -16,11 +17,10 @@ export const belowFleet = defineCondition<readonly LowerModel[]>({
     "In the last four rounds, a model's success rate or quality was clearly lower here than at the other members.",
   severity: 'note',
   detail: (models) => {
-    const named = models
-      .slice(0, MAX_MODELS)
-      .map(({ model, measures }) => `${model} (${measures.map((measure) => LABELS[measure]).join(' and ')})`);
-    const more = models.length > MAX_MODELS ? ` and ${models.length - MAX_MODELS} more` : '';
-    return `in recent rounds, this gateway's results were clearly lower than the other members' for ${named.join(', ')}${more}`;
+    const named = models.map(
+      ({ model, measures }) => `${model} (${measures.map((measure) => LABELS[measure]).join(' and ')})`,
+    );
+    return `in recent rounds, this gateway's results were clearly lower than the other members' for ${formatShortList(named, MAX_MODELS)}`;
   },
   remedies: () => [
     { actor: 'node_owner', text: "select the model in the dashboard's table for details" },

@@ -1,6 +1,7 @@
 import { type Condition } from '@secagg/conditions';
 import { normaliseName } from '@secagg/gateway-formats/normalise-name';
 import { WARNING_TTL_MS } from '@secagg/node-feature/warning';
+import { formatOmitted } from '@secagg/schema/internal';
 import { type RoutingHost } from '../host';
 import { modelNotInCatalogue } from '../conditions';
 
@@ -33,7 +34,6 @@ export class ModelsInUse {
       const match = similar.get(normaliseName(model));
       return match === undefined ? model : `${model} (did you mean ${match}?)`;
     });
-    const more = missing.length > MODELS_SHOWN ? ` and ${missing.length - MODELS_SHOWN} more` : '';
-    return [modelNotInCatalogue({ models: shown.join(', ') + more })];
+    return [modelNotInCatalogue({ models: shown.join(', ') + formatOmitted(missing.length - shown.length) })];
   }
 }

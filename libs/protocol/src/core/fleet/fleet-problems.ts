@@ -1,6 +1,7 @@
 /** Diagnoses, for `/readyz`, why the verified fleet documents prevent a party from taking part. */
 import { identityPublicKey } from '@secagg/crypto';
 import { type ClusterPolicy, type NotReady, type Role, SecaggError, unlessRefused } from '@secagg/schema';
+import { formatShortList } from '@secagg/schema/internal';
 import { type Identity, sameBytes } from '../wire/documents';
 import { minCommitteeSize, serveTogether } from '../epoch/verified-epoch';
 import { certificateOf, type FleetView, ownKey } from './fleet-view';
@@ -126,7 +127,4 @@ export function nameProblems(
   return problems;
 }
 
-const formatIds = (ids: readonly string[]): string =>
-  ids.length <= MAX_NAMES_SHOWN
-    ? ids.join(', ')
-    : `${ids.slice(0, MAX_NAMES_SHOWN).join(', ')} and ${ids.length - MAX_NAMES_SHOWN} more`;
+const formatIds = (ids: readonly string[]): string => formatShortList(ids, MAX_NAMES_SHOWN);
