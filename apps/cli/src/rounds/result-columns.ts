@@ -5,27 +5,28 @@ import { type DisplayedQuantity, type DisplayedValue, readDisplayedValue } from 
 export interface ResultColumn {
   readonly quantity: DisplayedQuantity;
   readonly heading: string;
-  readonly csvName: string;
   /** Converts a signal's value to the column's unit. */
   readonly factor: number;
 }
 
 /** The median precedes the mean, because a minority of false requests cannot move the median far. */
 const DEFINITIONS: Readonly<Record<DisplayedQuantity, Omit<ResultColumn, 'quantity'>>> = {
-  total_samples: { heading: 'requests', csvName: 'counted_requests', factor: 1 },
-  success_rate: { heading: 'success %', csvName: 'success_percent', factor: 100 },
-  quality_score: { heading: 'quality', csvName: 'quality', factor: 1 },
-  latency_p50: { heading: 'median s', csvName: 'latency_p50_s', factor: 1 },
-  latency_p95: { heading: 'p95 s', csvName: 'latency_p95_s', factor: 1 },
-  avg_latency: { heading: 'mean latency s', csvName: 'latency_mean_s', factor: 1 },
-  cost_efficiency: { heading: 'USD/1M tokens', csvName: 'mean_usd_per_1m_tokens', factor: 1e6 },
-  speed_p50: { heading: 'tokens/s', csvName: 'speed_p50_tokens_per_s', factor: 1 },
+  total_samples: { heading: 'requests', factor: 1 },
+  success_rate: { heading: 'success %', factor: 100 },
+  quality_score: { heading: 'quality', factor: 1 },
+  latency_p50: { heading: 'median s', factor: 1 },
+  latency_p95: { heading: 'p95 s', factor: 1 },
+  avg_latency: { heading: 'mean latency s', factor: 1 },
+  cost_efficiency: { heading: 'USD/1M tokens', factor: 1e6 },
+  speed_p50: { heading: 'tokens/s', factor: 1 },
 };
 
-export const RESULT_COLUMNS: readonly ResultColumn[] = Object.entries(DEFINITIONS).map(([quantity, column]) => ({
-  ...column,
-  quantity: quantity as DisplayedQuantity,
-}));
+export const getResultColumn = (quantity: DisplayedQuantity): ResultColumn => ({ ...DEFINITIONS[quantity], quantity });
+
+/** The columns in the order of the table. result-csv.ts has its own order and headings. */
+export const RESULT_COLUMNS: readonly ResultColumn[] = (Object.keys(DEFINITIONS) as DisplayedQuantity[]).map(
+  getResultColumn,
+);
 
 /** Returns a value in its column's unit, or undefined if it is withheld or not collected. */
 export function readCell(

@@ -1,26 +1,56 @@
 /** Writes verified results as CSV, with one row for each round and model–task pair. */
 import { type PublishedSignal } from '@secagg/client';
 import { splitSignalKey } from '@secagg/schema';
-import { type DisplayedValue } from '@secagg/schema/internal';
-import { readCell, RESULT_COLUMNS, type ResultColumn } from './result-columns';
+import { type DisplayedQuantity, type DisplayedValue } from '@secagg/schema/internal';
+import { getResultColumn, readCell } from './result-columns';
 
-/** Scripts read columns by position, so those that were added after the first release follow `withheld`. */
-const LATER_COLUMNS = RESULT_COLUMNS.filter(({ quantity }) => quantity === 'speed_p50');
-const FIRST_COLUMNS = RESULT_COLUMNS.filter((column) => !LATER_COLUMNS.includes(column));
+/** One model–task pair in one round. */
+interface Row {
+  readonly result: PublishedSignal;
+  readonly key: string;
+  /** Present if the whole pair is withheld. */
+  readonly withheldReason: string | undefined;
+}
 
-const listHeadings = ({ csvName }: ResultColumn): string[] => [csvName, `${csvName}_low`, `${csvName}_high`];
-const HEADINGS = [
-  'round',
-  'time',
-  'routers',
-  'model',
-  'task',
-  ...FIRST_COLUMNS.flatMap(listHeadings),
-  'latency_of',
-  'withheld',
-  ...LATER_COLUMNS.flatMap(listHeadings),
-  'latency_limit_s',
+/** Adjacent columns whose cells are computed together. */
+interface ColumnGroup {
+  readonly headings: readonly string[];
+  readonly format: (row: Row) => readonly (string | number)[];
+}
+
+/** Scripts read columns by position, so append new columns, and never move or remove one. */
+const COLUMNS: readonly ColumnGroup[] = [
+  defineColumn('round', ({ result }) => result.signal.aggregation_round),
+  defineColumn('time', ({ result }) => result.signal.timestamp),
+  defineColumn('routers', ({ result }) => result.signal.participant_count),
+  defineColumn('model', ({ key }) => quoteName(splitSignalKey(key).model)),
+  defineColumn('task', ({ key }) => quoteName(splitSignalKey(key).task)),
+  defineEstimate('counted_requests', 'total_samples'),
+  defineEstimate('success_percent', 'success_rate'),
+  defineEstimate('quality', 'quality_score'),
+  defineEstimate('latency_p50_s', 'latency_p50'),
+  defineEstimate('latency_p95_s', 'latency_p95'),
+  defineEstimate('latency_mean_s', 'avg_latency'),
+  defineEstimate('mean_usd_per_1m_tokens', 'cost_efficiency'),
+  defineColumn('latency_of', ({ result }) => result.latency_of ?? 'all'),
+  defineColumn('withheld', ({ withheldReason }) => withheldReason ?? ''),
+  defineEstimate('speed_p50_tokens_per_s', 'speed_p50'),
+  defineColumn('latency_limit_s', formatLatencyLimit),
 ];
+
+function defineColumn(heading: string, format: (row: Row) => string | number): ColumnGroup {
+  return { headings: [heading], format: (row) => [format(row)] };
+}
+
+/** An estimate has three columns: its value, and the two ends of its interval. */
+function defineEstimate(heading: string, quantity: DisplayedQuantity): ColumnGroup {
+  const column = getResultColumn(quantity);
+  return {
+    headings: [heading, `${heading}_low`, `${heading}_high`],
+    format: ({ result, key }) => formatCells(readCell(result, key, column)),
+  };
+}
+
 const MAX_DECIMALS = 6;
 
 /** A spreadsheet can read these names as a formula, a number, a truth value or a date, even in quotes. */
@@ -46,24 +76,23 @@ function formatCells(cell: DisplayedValue | undefined): string[] {
   return high === Infinity ? ['', formatNumber(low), ''] : [value, low, high].map(formatNumber);
 }
 
-function formatRows(result: PublishedSignal): string[] {
-  const { aggregation_round: round, timestamp, participant_count: routers, reward_signals: entries } = result.signal;
-  const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
-  return [...Object.keys(entries), ...reasons.keys()].sort().map((key) => {
-    const { model, task } = splitSignalKey(key);
-    const [values, laterValues] = [FIRST_COLUMNS, LATER_COLUMNS].map((columns) =>
-      columns.flatMap((column) => formatCells(readCell(result, key, column))),
-    );
-    const notes = [result.latency_of ?? 'all', reasons.get(key) ?? ''];
-    const limit = reasons.has(key) ? undefined : result.details[key].latency_limit_s;
-    const later = [...laterValues, limit === undefined ? '' : formatNumber(limit)];
-    return [round, timestamp, routers, quoteName(model), quoteName(task), ...values, ...notes, ...later].join(',');
-  });
+function formatLatencyLimit({ result, key, withheldReason }: Row): string {
+  const limit = withheldReason === undefined ? result.details[key].latency_limit_s : undefined;
+  return limit === undefined ? '' : formatNumber(limit);
 }
+
+function listRows(result: PublishedSignal): Row[] {
+  const reasons = new Map(result.withheld.filter(({ measure }) => !measure).map(({ key, reason }) => [key, reason]));
+  const keys = [...Object.keys(result.signal.reward_signals), ...reasons.keys()].sort();
+  return keys.map((key) => ({ result, key, withheldReason: reasons.get(key) }));
+}
+
+const formatRow = (row: Row): string => COLUMNS.flatMap(({ format }) => format(row)).join(',');
 
 /** @param results the served result of each round, in the order of the rows */
 export function formatResultCsv(results: readonly PublishedSignal[]): string {
-  const text = [HEADINGS.join(','), ...results.flatMap(formatRows)].join('\n');
+  const header = COLUMNS.flatMap(({ headings }) => headings).join(',');
+  const text = [header, ...results.flatMap(listRows).map(formatRow)].join('\n');
   // Excel needs a byte order mark to recognise UTF-8.
   return /\P{ASCII}/u.test(text) ? `\ufeff${text}` : text;
 }

@@ -2,6 +2,7 @@ import { type PublishedSignal } from '@secagg/client';
 import { serveSignal } from '@secagg/coordinator-api';
 import { accumulate, defaultFields, type RewardSignal, type RoundLayout } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout } from '@secagg/schema/internal';
+import { RESULT_COLUMNS } from './result-columns';
 import { formatResultCsv } from './result-csv';
 import { formatResultTable, annotateNoisyValues } from './result-output';
 
@@ -173,4 +174,23 @@ it("states each round's definition of latency in the CSV", () => {
   const before = { ...createResult(), withheld: [] };
   const lines = formatResultCsv([before, { ...before, latency_of: 'successes' }]).split('\n');
   expect(lines.map((line) => line.split(',')[26])).toEqual(['latency_of', 'all', 'successes']);
+});
+
+describe("the CSV's header", () => {
+  const headings = formatResultCsv([]).split(',');
+
+  it('starts with the released columns, in their order', () => {
+    const withInterval = (name: string): string[] => [name, `${name}_low`, `${name}_high`];
+    const released = [
+      ...['round', 'time', 'routers', 'model', 'task'],
+      ...['counted_requests', 'success_percent', 'quality'].flatMap(withInterval),
+      ...['latency_p50_s', 'latency_p95_s', 'latency_mean_s', 'mean_usd_per_1m_tokens'].flatMap(withInterval),
+      ...['latency_of', 'withheld', ...withInterval('speed_p50_tokens_per_s'), 'latency_limit_s'],
+    ];
+    expect(headings.slice(0, released.length)).toEqual(released);
+  });
+
+  it('has an estimate for each column of the table', () => {
+    expect(headings.filter((heading) => heading.endsWith('_low'))).toHaveLength(RESULT_COLUMNS.length);
+  });
 });
