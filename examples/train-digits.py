@@ -1,4 +1,4 @@
-"""One of ten parties that train a digit classifier with per-example privacy. See docs/reference/vectors.md.
+"""One of ten parties that train a digit classifier with per-example privacy. See docs/features/vectors.md.
 
 Set PARTY (0 to 9), ROUTER_NODE_URL, and ROUTER_NODE_TOKEN if the node has a token. Needs scikit-learn.
 """

@@ -2,7 +2,7 @@
 # See docs/reference/deploy.md, "Several proxy replicas".
 name: secagg-shared
 
-x-proxy: &proxy # docs/reference/litellm.md lists the versions with which the hook is tested.
+x-proxy: &proxy # docs/features/litellm.md lists the versions with which the hook is tested.
   image: ghcr.io/berriai/litellm:v1.114.1
   command: [--config, /etc/litellm/config.yaml]
   restart: unless-stopped

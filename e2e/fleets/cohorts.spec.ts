@@ -44,8 +44,8 @@ beforeAll(async () => {
   const port = await freePort();
   parentUrl = `http://127.0.0.1:${port}`;
   client = new ParentClient({ url: parentUrl, token: PARENT_TOKEN });
-  // Use the configuration from docs/reference/cohorts.md, with these fleets' values.
-  const page = readFileSync(join(__dirname, '../../docs/reference/cohorts.md'), 'utf8');
+  // Use the configuration from docs/features/cohorts.md, with these fleets' values.
+  const page = readFileSync(join(__dirname, '../../docs/features/cohorts.md'), 'utf8');
   const values = [east, west].flatMap(({ name, cluster, url }) => [
     [`CLUSTER-OF-${name.toUpperCase()}`, cluster],
     [`CONTENT-OF-AUTHORITY.PUB-OF-${name.toUpperCase()}`, readAuthority(name)],

@@ -1,4 +1,4 @@
-/** Measures the accuracy that "Train a model" in docs/reference/vectors.md states. */
+/** Measures the accuracy that "Train a model" in docs/features/vectors.md states. */
 import { canTrain, createTrainingFleet, startTrainingFleet, train } from '../support/training';
 
 jest.setTimeout(1_200_000);

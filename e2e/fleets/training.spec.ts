@@ -1,5 +1,5 @@
 /**
- * Follows "Train a model" in docs/reference/vectors.md with ten real nodes, for the first rounds. The tests share one
+ * Follows "Train a model" in docs/features/vectors.md with ten real nodes, for the first rounds. The tests share one
  * fleet and run in order.
  */
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Follows docs/reference/vectors.md with one fleet. The tests depend on each other. */
+/** Follows docs/features/vectors.md with one fleet. The tests depend on each other. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RouterNodeClient, type VectorResult } from '@secagg/client';

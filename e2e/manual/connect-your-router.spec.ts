@@ -68,7 +68,7 @@ it('runs the LiteLLM examples, with and without the custom callback', async () =
   const [chooser] = examples(
     'Quick start',
     'yaml',
-    readFileSync(join(workspace, 'docs/guide/route-requests.md'), 'utf8'),
+    readFileSync(join(workspace, 'docs/features/route-requests.md'), 'utf8'),
   );
   const [reporter] = examples('Reporting without routing', 'yaml', litellm);
   const [callback] = (parse(chooser) as { litellm_settings: { callbacks: string[] } }).litellm_settings.callbacks;

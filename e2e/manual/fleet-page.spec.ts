@@ -5,7 +5,7 @@
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { type CoordinatorClient, type PublishedSignal, RouterNodeClient } from '@secagg/client';
 import { checkPackagedPrograms } from '@secagg/fixtures/programs';
 import { findFreePorts } from '@secagg/test-support/ports';
@@ -21,6 +21,7 @@ import { secagg } from '../../apps/cli/test/support/secagg';
 
 const root = resolve(__dirname, '../..');
 const MODELS = ['small', 'large', 'reasoning'];
+const REGRESSIONS_GUIDE = 'docs/features/detect-regressions';
 const firstRound = readGuideCommands('README', 'Start a fleet');
 /** readme-shells.spec.ts warns if zsh is missing. */
 const SHELL = spawnSync('zsh', ['--version']).error ? ['bash', '--norc'] : ['zsh', '-f'];
@@ -180,7 +181,7 @@ it("runs a member's checks", async () => {
     'in the catalogue, 0 not',
   );
   expect(await runAll(readGuideCommands('privacy', 'Check your budget'))).toContain('spent');
-  const report = await runAll(readGuideCommands('detect-regressions', 'Check for regressions'));
+  const report = await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Check for regressions'));
   expect(JSON.parse(report)).toMatchObject({ regressions: [] });
 });
 
@@ -195,7 +196,7 @@ it("prints the guide's lines for a gateway when a node joins", async () => {
 });
 
 it("lets a member audit with only its node's key", async () => {
-  const [audit] = readGuideCommands('detect-regressions', 'Verify the report');
+  const [audit] = readGuideCommands(REGRESSIONS_GUIDE, 'Verify the report');
   const { cluster } = JSON.parse(readFileSync(join(folder, 'router-0/router-node.json'), 'utf8')) as {
     cluster: string;
   };
@@ -204,7 +205,7 @@ it("lets a member audit with only its node's key", async () => {
 });
 
 it('verifies the regressions, and backs up both services', async () => {
-  expect(await runAll(readGuideCommands('detect-regressions', 'Verify the report'))).toMatch(/^VERIFIED/);
+  expect(await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Verify the report'))).toMatch(/^VERIFIED/);
   expect(await runAll(readGuideCommands('run-a-fleet', 'Back up the fleet'))).toContain('"coordinator"');
   expect(await runAll(readGuideCommands('join-a-fleet', 'Keep it running'))).toContain('"router-node"');
 });
@@ -217,11 +218,11 @@ it("predicts the standard errors of the guide's fleet", async () => {
 
 it.each([
   ['run-a-fleet', 'Choose the policy', { models: ['gpt-4o', 'gpt-4o-mini'] }],
-  ['detect-regressions', 'Watch models with comparisons', { watch: { judge: 'gpt-4o' } }],
+  [REGRESSIONS_GUIDE, 'Watch models with comparisons', { watch: { judge: 'gpt-4o' } }],
   ['use-the-libraries', 'Compute a private histogram', { vector: { length: 10, l2Bound: 1, maxExamples: 100_000 } }],
 ])('creates the fleet of %s', async (page, heading, cluster) => {
   const init = readGuideCommands(page, heading).find((command) => command.includes('fleet init'));
-  const { coordinator } = JSON.parse(await run(`${init} --dir ${page}`)) as { coordinator: string };
+  const { coordinator } = JSON.parse(await run(`${init} --dir ${basename(page)}`)) as { coordinator: string };
   expect(JSON.parse(readFileSync(join(folder, coordinator), 'utf8'))).toMatchObject({ clusters: [cluster] });
 });
 
@@ -269,12 +270,12 @@ it('adds a router and maintains the fleet', async () => {
 });
 
 it('watches models in the running fleet, and lets a member opt in', async () => {
-  await run(readGuideCommands('detect-regressions', 'Watch models with comparisons')[1]);
+  await run(readGuideCommands(REGRESSIONS_GUIDE, 'Watch models with comparisons')[1]);
   const gateway = await startMockGateway();
-  const [optIn] = readGuideCommands('detect-regressions', 'Contribute comparisons');
+  const [optIn] = readGuideCommands(REGRESSIONS_GUIDE, 'Contribute comparisons');
   const command = optIn.replace('sk-...', MOCK_KEY).replace('http://localhost:4000', gateway.url);
   expect(await run(command).finally(() => gateway.close())).toContain('About 50 prompts a day from all callers');
-  expect(await runAll(readGuideCommands('detect-regressions', 'Check or stop your comparisons'))).toContain('"off"');
+  expect(await runAll(readGuideCommands(REGRESSIONS_GUIDE, 'Check or stop your comparisons'))).toContain('"off"');
 });
 
 const configuration = () => join(folder, 'fleet/parties/coordinator/coordinator.json');

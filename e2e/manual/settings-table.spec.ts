@@ -56,7 +56,7 @@ it('mentions no undocumented variable in sources or docs', () => {
   const known = new Set(rows.map(({ variable }) => variable));
   const found = ['apps', 'libs', 'tools']
     .flatMap(sources)
-    .concat('README.md', 'docs/design/protocol.md', ...listPages('docs/reference'));
+    .concat('README.md', 'docs/design/protocol.md', ...listPages('docs/reference'), ...listPages('docs/features'));
   const named = found.flatMap((path) =>
     [...readFileSync(join(workspace, path), 'utf8').matchAll(/\bSECAGG_[A-Z][A-Z_]*[A-Z]\b/g)].map(([name]) => ({
       path,

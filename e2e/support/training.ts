@@ -1,4 +1,4 @@
-/** The steps of "Train a model" in docs/reference/vectors.md, whose policy is for vectors. */
+/** The steps of "Train a model" in docs/features/vectors.md, whose policy is for vectors. */
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';

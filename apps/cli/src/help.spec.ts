@@ -47,8 +47,8 @@ describe('examples', () => {
     ['round start', 'README', 'Start a fleet'],
     ['check-source', 'connect-a-gateway', 'Check your instrumentation'],
     ['check-source', 'README', 'Check your own signals'],
-    ['start', 'route-requests', 'Quick start'],
-    ['compare', 'find-a-cheaper-model', 'Compare a file of prompts'],
+    ['start', 'docs/features/route-requests', 'Quick start'],
+    ['compare', 'docs/features/find-a-cheaper-model', 'Compare a file of prompts'],
   ];
   /** Removes what differs between shells and installations. */
   const getArguments = (line: string): string => line.replace(/^.*?secagg( --)? | &$|['"]/g, '');

@@ -57,7 +57,7 @@ export interface VectorResult extends VectorRound {
 export type VectorValues = Float32Array | Float64Array | readonly number[];
 
 /**
- * Secure sums of vectors (docs/reference/vectors.md). A call that is waiting when the node closes fails with
+ * Secure sums of vectors (docs/features/vectors.md). A call that is waiting when the node closes fails with
  * `unavailable`.
  */
 export interface NodeVectors {

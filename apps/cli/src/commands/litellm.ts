@@ -36,7 +36,7 @@ function listMemberSteps(node: SetUp): string[] {
     'The hook then reports every call, and reroutes none. To check that the calls count:',
     `  ${getExecutable()} names`,
     '',
-    'A fleet with sampled rounds counts only the calls that the node routes; see docs/guide/route-requests.md.',
+    'A fleet with sampled rounds counts only the calls that the node routes; see docs/features/route-requests.md.',
   ];
 }
 

@@ -68,7 +68,7 @@ export const laterAttempts = defineCondition<{ attempts: number }>({
 
 export const unverifiedTags = defineCondition<{ calls: number }>({
   reason: 'unverified_marks',
-  summary: '[Calls with an unverified label](litellm.md#unverified-marks) stayed out of rounds.',
+  summary: '[Calls with an unverified label](../features/litellm.md#unverified-marks) stayed out of rounds.',
   severity: 'note',
   detail: ({ calls }) =>
     `since it started, the node has kept ${calls} ${calls === 1 ? 'call' : 'calls'} out of rounds because of a ` +

@@ -1,5 +1,5 @@
 /**
- * Decides which routed requests enter a round (docs/reference/routing.md, "The trial"). A draw depends only on the
+ * Decides which routed requests enter a round (docs/features/routing.md, "The trial"). A draw depends only on the
  * request, the settings, the published rounds and fresh coins. The routing feature carries it out.
  *
  * The trial also runs without sampled rounds, because the fleet would otherwise learn nothing from routed traffic.

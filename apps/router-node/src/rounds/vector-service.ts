@@ -1,5 +1,5 @@
 /**
- * Accepts vectors and returns the results of vector rounds (docs/reference/vectors.md). No method contacts the
+ * Accepts vectors and returns the results of vector rounds (docs/features/vectors.md). No method contacts the
  * coordinator or affects whether the node joins a round, so other parties cannot detect whether or when a vector was
  * submitted.
  */

@@ -1,5 +1,5 @@
 /**
- * Selects private tests in response to a fleet's regression alarm (docs/reference/compare.md).
+ * Selects private tests in response to a fleet's regression alarm (docs/features/compare.md).
  *
  * One member can fake an alarm, so an alarm is never evidence. It only creates a notice, which moves the tests of one
  * challenger ahead of the usual search. The results of those tests count like any others.

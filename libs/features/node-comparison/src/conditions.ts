@@ -5,7 +5,7 @@ import { defineCondition } from '@secagg/conditions';
 export const comparisonSkips = defineCondition<{ eligible: number; skipped: number; causes: readonly string[] }>({
   reason: 'comparison_skips',
   summary:
-    'Most requests [cannot be compared](compare.md#which-requests-are-compared), so a recommendation may not ' +
+    'Most requests [cannot be compared](../features/compare.md#which-requests-are-compared), so a recommendation may not ' +
     'apply to them.',
   severity: 'due',
   detail: ({ eligible, skipped, causes }) =>
@@ -17,7 +17,7 @@ export const comparisonSkips = defineCondition<{ eligible: number; skipped: numb
 
 export const comparisonUnpriced = defineCondition<{ models: readonly string[]; cause: string | undefined }>({
   reason: 'comparison_unpriced',
-  summary: 'The judge or a candidate has [no price](compare.md#prices).',
+  summary: 'The judge or a candidate has [no price](../features/compare.md#prices).',
   severity: 'due',
   detail: ({ models, cause }) =>
     `comparisons cannot use ${models.join(', ')}, because ${cause ?? 'the gateway reports no price'}`,
@@ -36,7 +36,7 @@ export const comparisonCallsFailing = defineCondition<{ causes: readonly string[
 
 export const comparisonJudge = defineCondition<{ judge: string; state: string; isCutOff: boolean; model: string }>({
   reason: 'comparison_judge',
-  summary: '[The judge](compare.md#the-judge) is inconsistent, unreadable or cut off by the output limit.',
+  summary: '[The judge](../features/compare.md#the-judge) is inconsistent, unreadable or cut off by the output limit.',
   severity: 'due',
   detail: ({ judge, state, isCutOff, model }) =>
     `the verdicts of ${judge} are ${isCutOff ? 'cut off by the output limit' : state}, so there is no ` +
@@ -48,7 +48,7 @@ export const comparisonJudge = defineCondition<{ judge: string; state: string; i
 
 export const comparisonCap = defineCondition<{ maxUsd: number; assumedUsd: number | undefined }>({
   reason: 'comparison_cap',
-  summary: 'Tests have stopped, because [the cap](compare.md#what-the-tests-cost) is spent.',
+  summary: 'Tests have stopped, because [the cap](../features/compare.md#what-the-tests-cost) is spent.',
   severity: 'due',
   detail: ({ maxUsd, assumedUsd }) =>
     `the cap of ${formatDollars(maxUsd)} prevents further tests, so recommendations may become outdated` +

@@ -24,7 +24,7 @@ export const modelAvoided = defineCondition<{ model: string; cause: Cause }>({
 export const noScores = defineCondition<{ advice: string; isExpected: boolean }>({
   reason: 'no_scores',
   summary:
-    'In the last 24 hours, the node routed requests but received no [scores](routing.md#exploration-and-scores).',
+    'In the last 24 hours, the node routed requests but received no [scores](../features/routing.md#exploration-and-scores).',
   severity: ({ isExpected }) => (isExpected ? 'note' : 'due'),
   detail: () => 'no quality scores have arrived in the last 24 hours',
   remedies: ({ advice }) => [{ actor: 'gateway_owner', text: advice }],
@@ -74,7 +74,7 @@ export const modelNotInCatalogue = defineCondition<{ models: string }>({
 export const fleetDisagrees = defineCondition<{ isFollowing: boolean }>({
   reason: 'fleet_disagrees',
   summary:
-    "The fleet's scores [contradict yours](routing.md#fleet-advice). Judges or traffic differ, or a member " +
+    "The fleet's scores [contradict yours](../features/routing.md#fleet-advice). Judges or traffic differ, or a member " +
     'sends false scores.',
   severity: 'due',
   detail: () => "the fleet's scores contradict this gateway's own, so they count for less",

@@ -1,4 +1,4 @@
-/** Checks docs/design/routing.md, "Reaction to outages", with seeded traffic of two calls per second. */
+/** Checks docs/features/routing-study.md, "Reaction to outages", with seeded traffic of two calls per second. */
 import { indexPriors, sampleNormal } from '@secagg/priors';
 import { createPriors, Gateway, LATENCY_MS } from './gateway';
 

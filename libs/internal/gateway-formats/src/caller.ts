@@ -1,4 +1,4 @@
-/** Identifies the caller of a LiteLLM report (docs/reference/routing.md, "Callers"). */
+/** Identifies the caller of a LiteLLM report (docs/features/routing.md, "Callers"). */
 import { asList, asObject, asText, type JsonObject } from './fields';
 import { readAttributes } from './otlp/format';
 

@@ -9,7 +9,7 @@ interface Facts {
 
 export const modelRegressed = defineCondition<Facts>({
   reason: 'model_regressed',
-  summary: 'A model has [become worse](regressions.md).',
+  summary: 'A model has [become worse](../features/regressions.md).',
   severity: 'due',
   detail: ({ detail }) => detail,
   remedies: ({ actor }) => [
@@ -19,7 +19,7 @@ export const modelRegressed = defineCondition<Facts>({
 
 export const trafficCollapsed = defineCondition<Facts>({
   reason: 'traffic_collapsed',
-  summary: "A model's [traffic has collapsed](regressions.md).",
+  summary: "A model's [traffic has collapsed](../features/regressions.md).",
   severity: 'note',
   detail: ({ detail }) => detail,
   remedies: ({ actor }) => [
@@ -29,7 +29,7 @@ export const trafficCollapsed = defineCondition<Facts>({
 
 export const historyIncomplete = defineCondition<{ rounds: readonly number[]; cause: string; actor: Actor }>({
   reason: 'regression_history_incomplete',
-  summary: 'The [regression report](regressions.md) lacks published rounds.',
+  summary: 'The [regression report](../features/regressions.md) lacks published rounds.',
   severity: 'note',
   detail({ rounds, cause }) {
     const subject =

@@ -1,4 +1,4 @@
-/** Detects models that became worse, from published rounds alone (docs/design/regressions.md). */
+/** Detects models that became worse, from published rounds alone (docs/features/regressions-study.md). */
 export {
   describeCollapses,
   describeDetection,

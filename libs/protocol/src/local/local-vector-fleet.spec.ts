@@ -43,7 +43,7 @@ it('rejects more rounds than a budget can cover', () => {
   expect(() => new LocalVectorFleet({ ...options, rounds: 100 })).toThrow(/at most 2\d rounds at epsilon 400, got 100/);
 });
 
-it('computes a weighted mean with the recipe of docs/reference/vectors.md', () => {
+it('computes a weighted mean with the recipe of docs/features/vectors.md', () => {
   const parties = [
     { samples: 100, update: 0.9 },
     { samples: 300, update: 0.1 },

@@ -114,7 +114,7 @@ export const TRIAL_SAMPLING_PPM = 25_000;
 
 /** The default interval between sampled rounds. */
 export const SAMPLED_ROUND_INTERVAL_MS = 24 * HOUR_MS;
-/** With fewer routers, the noise of ordinary rounds cancels what routing gains from them (docs/design/routing.md). */
+/** With fewer routers, the noise of ordinary rounds cancels what routing gains from them (docs/features/routing-study.md). */
 export const MIN_ROUTERS_WITHOUT_SAMPLING = 40;
 
 /**

@@ -46,7 +46,7 @@ export async function followRoutingGuide(cwd: string): Promise<string> {
   let litellm: Litellm | undefined;
   try {
     let output = '';
-    for (const command of readGuideCommands('route-requests', 'Quick start')) {
+    for (const command of readGuideCommands('docs/features/route-requests', 'Quick start')) {
       if (command.endsWith(' &')) await shell.start(`${command.slice(0, -2)} --port ${nodePort}`);
       else output = await shell.run(command);
     }
@@ -60,7 +60,7 @@ export async function followRoutingGuide(cwd: string): Promise<string> {
       // The default timeout would make the test depend on the speed of the machine.
       environment: { ROUTER_NODE_URL: `http://127.0.0.1:${nodePort}`, ROUTER_NODE_TIMEOUT_MS: '10000' },
     });
-    const [doctor] = readGuideCommands('route-requests', 'Check the setup');
+    const [doctor] = readGuideCommands('docs/features/route-requests', 'Check the setup');
     return await shell.run(doctor.replace('YOUR-KEY', MOCK_KEY).replace('http://127.0.0.1:4000', litellm.url));
   } finally {
     await litellm?.process.stop();
@@ -71,7 +71,7 @@ export async function followRoutingGuide(cwd: string): Promise<string> {
 
 /** Sends traffic until the node has judged a request, and returns the output of `status` and `compare`. */
 export async function followComparisonGuide(cwd: string): Promise<{ status: string; compare: string }> {
-  const page = 'find-a-cheaper-model';
+  const page = 'docs/features/find-a-cheaper-model';
   const [nodePort, port] = [await freePort(), await freePort()];
   const readCommand = (heading: string): string => {
     const commands = readGuideCommands(page, heading);

@@ -20,5 +20,5 @@ describe.each(selectVersions(VERSIONS))('the %s version of LiteLLM', (name) => {
 
 it.each(VERSIONS)('lists the %s version of LiteLLM in the reference', (name) => {
   const version = /^litellm==(.+)$/m.exec(read(`.ci/litellm/${name}.txt`))?.[1];
-  expect(read('docs/reference/litellm.md')).toContain(`\n| ${version}`);
+  expect(read('docs/features/litellm.md')).toContain(`\n| ${version}`);
 });

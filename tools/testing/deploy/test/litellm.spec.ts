@@ -367,8 +367,8 @@ describeWithLitellm('the LiteLLM hook', () => {
     });
   });
 
-  it('prints the headers shown in docs/guide/route-requests.md', async () => {
-    const page = readFileSync(resolve(__dirname, '../../../../docs/guide/route-requests.md'), 'utf8');
+  it('prints the headers shown in docs/features/route-requests.md', async () => {
+    const page = readFileSync(resolve(__dirname, '../../../../docs/features/route-requests.md'), 'utf8');
     const [, example] = /^```bash litellm\n([\s\S]*?)^```$/m.exec(page) ?? [];
     const script = `LITELLM_KEY=${MASTER_KEY}\n${example.replace('http://127.0.0.1:4000', rig.litellm.url)}`;
     const { stdout } = await promisify(execFile)('bash', ['-c', script]);

@@ -1,13 +1,13 @@
-/** Reads the code blocks of the README and docs/guide, so that specs run exactly what a user would copy. */
+/** Reads the code blocks of the README and the guides, so that specs run exactly what a user would copy. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 /**
- * @param page the path of a README without its extension, or the name of a page of the guide
+ * @param page a page's path without its extension, or only the name of a page in docs/guide
  * @throws Error if the section has no block in this language
  */
 export function readGuideBlocks(page: string, heading: string, language: string): string[] {
-  const path = page.endsWith('README') ? page : `docs/guide/${page}`;
+  const path = page === 'README' || page.includes('/') ? page : `docs/guide/${page}`;
   const text = readFileSync(resolve(__dirname, `../../../../${path}.md`), 'utf8');
   const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(new RegExp(`^\`\`\`${language}\n(.*?)\n\`\`\`$`, 'gms'))];

@@ -68,7 +68,7 @@ export function findDrawnLimit({ protocol_versions }: PolicyTerms, policy: Clust
   return Math.ceil(100 * epsilon) / 100;
 }
 
-/** States what a fleet needs before its gateways route better than alone, as measured in docs/design/routing.md. */
+/** States what a fleet needs before its gateways route better than alone, as measured in docs/features/routing-study.md. */
 export const describeRoutingGain = (terms: PolicyTerms, policy: ClusterPolicy): string =>
   describeSampledRounds(terms, policy) === undefined
     ? `ordinary rounds are too noisy to improve routing with fewer than ${MIN_ROUTERS_WITHOUT_SAMPLING} routers; ` +

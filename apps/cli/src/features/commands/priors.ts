@@ -1,6 +1,6 @@
 /**
  * The `priors` commands, which export a node's priors as a verifiable pack or in another gateway's format
- * (docs/reference/priors.md, "Packs").
+ * (docs/features/priors.md, "Packs").
  */
 import { command, group } from '../../command';
 import { authorityOption } from '../../authority/directory/fleet-lookup';

@@ -4,7 +4,7 @@ import { DAILY_LIMIT_FACTOR } from '@secagg/node-feature/pair-draw/ledger';
 
 export const sharingPaused = defineCondition<{ cause: string; hasSignals: boolean }>({
   reason: 'sharing_paused',
-  summary: '[Shared comparisons](shared-comparisons.md#the-draw) are paused.',
+  summary: '[Shared comparisons](../features/shared-comparisons.md#the-draw) are paused.',
   severity: 'due',
   detail: ({ cause }) => `shared comparisons are paused, because ${cause}`,
   remedies: ({ hasSignals }) => [
@@ -54,7 +54,8 @@ export const sharingFailures = defineCondition<{
   priceProblem: string | undefined;
 }>({
   reason: 'sharing_failures',
-  summary: 'Most recent shared comparisons [failed](shared-comparisons.md#status), or a model has no price.',
+  summary:
+    'Most recent shared comparisons [failed](../features/shared-comparisons.md#status), or a model has no price.',
   severity: 'due',
   detail: ({ reasons, recent, priceProblem }) =>
     priceProblem

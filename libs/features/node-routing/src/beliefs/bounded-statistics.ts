@@ -1,4 +1,4 @@
-/** Reads the node's own statistics with each caller's weight bounded (docs/reference/priors.md, "Callers"). */
+/** Reads the node's own statistics with each caller's weight bounded (docs/features/priors.md, "Callers"). */
 import { type Measure, type OwnBucket, type OwnStatistics, type PriorOptions, type Summary } from '@secagg/priors';
 import { addSummaries, NO_VALUES, QUALITY_HALF_LIFE_FACTOR, readSuccessLatency } from '@secagg/priors/internal';
 import { MIN_OTHER_CALLS } from '@secagg/routing/internal';

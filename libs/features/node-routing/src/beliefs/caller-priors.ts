@@ -1,4 +1,4 @@
-/** Selects the priors that apply to a caller (docs/reference/priors.md, "Callers"). */
+/** Selects the priors that apply to a caller (docs/features/priors.md, "Callers"). */
 import { type Prior } from '@secagg/priors';
 import { type Priors } from '@secagg/routing';
 import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';

@@ -1,6 +1,6 @@
 /**
  * Weighs the callers that reported one quantity of one model–task pair, so that no caller can move the mean far from
- * what the others reported (docs/reference/priors.md, "Callers").
+ * what the others reported (docs/features/priors.md, "Callers").
  *
  * A fixed cap on a caller's share would be either too weak, or too strict for a busy, honest caller.
  */

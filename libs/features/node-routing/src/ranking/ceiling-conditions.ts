@@ -4,7 +4,7 @@ import { defineCondition } from '@secagg/conditions';
 export const noCeiling = defineCondition({
   reason: 'no_ceiling',
   summary:
-    'Routing has no [spending ceiling](spending.md#limit-spending). If cost does not matter, set `maxCostRatio` ' +
+    'Routing has no [spending ceiling](../features/spending.md#limit-spending). If cost does not matter, set `maxCostRatio` ' +
     'to 1000.',
   severity: 'due',
   detail: () => 'the node routes without a spending ceiling, so it can spend many times as much as the default model',
@@ -15,7 +15,7 @@ export const noCeiling = defineCondition({
 
 export const ceilingWithoutDefault = defineCondition({
   reason: 'ceiling_without_default',
-  summary: 'Requests name [no default model](spending.md#default-models-without-a-price).',
+  summary: 'Requests name [no default model](../features/spending.md#default-models-without-a-price).',
   severity: 'due',
   detail: () => 'the spending ceiling does not apply to requests that name no default model',
   remedies: () => [{ actor: 'gateway_owner', text: 'send default_model in ranking requests' }],
@@ -23,7 +23,7 @@ export const ceilingWithoutDefault = defineCondition({
 
 export const ceilingDefaultUnpriced = defineCondition<{ model: string }>({
   reason: 'ceiling_default_unpriced',
-  summary: 'The default model has [no price](spending.md#default-models-without-a-price).',
+  summary: 'The default model has [no price](../features/spending.md#default-models-without-a-price).',
   severity: 'due',
   detail: ({ model }) =>
     `the default model ${model} has no list price, so the spending ceiling cannot limit the models that have ` +
@@ -33,7 +33,7 @@ export const ceilingDefaultUnpriced = defineCondition<{ model: string }>({
 
 export const ceilingDefaultFree = defineCondition<{ model: string }>({
   reason: 'ceiling_default_free',
-  summary: 'The default model [is free](spending.md#default-models-without-a-price).',
+  summary: 'The default model [is free](../features/spending.md#default-models-without-a-price).',
   severity: 'due',
   detail: ({ model }) =>
     `the default model ${model} is free, so the spending ceiling allows only free models and a free judge`,
@@ -53,7 +53,7 @@ export const ceilingLimitsScores = defineCondition<{ model: string | undefined }
 
 export const billsUnknown = defineCondition<{ models: readonly string[]; hasCeiling: boolean }>({
   reason: 'bills_unknown',
-  summary: 'The node [cannot see what a model bills](spending.md#models-without-bills).',
+  summary: 'The node [cannot see what a model bills](../features/spending.md#models-without-bills).',
   severity: 'due',
   detail({ models, hasCeiling }) {
     const effect = hasCeiling ? 'the spending ceiling gives them no optional traffic' : 'their costs are guesses';
@@ -71,7 +71,8 @@ export const billsUnknown = defineCondition<{ models: readonly string[]; hasCeil
 
 export const ceilingExceeded = defineCondition<{ excessUsd: number }>({
   reason: 'ceiling_exceeded',
-  summary: 'Routing [exceeded the ceiling](spending.md#when-the-ceiling-is-exceeded) by over 5% in 24 hours.',
+  summary:
+    'Routing [exceeded the ceiling](../features/spending.md#when-the-ceiling-is-exceeded) by over 5% in 24 hours.',
   severity: 'due',
   detail: ({ excessUsd }) =>
     `routing spent USD ${Number(excessUsd.toPrecision(3))} more than the spending ceiling in the last 24 hours`,

@@ -1,4 +1,4 @@
-/** Explains why the spending ceiling does not work as the operator expects (docs/reference/spending.md). */
+/** Explains why the spending ceiling does not work as the operator expects (docs/features/spending.md). */
 import { type Condition } from '@secagg/conditions';
 import { limitScoredShare } from '@secagg/priors/internal';
 import { type ParsedRequest, type UsageReport } from '@secagg/routing';

@@ -1,5 +1,5 @@
 /**
- * Stores this node's request statistics for priors (docs/reference/priors.md): sums by key, time bucket and caller, and
+ * Stores this node's request statistics for priors (docs/features/priors.md): sums by key, time bucket and caller, and
  * the node's part of each round.
  */
 import { type Database, type SqlValue } from '@secagg/journal/sqlite';

@@ -1,5 +1,5 @@
 /**
- * The randomised trial (docs/reference/routing.md, "The trial"). Trial requests are the only routed requests that enter
+ * The randomised trial (docs/features/routing.md, "The trial"). Trial requests are the only routed requests that enter
  * a round, so nothing in this directory may depend on the node's own statistics, breakers or conversations.
  */
 import { joinKey } from '@secagg/schema';

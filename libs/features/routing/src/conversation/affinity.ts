@@ -1,6 +1,6 @@
 /**
  * Remembers which model each conversation uses, because switching models discards the provider's prompt cache and
- * breaks stored responses (docs/reference/routing.md, "Affinity").
+ * breaks stored responses (docs/features/routing.md, "Affinity").
  *
  * A request identifies its conversation by the ids of earlier responses (`continues`), by a `session`, or by a digest of
  * its `opening` messages, in that order of precedence. The tables store keyed hashes, never ids or text.

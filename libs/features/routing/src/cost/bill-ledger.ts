@@ -1,6 +1,6 @@
 /**
  * Links reported calls to their rankings, in order to learn from their bills and to compare them with the default
- * model (docs/reference/spending.md). Everything here is private state, which must not influence the trial.
+ * model (docs/features/spending.md). Everything here is private state, which must not influence the trial.
  */
 import { type Prior } from '@secagg/priors';
 import { applyPrice, ASSUMED_TOKENS, findListPrice, isFreePrice } from '@secagg/priors/internal';

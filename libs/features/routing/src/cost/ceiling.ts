@@ -1,5 +1,5 @@
 /**
- * Holds spending to a multiple of what the default model would have cost (docs/reference/spending.md).
+ * Holds spending to a multiple of what the default model would have cost (docs/features/spending.md).
  *
  * Each request earns credit in proportion to the default model's cost, and its own cost is deducted. The credit is
  * capped, so no period can exceed the ceiling by more than the cap, however much was saved before it. A shadow price,

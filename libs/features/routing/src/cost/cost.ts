@@ -1,5 +1,5 @@
 /**
- * Predicts what each candidate will bill, and what a correct answer is worth (docs/reference/spending.md).
+ * Predicts what each candidate will bill, and what a correct answer is worth (docs/features/spending.md).
  *
  * List prices alone misjudge caches, tiers and long conversations, and a model's mean bill describes only the requests
  * that it happened to receive. The node therefore learns how the traffic uses tokens, and applies list prices to that.

@@ -1,4 +1,4 @@
-/** Estimates what the default model would have billed in place of another model's call (docs/reference/spending.md). */
+/** Estimates what the default model would have billed in place of another model's call (docs/features/spending.md). */
 import { predictCall, predictLaterTurns } from './cost';
 import { FULL_CALLS } from './cost-cells';
 import { type CallQuantity, type CostProfiles, DEFAULT_PROFILE } from './cost-profiles';

@@ -1,9 +1,9 @@
 /**
- * The routing rules (docs/reference/routing.md, "Rules"). A rule only reads its arguments.
+ * The routing rules (docs/features/routing.md, "Rules"). A rule only reads its arguments.
  *
  * There are two lists, because the ceiling and health must also order the fallbacks, whereas a conversation or a probe
  * selects one model. Passing specs are not enough to remove a rule or a margin: also rerun the study in
- * docs/design/routing.md.
+ * docs/features/routing-study.md.
  */
 import { type RouteReason, type RuleName } from '../schemas';
 import { demote, type Order, promote, type Row } from './row';

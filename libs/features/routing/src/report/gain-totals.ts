@@ -1,5 +1,5 @@
 /**
- * Accumulates the evidence for routing's gain over the default model (docs/reference/spending.md). The totals are plain
+ * Accumulates the evidence for routing's gain over the default model (docs/features/spending.md). The totals are plain
  * numbers, so that the totals of several hours can be added. `gain-estimate.ts` computes an estimate from them.
  *
  * A request is scored with the probability s, and its model is then drawn with the probabilities p_i. Otherwise it

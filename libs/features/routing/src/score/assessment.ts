@@ -1,5 +1,5 @@
 /**
- * Estimates each candidate model of a request, and orders the candidates (docs/reference/routing.md, "Utility"). The
+ * Estimates each candidate model of a request, and orders the candidates (docs/features/routing.md, "Utility"). The
  * utility scorer and the custom scorer both build on these functions.
  *
  * A candidate's `score` is the number by which it is ranked. A quality score is a rating of one answer, and a model is

@@ -1,5 +1,5 @@
 /**
- * Decides which of the fleet's estimates a ranking may use (docs/reference/routing.md, "Fleet advice").
+ * Decides which of the fleet's estimates a ranking may use (docs/features/routing.md, "Fleet advice").
  *
  * The node needs a veto because the other defences leave gaps. Proofs hardly protect scarce scores, robust groups add
  * too much noise for a small fleet, and the fleet's weight misses a fleet that is truthful about most models.

@@ -1,6 +1,6 @@
 /**
  * Compares single models with gateways that learn alone, through rounds, and from pooled plaintext
- * (docs/design/routing.md).
+ * (docs/features/routing-study.md).
  */
 import { randomUUID } from 'node:crypto';
 import { ASSUMED_COLLUDERS } from '@secagg/fixtures/noisy-round';
