@@ -1,4 +1,4 @@
-/** Reads the commands in docs/guide/recover.md. */
+/** Reads the commands of the recovery procedures in the manual. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -9,11 +9,13 @@ export interface Step {
   readonly line: string;
 }
 
-const page = readFileSync(join(__dirname, '../../../docs/guide/recover.md'), 'utf8');
+const sections = ['docs/guide/recover.md', 'docs/reference/upgrading.md'].flatMap((page) =>
+  readFileSync(join(__dirname, '../../..', page), 'utf8').split(/^#{2,} /m),
+);
 
 /** Returns the shell examples under a heading, up to the next heading of any level. */
 export function readExamples(heading: string): Step[][] {
-  const section = page.split(/^#{2,} /m).find((text) => text.startsWith(`${heading}\n`));
+  const section = sections.find((text) => text.startsWith(`${heading}\n`));
   const blocks = [...(section ?? '').matchAll(/^```sh\n(.*?)\n```$/gms)];
   if (blocks.length === 0) throw new Error(`the runbook has no commands under "${heading}"`);
   return blocks.map(([, block]) => parseExample(block));
