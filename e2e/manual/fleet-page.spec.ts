@@ -228,10 +228,13 @@ it.each([
 
 it('adds a router and maintains the fleet', async () => {
   const result = await run('npx secagg round result');
-  const additions = readGuideCommands('run-a-fleet', 'Add a router');
+  const [invite, joinFleet] = readGuideCommands('run-a-fleet', 'Add a router');
   const [asMember] = readGuideCommands('join-a-fleet', 'Start the node');
-  expect(additions[1].replace(/http\S+ @\S+/, 'https://secagg.example @berlin.txt')).toContain(asMember);
-  await runAll(additions);
+  expect(joinFleet.replace('tokyo', 'berlin')).toBe(asMember);
+  await run(invite);
+  // The guide describes a production fleet. This local fleet has one machine and one invitation file.
+  const joinLocally = joinFleet.replace(/https\S+ @\S+/, 'http://127.0.0.1:8400 @fleet/invitations.txt');
+  await run(`${joinLocally} --dir tokyo --port 8506 &`);
   await eventually('the new router is ready', async () => (await fetchReadinessReasons('8506')).length === 0);
   await run(`${readGuideCommands('run-a-fleet', 'Start the maintainer')[0]} --once`);
 
