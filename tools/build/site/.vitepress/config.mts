@@ -2,14 +2,8 @@
  * The site uses the repository's Markdown files unchanged, so links work in both places. A dead link fails the build.
  */
 import { defineConfig } from 'vitepress';
-import { libraryPages, listPages, readText, readTitle } from './pages.mts';
+import { createSidebar, readText } from './pages.mts';
 import { renderSteps } from './sequence-diagram.mts';
-
-const group = (text: string, pages: string[], collapsed = false) => ({
-  text,
-  collapsed,
-  items: pages.map((path) => ({ text: readTitle(path), link: path === 'README.md' ? '/' : `/${path}` })),
-});
 
 /** TypeDoc generates these pages. The `target` makes the link bypass VitePress's client-side router. */
 const libraryReference = { text: 'Library reference', link: '/reference/index.html', target: '_self' };
@@ -39,14 +33,6 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
-    sidebar: [
-      group('Guide', ['README.md', ...listPages('docs/guide')]),
-      group('Reference', listPages('docs/reference'), true),
-      group('Libraries', ['examples/README.md', ...libraryPages, 'libs/features/README.md'], true),
-      group('Design', listPages('docs/design'), true),
-      group('Decisions', listPages('docs/design/adr'), true),
-      group('Project', ['CONTRIBUTING.md', 'SECURITY.md', 'CHANGELOG.md']),
-      libraryReference,
-    ],
+    sidebar: [...createSidebar(), libraryReference],
   },
 });

@@ -1,34 +1,38 @@
-/** Lists the pages of the sidebar. All paths are relative to the repository's root. */
-import { readdirSync, readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+/** Builds the sidebar from the lists in docs/README.md. All paths are relative to the repository's root. */
+import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
-// Vite would bundle an imported module into this file, where that module's own `require` does not work.
-const { libraries, locateLibrary } = createRequire(import.meta.url)('../../published-libraries.cjs') as {
-  libraries: string[];
-  locateLibrary: (name: string) => string;
-};
+const CONTENTS = 'docs/README.md';
 
 export const readText = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-export const readTitle = (path: string): string => /^# (.*)$/m.exec(readText(path))?.[1] ?? path;
+const listLinks = (page: string, text = readText(page)): string[] =>
+  [...text.matchAll(/\]\(([^)#]+\.md)\)/g)].map(([, target]) => posix.join(posix.dirname(page), target));
 
-export const libraryPages = libraries.map((name) => `${locateLibrary(name)}/README.md`);
+const createLink = (page: string) => ({
+  text: /^# (.*)$/m.exec(readText(page))?.[1].replaceAll('`', '') ?? page,
+  link: page === 'README.md' ? '/' : `/${page}`,
+});
 
-/**
- * Lists a directory's pages in the order of their last links in its README, or in the main README if it has none.
- * Pages without a link follow in alphabetical order.
- */
-export function listPages(directory: string): string[] {
-  const pages = readdirSync(join(root, directory))
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => `${directory}/${name}`)
-    .sort();
-  const index = pages.find((path) => path.endsWith('/README.md')) ?? 'README.md';
-  const links = [...readText(index).matchAll(/\]\(([^)#]+\.md)\)/g)]
-    .map(([, target]) => posix.join(posix.dirname(index), target))
-    .filter((path, position, all) => all.lastIndexOf(path) === position);
-  return [...new Set([index, ...links, ...pages])].filter((path) => pages.includes(path));
+/** The index of a directory becomes a folded group, without the pages that already have a place in the sidebar. */
+function createItem(page: string) {
+  if (!/^docs\/.+\/README\.md$/.test(page)) return createLink(page);
+  const placed = listLinks(CONTENTS);
+  const pages = listLinks(page).filter((path) => !placed.includes(path));
+  return { ...createLink(page), collapsed: true, items: pages.map(createLink) };
+}
+
+/** Each section that has a list becomes a group. */
+export function createSidebar() {
+  const sections = readText(CONTENTS)
+    .split(/^## /m)
+    .filter((section) => section.includes('\n- '));
+  const groups = sections.map((section, index) => ({
+    text: section.split('\n')[0],
+    collapsed: index > 0,
+    items: listLinks(CONTENTS, section).map(createItem),
+  }));
+  return [createLink('README.md'), createLink(CONTENTS), ...groups];
 }

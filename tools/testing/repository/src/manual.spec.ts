@@ -1,18 +1,21 @@
 /** Checks the manual's structure, its indexes, and the documentation paths that releases print. */
 import { readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join, posix } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { RELEASES } from '@secagg/testbed/last-release';
 import { readText, root, trackedFiles } from './tree';
 
-it.each(['docs/design', 'docs/design/adr'])('links to every page of %s from its index', (directory) => {
-  const index = readText(`${directory}/README.md`);
-  const pages = trackedFiles(`:(glob)${directory}/*.md`).map((path) => basename(path));
-  expect(pages.filter((name) => !index.includes(`](${name})`))).toEqual(['README.md']);
-});
+const listLinks = (page: string): string[] =>
+  [...readText(page).matchAll(/\]\(([^)#]+\.md)\)/g)].map(([, target]) => posix.join(posix.dirname(page), target));
 
-it('has no page outside the guide, the reference and the design', () => {
-  expect(trackedFiles('docs/*.md').filter((path) => !/^docs\/(guide|reference|design)\//.test(path))).toEqual([]);
+const pages = trackedFiles('docs/*.md');
+const pointers = pages.filter((page) => readText(page).startsWith('# Moved\n'));
+
+it('lists every page except the pointers in an index', () => {
+  const direct = listLinks('docs/README.md');
+  const indexes = direct.filter((page) => /^docs\/.+\/README\.md$/.test(page));
+  const listed = ['docs/README.md', ...direct, ...indexes.flatMap(listLinks)];
+  expect(pages.filter((page) => !listed.includes(page))).toEqual(pointers);
 });
 
 describe('the documentation paths that releases print', () => {
