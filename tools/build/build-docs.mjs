@@ -28,6 +28,8 @@ const readmes = ['examples', 'libs/features', ...libraries.map(locateLibrary)].m
 );
 for (const name of ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', ...readmes])
   cpSync(join(root, name), join(pages, name), { recursive: true });
+// The README is also the home page. Renaming it would break the links to it, and the search needs only one copy.
+writeFileSync(join(pages, 'index.md'), '---\nsearch: false\n---\n\n<!--@include: ./README.md-->\n');
 // Serve the example programs as files. Without the variable, VitePress treats a link to a Python file as a page.
 cpSync(join(root, 'examples'), join(pages, 'public/examples'), {
   recursive: true,

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { toAnchor } from './heading-anchor.mjs';
 import { libraries, locateLibrary } from './published-libraries.cjs';
 
 const files = execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' }).split('\0').filter(Boolean);
@@ -12,12 +13,6 @@ function listHeadings(document) {
   const prose = readFileSync(document, 'utf8').replace(/^```[\s\S]*?^```/gm, '');
   return [...prose.matchAll(/^#+ (.*)/gm)].map(([, heading]) => heading);
 }
-
-const toAnchor = (heading) =>
-  heading
-    .toLowerCase()
-    .replace(/[^\p{Letter}\p{Number} _-]/gu, '')
-    .replaceAll(' ', '-');
 
 function isValidLink([, target], path) {
   const [file, anchor] = target.split('#');

@@ -2,6 +2,7 @@
  * The site uses the repository's Markdown files unchanged, so links work in both places. A dead link fails the build.
  */
 import { defineConfig } from 'vitepress';
+import { toAnchor } from '../../heading-anchor.mjs';
 import { createSidebar, readText } from './pages.mts';
 import { renderSteps } from './sequence-diagram.mts';
 
@@ -14,13 +15,13 @@ export default defineConfig({
   srcDir: 'pages',
   outDir: '../../../dist/docs',
   cacheDir: 'node_modules/.cache/vitepress',
-  rewrites: { 'README.md': 'index.md' },
   cleanUrls: false,
   markdown: {
     // Do not parse text such as `<hash>` as an HTML element.
     html: false,
     // Do not parse text such as `{a, b}` at the end of a line or table cell as HTML attributes.
     attrs: { disable: true },
+    anchor: { slugify: toAnchor },
     config(markdown) {
       markdown.core.ruler.before('normalize', 'comments', (state) => {
         state.src = state.src.replace(/^<!--.*-->$/gm, '');

@@ -13,7 +13,7 @@ const listLinks = (page: string, text = readText(page)): string[] =>
 
 const createLink = (page: string) => ({
   text: /^# (.*)$/m.exec(readText(page))?.[1].replaceAll('`', '') ?? page,
-  link: page === 'README.md' ? '/' : `/${page}`,
+  link: `/${page}`,
 });
 
 /** The index of a directory becomes a folded group, without the pages that already have a place in the sidebar. */
