@@ -30,7 +30,7 @@ it('documents the settings exactly as the executables list them', () => {
   expect(status).toBe(0);
 });
 
-it("documents the commands and the node's routes as the source defines them", () => {
+it('documents commands, routes and privacy bounds as the source defines them', () => {
   expect(run('tools/build/reference-tables.mjs', ['--check'])).toMatchObject({ stderr: '', status: 0 });
 });
 

@@ -19,7 +19,8 @@ export const sections = (titles, entries, render) =>
  * Implements `npm run <name> [-- --check]`. By default it rewrites the section. With --check it only compares, and
  * exits with status 1 if the section is out of date.
  *
- * @param pages maps the path of each page to a function that returns its section as Markdown
+ * @param pages maps the path of each page to a function that returns its section as Markdown, or an array with
+ *   its sections in order
  */
 export async function writeParts(name, pages) {
   const { check } = scriptCommand(name, `Writes the generated list in ${Object.keys(pages).join(' and ')}.`)
@@ -31,10 +32,12 @@ export async function writeParts(name, pages) {
   for (const [page, text] of Object.entries(pages)) {
     const document = join(root, page);
     const present = readFileSync(document, 'utf8');
-    const from = present.indexOf(begin);
-    const to = present.indexOf(end);
-    if (from < 0 || to < from) throw new Error(`cannot find the markers ${begin} and ${end} in ${document}`);
-    const wanted = `${present.slice(0, from + begin.length)}\n\n${await text()}\n\n${present.slice(to)}`;
+    const parts = [await text()].flat();
+    const [head, ...tails] = present.split(begin);
+    if (tails.length !== parts.length || !tails.every((tail) => tail.includes(end)))
+      throw new Error(`expected ${parts.length} of each of the markers ${begin} and ${end} in ${document}`);
+    const updated = tails.map((tail, index) => `\n\n${parts[index]}\n\n${tail.slice(tail.indexOf(end))}`);
+    const wanted = [head, ...updated].join(begin);
     if (!check) writeFileSync(document, wanted);
     else if (wanted !== present) {
       console.error(`The list in ${page} is out of date. Run npm run ${name} to update it.`);

@@ -1,6 +1,6 @@
 /**
- * Generates the lists of commands, the node's routes, conflicting modes and conditions in docs/reference. Run it with
- * `npm run reference`.
+ * Generates the lists of commands, the node's routes, conflicting modes and conditions in docs/reference, and the
+ * tables of privacy bounds. Run it with `npm run reference`.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -72,9 +72,14 @@ async function listModeConflicts() {
   return ['| Mode | Excludes | Because |', '|---|---|---|', ...rows].join('\n');
 }
 
+/** Imports the module lazily, because it bundles the CLI, which `--help` does not need. */
+const importPrivacyTables = () => import('./privacy-tables.mjs');
+
 await writeParts('reference', {
   'docs/reference/rounds.md': listModeConflicts,
   'docs/reference/cli.md': listCommands,
   'docs/reference/api.md': listRoutes,
   'docs/reference/troubleshooting.md': listConditions,
+  'docs/guide/privacy.md': async () => (await importPrivacyTables()).formatPrivacyGuideTables(),
+  'docs/reference/privacy.md': async () => (await importPrivacyTables()).formatPrivacyReferenceTables(),
 });

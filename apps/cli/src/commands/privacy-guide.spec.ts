@@ -1,11 +1,7 @@
-/** Compares the numbers in the privacy guide with `privacy plan`, and with a separate conversion of rho. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Checks the arithmetic behind the privacy guide's generated tables against a separate conversion of rho. */
+import { rhoToEpsilon } from '@secagg/dp-noise';
 import { json, onTerminal, secagg } from '../../test/support/secagg';
 
-const readPage = (path: string): string => readFileSync(join(__dirname, '../../../..', path), 'utf8');
-const guide = readPage('docs/guide/privacy.md');
-const reference = readPage('docs/reference/privacy.md');
 const plan = async (options: string) =>
   (await json(...`privacy plan --epsilon 0.5 --routers 6 ${options}`.split(' '))) as Record<string, number>;
 const roundUp = (value: number, decimals: number): number => Math.ceil(value * 10 ** decimals) / 10 ** decimals;
@@ -21,11 +17,11 @@ function toEpsilon(rho: number): number {
 const ROUND_RHO = 0.0066415;
 const BUDGET_RHO = 1.05236;
 
-it('states the rho of a round, and the rounds that fit', () => {
+it('plans the rho of a round, and the rounds that fit', async () => {
   expect([ROUND_RHO, BUDGET_RHO].map(toEpsilon)).toEqual([expect.closeTo(0.5, 4), expect.closeTo(8, 3)]);
-  expect(guide).toContain(`a rho of about ${ROUND_RHO.toFixed(4)}`);
-  expect(guide).toContain(`covers ${Math.floor(BUDGET_RHO / ROUND_RHO)} rounds`);
-  expect(guide).toContain(`a factor of ${Math.exp(0.5).toFixed(2)}`);
+  const planned = await plan('--owners several');
+  expect(planned).toMatchObject({ rho: expect.closeTo(ROUND_RHO, 6), rounds_in_window: 124 });
+  expect(Math.floor(BUDGET_RHO / planned.rho)).toBe(158);
 });
 
 // The factors are derived in docs/design/privacy-analysis.md, "A changed request".
@@ -33,7 +29,7 @@ describe.each([
   ['--owners several', '--owners several --quotas off', 2],
   ['--owners one', '--owners one', 14.75 / 6.9375],
   ['--input signals', '--owners several --input signals --quotas off', 4],
-])('for a busy router without quotas, with %s', (label, options, factor) => {
+])('for a busy router without quotas, with %s', (_label, options, factor) => {
   const [round, schedule, budget] = [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO].map((rho) => toEpsilon(factor * rho));
 
   it('plans the epsilon of a round, the schedule and the budget', async () => {
@@ -46,12 +42,6 @@ describe.each([
         `${roundUp(schedule, 1)} over 124 rounds, and a budget of 8 stops the rounds at ${roundUp(budget, 1)};`,
       ),
     });
-  });
-
-  it('has the same values in the reference', () => {
-    expect(reference).toContain(
-      `\`${label}\` | ${roundUp(round, 2)} | ${roundUp(schedule, 1)} | ${roundUp(budget, 1)} |`,
-    );
   });
 });
 
@@ -97,42 +87,19 @@ describe('the option --quotas', () => {
   });
 });
 
-it('states one guarantee in the guide and the README', () => {
-  expect(guide).toContain('has ε = 0.5 in a round and at most 8 in 30 days');
-  expect(readPage('README.md')).toContain('ε = 0.5 per round and 8 in 30 days');
-  for (const page of [guide, readPage('README.md')]) expect(page).not.toMatch(/12\.1|45\.9/);
-});
-
-// The factors are derived in docs/design/privacy-analysis.md, "Quotas".
-it.each([
-  ['model or task', 2],
-  ['counts twice', 4],
-  ['reaches `requestsPerRequester`', 9],
-  ['share comparisons](', 3.45],
-  ['its first policy', 2],
-])('states the epsilon of the exception "%s"', (text, factor) => {
-  const epsilon = roundUp(toEpsilon(factor * ROUND_RHO), 2);
-  expect(guide.split('\n').find((line) => line.startsWith('|') && line.includes(text))).toContain(`| ${epsilon}`);
-  expect(reference).toContain(`| ${factor} | ${epsilon} |`);
-});
-
-it.each([
-  ['Below every limit', '0.5', 1, 2],
-  ['At two limits', '2.22', 16, 1],
-])('states the epsilons of the row "%s"', (label, round, factor, decimals) => {
-  expect(toEpsilon(factor * ROUND_RHO)).toBeCloseTo(Number(round), 1);
-  const schedule = roundUp(toEpsilon(factor * 124 * ROUND_RHO), decimals);
-  const budget = roundUp(toEpsilon(factor * BUDGET_RHO) - 1e-3, 1);
-  expect(reference).toContain(`| ${label} | ${round} | ${schedule} | ${budget} |`);
+// The factors are derived in docs/design/privacy-analysis.md, "Quotas" and "A limit per pair".
+it.each([1, 2, 3.45, 4, 9, 16])('converts %d times the rho of a round, schedule and budget', (factor) => {
+  for (const rho of [ROUND_RHO, 124 * ROUND_RHO, BUDGET_RHO])
+    expect(rhoToEpsilon(factor * rho, 1e-6)).toBeCloseTo(toEpsilon(factor * rho), 3);
 });
 
 it('covers signals if the fleet has no signed layout', async () => {
   expect((await plan('--fleet-fields')).at_limit_epsilon_of_budget).toBeCloseTo(toEpsilon(4 * BUDGET_RHO), 2);
 });
 
-it('states the epsilon of a person with 50 requests', async () => {
+it('plans the epsilon of a person with 50 requests', async () => {
   const planned = await plan('--owners several --requests-per-requester 50');
-  expect(guide).toContain(`has an ε of about ${Math.round(planned.epsilon_per_requester)},`);
+  expect(planned.epsilon_per_requester).toBeCloseTo(toEpsilon(50 ** 2 * ROUND_RHO), 2);
 });
 
 describe('when the schedule exceeds the budget', () => {

@@ -1,0 +1,156 @@
+/** Computes the tables of docs/guide/privacy.md and docs/reference/privacy.md with the product's own accounting. */
+import { importSource } from './node-bundle.mjs';
+
+const { runCli } = await importSource('apps/cli/src/program.ts');
+const { countRetainedRows, getSampleLimits } = await importSource(
+  'apps/router-node/src/store/observations/sample/sample-limits.ts',
+);
+const { epsilonToRho, rhoToEpsilon } = await importSource('libs/dp-noise/src/index.ts');
+const { DEFAULT_ROUND_PLAN } = await importSource('libs/schema/src/index.ts');
+const { ROWS_PER_NODE } = await importSource('libs/schema/src/internal.ts');
+
+/** The factors on rho from docs/design/privacy-analysis.md, "Quotas" and "A limit per pair". */
+const FACTORS = {
+  changedPair: 2,
+  beforeFirstPolicy: 2,
+  comparison: 3.45,
+  countedTwice: 4,
+  requesterLimit: 9,
+  twoLimits: 16,
+};
+
+async function planPrivacy(options) {
+  const command = `privacy plan --epsilon ${DEFAULT_ROUND_PLAN.epsilon} --routers 6 ${options}`;
+  const lines = [];
+  const status = await runCli(command.split(' '), { out: (line) => lines.push(line), err: console.error });
+  if (status !== 0) throw new Error(`secagg ${command} exited with status ${status}`);
+  return JSON.parse(lines.join('\n'));
+}
+
+const defaults = await planPrivacy('--owners several');
+// With quotas, the epsilon at a limit is that of the budget itself.
+const budgetRho = epsilonToRho(defaults.at_limit_epsilon_of_budget, defaults.delta);
+
+/** Rounds a bound up, but ignores the floating-point error of a conversion to rho and back. */
+const roundUp = (value, decimals) => Math.ceil(value * 10 ** decimals - 1e-6) / 10 ** decimals;
+const formatEpsilon = (epsilon) => roundUp(epsilon, epsilon < 10 ? 2 : 1);
+const toEpsilon = (rho) => formatEpsilon(rhoToEpsilon(rho, defaults.delta));
+const getRoundEpsilon = (factor) => toEpsilon(factor * defaults.rho);
+
+function formatTable([header, ...rows]) {
+  const formatRow = (cells) => `| ${cells.join(' | ')} |`.replace('|  |', '| |');
+  return [formatRow(header), `|${'---|'.repeat(header.length)}`, ...rows.map(formatRow)].join('\n');
+}
+
+async function listDefaults() {
+  const person = await planPrivacy('--owners several --requests-per-requester 50');
+  return [
+    [`With ε = ${getRoundEpsilon(1)} per round and a budget of ${toEpsilon(budgetRho)}`, 'Value'],
+    ["The factor e^ε, by which one request can change a result's probability", Math.exp(defaults.epsilon).toFixed(2)],
+    ['The rho of a round', `About ${defaults.rho.toFixed(4)}`],
+    ['The rounds that the budget covers', Math.floor(budgetRho / defaults.rho)],
+    ['The ε of a person with 50 requests in one round', `About ${Math.round(person.epsilon_per_requester)}`],
+  ];
+}
+
+const listExceptions = () => [
+  ['Exception', 'ε', 'How to avoid it'],
+  [
+    "The attacker wants to learn a request's model or task. Changing those removes the request from one pair and adds it to another.",
+    getRoundEpsilon(FACTORS.changedPair),
+    'Choose a lower ε.',
+  ],
+  [
+    'A request counts twice.',
+    getRoundEpsilon(FACTORS.countedTwice),
+    'Report each call from one source, and give each observation an `id`. Omit the retries that the node [cannot link](../reference/privacy.md#what-is-protected). Never put a request in two signals.',
+  ],
+  [
+    'A user reaches `requestsPerRequester`.',
+    getRoundEpsilon(FACTORS.requesterLimit),
+    'Leave that setting unset, unless you need it to [protect people](#what-is-not-protected) who send many requests.',
+  ],
+  [
+    'You [share comparisons](../features/shared-comparisons.md). A verdict has a higher ε than an outcome.',
+    `${getRoundEpsilon(FACTORS.comparison)}, and more at their daily limits`,
+    'Do not opt in to them.',
+  ],
+  [
+    'A node receives more than two thirds of `maxObservations` reports, by default 66,667, before it receives its first policy. This affects only its first period.',
+    getRoundEpsilon(FACTORS.beforeFirstPolicy),
+    'Connect a busy gateway after the node has reached the coordinator.',
+  ],
+  [
+    "The node withdraws more than a tenth of a busy pair's stored requests, for example because a duplicate or a ranking id arrives late.",
+    '[Depends on the reports](../reference/privacy.md#with-quotas)',
+    'Put the ranking id in every report of a routed request, and follow the notes in `secagg status`.',
+  ],
+  [
+    'A request changes how another report is linked or scored, for example because they share an id, or because one id more than `maxRememberedRequests` arrives.',
+    '[Not covered](../reference/privacy.md#with-quotas)',
+    "Use unique ids, and send a call's reports promptly.",
+  ],
+];
+
+const listBoundsWithQuotas = () => [
+  ['What an attacker wants to learn', 'Condition', 'Factor on rho', 'ε'],
+  ['Whether a request took place, or its outcome, latency, cost or score', 'None', 1, getRoundEpsilon(1)],
+  [
+    '',
+    'The node received more than two thirds of `maxObservations` reports before its first policy, and this is its first period.',
+    FACTORS.beforeFirstPolicy,
+    getRoundEpsilon(FACTORS.beforeFirstPolicy),
+  ],
+  ['', 'The node counts the request as two requests.', FACTORS.countedTwice, getRoundEpsilon(FACTORS.countedTwice)],
+  [
+    '',
+    'A user reaches `requestsPerRequester`, which spans all pairs.',
+    FACTORS.requesterLimit,
+    getRoundEpsilon(FACTORS.requesterLimit),
+  ],
+  ["A request's model or task", 'None', FACTORS.changedPair, getRoundEpsilon(FACTORS.changedPair)],
+  [
+    'Whether a shared comparison took place, or its verdict',
+    'The daily limits are not reached.',
+    FACTORS.comparison,
+    getRoundEpsilon(FACTORS.comparison),
+  ],
+];
+
+async function listBoundsWithoutQuotas() {
+  const scaleBounds = (factor) =>
+    [defaults.rho, defaults.rounds_in_window * defaults.rho, budgetRho].map((rho) => toEpsilon(factor * rho));
+  const planBounds = async (options) => {
+    const plan = await planPrivacy(`${options} --quotas off`);
+    return [plan.changed_request_epsilon, plan.at_limit_epsilon_in_window, plan.at_limit_epsilon_of_budget].map(
+      formatEpsilon,
+    );
+  };
+  return [
+    [
+      'Router',
+      'One round',
+      '30 days, with the default round every six hours',
+      '30 days, if the node spends its whole budget',
+    ],
+    ['Below every limit', ...scaleBounds(1)],
+    ['At one limit, with `--owners several`', ...(await planBounds('--owners several'))],
+    ['At one limit, with `--owners one`', ...(await planBounds('--owners one'))],
+    ['At one limit, with `--input signals`', ...(await planBounds('--owners several --input signals'))],
+    ['At two limits', ...scaleBounds(FACTORS.twoLimits)],
+  ];
+}
+
+function listStoreLimit() {
+  const rows = countRetainedRows(getSampleLimits({ maxRequestsPerRound: ROWS_PER_NODE }));
+  const periodSeconds = DEFAULT_ROUND_PLAN.intervalMs / 1000;
+  return [
+    ['Requests that wait for a round', 'Requests per second, with the default period'],
+    [rows.toLocaleString('en-US'), `About ${Math.round(rows / periodSeconds)}`],
+  ];
+}
+
+export const formatPrivacyGuideTables = async () => [await listDefaults(), listExceptions()].map(formatTable);
+
+export const formatPrivacyReferenceTables = async () =>
+  [listBoundsWithQuotas(), await listBoundsWithoutQuotas(), listStoreLimit()].map(formatTable);
