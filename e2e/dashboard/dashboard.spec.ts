@@ -383,6 +383,8 @@ withBrowser('the dashboard', () => {
       await panel.getByText(text).first().waitFor();
     await expectText(page, "The fleet's rounds contain no scores above their noise.");
     await page.getByText('Fleet, rounds and privacy').click();
+    // The node treats each jump of the clock as a system sleep, and reconnects.
+    await expectText(page, 'This node is participating in rounds');
     expect(await findPageProblems(page, 'router-savings')).toEqual([]);
     expect(await page.evaluate('document.documentElement.scrollHeight')).toBeLessThan(1800);
   });
