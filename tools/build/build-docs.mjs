@@ -1,9 +1,9 @@
 /** Builds the documentation as a static site in dist/docs. Run it with `npm run docs`. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './declarations.mjs';
-import { getNpmCommand } from './npm.mjs';
+import { installIfOutdated } from './npm.mjs';
 import { libraries, locateLibrary } from './published-libraries.cjs';
 import { listNamedExports } from './site/public-api.cjs';
 
@@ -16,9 +16,7 @@ const run = (program, args) => {
 const generate = (...args) => run(process.execPath, ['--max-semi-space-size=64', ...args]);
 
 // The site has its own dependencies, which nothing else needs.
-const installed = join(site, 'node_modules/.package-lock.json');
-if (!existsSync(installed) || statSync(installed).mtimeMs < statSync(join(site, 'package-lock.json')).mtimeMs)
-  run(...getNpmCommand(['ci', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']));
+installIfOutdated(site);
 
 // Copy the pages into the site directory so that those dependencies resolve.
 const pages = join(site, 'pages');
