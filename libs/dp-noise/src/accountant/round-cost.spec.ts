@@ -55,6 +55,18 @@ describe('costOfSum', () => {
     expect(units).toBeLessThanOrEqual(Math.ceil(2 ** 38 + tau * UNITS_PER_RHO));
   });
 
+  // Each sensitivity makes a different one of the two bounds of Kairouz, Liu and Steinke the smaller.
+  it.each([2, 40])('charges the whole bound for tau with a sensitivity of %d', (sensitivity) => {
+    const [variance, dimension] = [1.125, 9];
+    const tau = 10 * Math.exp(-(Math.PI ** 2) * variance);
+    const u = sensitivity / Math.sqrt(2 * variance);
+    const epsilon = Math.min(Math.sqrt(u ** 2 + 2 * tau * dimension), u + tau * Math.sqrt(dimension));
+    const { units } = costOfSum({ shareVariance: { numerator: 9, denominator: 8 }, sensitivity, dimension }, 2);
+    const excess = units - (epsilon ** 2 / 2) * UNITS_PER_RHO;
+    expect(excess).toBeGreaterThanOrEqual(0);
+    expect(excess).toBeLessThan(3);
+  });
+
   it('rejects invalid parameters', () => {
     expect(() => costOfSum({ ...release, sensitivity: 2 ** 40 }, 1)).toThrow(
       expect.objectContaining({ code: 'invalid' }),

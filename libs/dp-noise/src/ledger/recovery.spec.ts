@@ -1,0 +1,63 @@
+/** Tests that no cost is lost when a ledger is stored, replayed or inherited. */
+import { decideCharge } from './decide';
+import { ledgerFromJSON } from './from-json';
+import { addPastRound, applyLedgerEvent, assumeSpent, DAY_MS, emptyLedger, inheritCosts } from './state';
+import { availableAt } from './window';
+
+const budget = { units: 100, window: { days: 30 } };
+const invalid = expect.objectContaining({ code: 'invalid' });
+const request = { cluster: 'c', round: 1, configHash: 'h', units: 10 };
+const charge = { ...request, kind: 'charged', carriedUnits: 4, atMs: 7 * DAY_MS, endMs: 9 * DAY_MS } as const;
+const ledger = applyLedgerEvent(addPastRound(emptyLedger(), 20, 5 * DAY_MS), charge);
+
+describe('a stored ledger', () => {
+  it('retains optional, absent and zero values', () => {
+    const state = applyLedgerEvent(assumeSpent(ledger, 0, 0), { ...request, round: 2, kind: 'charged', atMs: 0 });
+    expect(ledgerFromJSON(JSON.stringify(state))).toStrictEqual(state);
+  });
+
+  it.each([
+    ['a negative cost', '"units":20', '"units":-20'],
+    ['a fractional cost', '"units":20', '"units":0.5'],
+    ['a null cost', '"units":10', '"units":null'],
+    ['a numeric cluster', '"cluster":"c"', '"cluster":1'],
+    ['a repeated day', '"settled":[', '"settled":[[5,{"units":1,"rounds":1}],'],
+  ])('is rejected with %s', (_, genuine, damaged) => {
+    expect(() => ledgerFromJSON(JSON.stringify(ledger).replace(genuine, damaged))).toThrow(invalid);
+  });
+});
+
+it.each(['round', 'atMs', 'units', 'carriedUnits', 'endMs'])('rejects an event whose %s is text', (field) => {
+  expect(() => applyLedgerEvent(emptyLedger(), { ...charge, [field]: '1' })).toThrow(invalid);
+});
+
+it('rejects an infinite time, at which every cost would have expired', () => {
+  expect(() => decideCharge(emptyLedger(), budget, request, Infinity)).toThrow(invalid);
+  expect(() => decideCharge(emptyLedger(), budget, { ...request, endMs: -Infinity }, 0)).toThrow(invalid);
+});
+
+it('frees the budget by date, even if an older round is added later', () => {
+  expect(availableAt(addPastRound(ledger, 70, 2 * DAY_MS), budget, 1, 8 * DAY_MS)).toBe(33 * DAY_MS);
+});
+
+describe('an inherited ledger', () => {
+  const first = inheritCosts(emptyLedger(), ledger, new Map());
+
+  it('counts an open charge in full on its last day', () => {
+    expect([...first.ledger.settled]).toEqual([
+      [5, { units: 20, rounds: 1, requestUnits: 20 }],
+      [9, { units: 10, rounds: 1, requestUnits: 14 }],
+    ]);
+  });
+
+  it('prevents backdated charges', () => expect(first.ledger.latestDay).toBe(7));
+
+  it('adds only the new costs of a later version', () => {
+    const { settled } = inheritCosts(first.ledger, addPastRound(ledger, 3, 5 * DAY_MS), first.inherited).ledger;
+    expect(settled).toEqual(new Map(first.ledger.settled).set(5, { units: 23, rounds: 2, requestUnits: 20 }));
+  });
+
+  it('refunds nothing for an older version', () => {
+    expect(inheritCosts(first.ledger, addPastRound(emptyLedger(), 1, 5 * DAY_MS), first.inherited)).toEqual(first);
+  });
+});
