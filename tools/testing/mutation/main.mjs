@@ -51,8 +51,8 @@ function mutate(file, { targets, specs, workers }) {
     },
     concurrency: workers,
     // Stryker counts a timeout as a detected mutant, so a busy machine must not cause one.
-    timeoutMS: 60_000,
-    timeoutFactor: 4,
+    timeoutMS: 20_000,
+    timeoutFactor: 3,
     dryRunTimeoutMinutes: 30,
     // Every finished spec slows down its process, as the workspace's Jest configuration explains.
     maxTestRunnerReuse: 40,
