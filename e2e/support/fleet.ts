@@ -21,6 +21,7 @@ import { removeDirectory } from '@secagg/test-support/platform';
 import { CoordinatorClient, type IngestAnswer, RouterNodeClient, type RouterNodeStatus } from '@secagg/client';
 import { type PublishedResult } from '@secagg/protocol';
 import { signRead } from '@secagg/protocol/internal';
+import { READ_HEADER } from '@secagg/schema/internal';
 import { freePort } from '@secagg/test-support/ports';
 import { eventually, pollUntil } from '@secagg/test-support/wait';
 import { HELD_ROUND_MS, HELD_SLOT, HeldRound } from '@secagg/testbed/held-round';
@@ -264,7 +265,7 @@ export class Fleet {
       } catch (error) {
         problem = String(error);
         const dueAt = /is due at (\S+) at the earliest/.exec(problem)?.[1];
-        if (dueAt) this.clock.advanceTo(Date.parse(dueAt) + 1);
+        if (dueAt) await this.skipTo(Date.parse(dueAt) + 1);
         else await pause(200);
         return false;
       }
@@ -312,6 +313,30 @@ export class Fleet {
     this.installedClock = undefined;
     process.chdir(home);
     removeDirectory(this.root);
+  }
+
+  /**
+   * Advances the clock, and waits until every connected node has polled again. A skip makes all nodes appear inactive,
+   * and a period that the coordinator chooses without a node's mark can start too early for that node.
+   */
+  private async skipTo(timeMs: number): Promise<void> {
+    this.clock.advanceTo(timeMs);
+    await withCoordinator(this.url, { directory: this.directory }, (client) => {
+      const haveAllPolled = async (): Promise<boolean> => {
+        const { clusters } = await client.overview({ timeoutMs: WAIT_LIMIT_MS });
+        return (await this.countActiveNodes()) >= Number(clusters[0].waiting);
+      };
+      return eventually('every node to poll again', haveAllPolled, WAIT_LIMIT_MS);
+    });
+  }
+
+  private async countActiveNodes(): Promise<number> {
+    const { keys } = findReaderKeys({ directory: this.directory });
+    const headers = keys && { [READ_HEADER]: signRead(keys, '/metrics', Date.now()) };
+    const response = await fetch(`${this.url}/metrics`, { headers });
+    const [, count] = /^federation_nodes_active (\d+)$/m.exec(await response.text()) ?? [];
+    if (count === undefined) throw new Error(`cannot count the active nodes: /metrics has status ${response.status}`);
+    return Number(count);
   }
 
   private createClient(): CoordinatorClient {
