@@ -195,6 +195,19 @@ describe('a transfer of seeds', () => {
     expect(receive(send(1, 0), send(2, 0))).toEqual({ wrong: [], seeds: opened.seeds[0] });
   });
 
+  it('does not replace seeds that the member has, which would remain unwiped', () => {
+    const own = open(0);
+    const [seeds] = own.seeds;
+    takeTransfers(state, own, decided.decision, [send(1, 0), send(2, 0)]);
+    expect(own.seeds[0]).toBe(seeds);
+  });
+
+  it("is rejected after the epoch's secrets were erased", () => {
+    expect(catchCode(() => takeTransfers({ ...state, seats: new Map() }, opened, decided.decision, []))).toBe(
+      'no_seat',
+    );
+  });
+
   it('is rejected if a single seed is false', () => {
     const source = open(1);
     [...source.seeds[0]!.values()].at(-1)![0] ^= 1;

@@ -14,6 +14,10 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   'test:services': { args: '--listTests', prints: /one-round\.spec\.ts/ },
   adversary: { args: '--listTests', prints: /malicious-announcements\.slow\.spec\.ts/ },
   coverage: { args: 'libs/internal/http/src/problem.spec.ts', prints: /Statements +: [1-9]/ },
+  mutate: {
+    args: '--list libs/dp-noise/src/ledger/decide.ts',
+    prints: /^ {2}libs\/dp-noise\/src\/ledger\/ledger\.spec\.ts$/m,
+  },
   simulate: { args: '--routers 10 --dimension 4 --committee 4 --threshold 2', prints: /router_cpu_ms/ },
   bench: { args: '--only accumulation_d100000_ms', prints: /accumulation_d100000_ms +\d/ },
   load: { args: '--routers 4 --seconds 1 --factor 0', prints: /sum verified/ },
@@ -36,9 +40,13 @@ export const SCRIPT_RUNS: Readonly<Record<string, ScriptRun>> = {
   docs: { prints: /html generated at/ },
 };
 
-/** The real runs of the scripts whose code other specs already run, for test/npm-scripts.scheduled.spec.ts. */
+/** The real runs of the scripts that the list above only starts, for test/npm-scripts.scheduled.spec.ts. */
 export const SCHEDULED_RUNS: Readonly<Record<string, ScriptRun>> = {
   fuzz: { args: '--inputs 200 --seed 1', prints: / 0 findings/ },
+  mutate: {
+    args: '--workers 1 libs/schema/src/layout/quotas.ts libs/schema/src/layout/quotas.spec.ts',
+    prints: /^All files +\| +[1-9]/m,
+  },
   'crash-test': { args: '--kills 1 --seed 1', prints: /^failures +0$/m },
 };
 

@@ -1,4 +1,4 @@
-/** Runs the scripts that npm-scripts.spec.ts only starts, because other specs run their code. */
+/** Runs the scripts that npm-scripts.spec.ts only starts, because their real runs are slow. */
 import { SCHEDULED_RUNS } from '../src/script-runs';
 import { run, runScript } from './run-script';
 
