@@ -5,10 +5,12 @@ import { Worker } from 'node:worker_threads';
 import { type SignalReplay, type SignalReplayRequest } from '@secagg/gateway-formats/signal-replay';
 import { type SpanCount, type SpanCountRequest } from '@secagg/gateway-formats/span-count';
 import { requireProgram } from '../programs';
+import { deferStopSignals } from './stop-signals';
 
 type ProgressListener = (signals: number) => void;
 
-export const countSpans = (request: SpanCountRequest): Promise<SpanCount> => runThread(request);
+export const countSpans = (request: SpanCountRequest): Promise<SpanCount> =>
+  deferStopSignals(() => runThread<SpanCount>(request));
 
 export const replaySignals = (request: SignalReplayRequest, onProgress: ProgressListener): Promise<SignalReplay> =>
   runThread(request, onProgress);

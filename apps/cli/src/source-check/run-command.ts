@@ -5,8 +5,7 @@ import { constants } from 'node:os';
 import { finished } from 'node:stream/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { CommandError, ExitWithStatus } from '../output';
-
-const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
+import { STOP_SIGNALS } from './stop-signals';
 
 export interface CommandRun {
   readonly hasTimedOut: boolean;

@@ -99,7 +99,7 @@ describe('with a wrong tracer', () => {
   });
 });
 
-needsPosix(it, 'signals')('removes its temporary store if it is interrupted while counting', async () => {
+needsPosix(it, 'signals')('exits with 130 and leaves no file if interrupted while counting', async () => {
   const temporary = mkdtempSync(join(project.directory, 'temporary-'));
   const interrupt = "process.on('worker', () => process.kill(process.pid, 'SIGINT'));";
   writeFileSync(join(project.directory, 'interrupt.cjs'), interrupt);
