@@ -2,6 +2,7 @@
  * Violates one rule of an announcement at a time. Many checks overlap and share the code `policy`, so only the message
  * shows that a particular check still exists.
  */
+import { emptyLedger } from '@secagg/dp-noise';
 import {
   type ClusterPolicy,
   type FleetPolicy,
@@ -105,6 +106,7 @@ describe('every party', () => {
     ['another epoch hash', { round: { epoch_hash: flip(epoch.hash) } }, 'different epoch'],
     ['another epoch number', { round: { epoch: 2 as never } }, 'different epoch'],
     ['an expired epoch', { round: { round_time_ms: endMs + 1 } }, 'epoch has expired'],
+    ['an unlisted cluster', { round: { cluster: 'cd'.repeat(32) as never } }, 'does not include this cluster'],
     ['another fleet', { round: { fleet: 'other' } }, 'different fleet'],
     ['an unlisted version', { policy: { protocol_versions: [2] } }, 'version 1'],
     ['sampling without version 2', { round: { start_ms: 0 }, privacy: { sampling_ppm: 10_000 } }, 'version 2'],
@@ -120,6 +122,12 @@ describe('every party', () => {
       { privacy: { unit: 'example' }, cluster: { privacy_units: ['example'] } },
       'vector round',
     ],
+    [
+      'sampled routers',
+      { privacy: { unit: 'router', sampling_ppm: 10_000 }, policy: { protocol_versions: [2] } },
+      'sampled rounds cannot',
+    ],
+    ['unrequested proofs', { round: { verified_inputs: { max_scored_per_router: 1 } } }, 'does not enable'],
     ['an unsigned period', { round: { start_ms: 0 } }, 'it has a period'],
     ['an unsigned input', { layout: { input: 'requests' } }, 'its input'],
   ])('rejects %s', (_, changes, problem) => expect(() => round.verify(changes)).toThrow(problem));
@@ -159,6 +167,11 @@ describe('a router', () => {
     ['rounds after its revocation', { state: { view: revoke('router-4') } }, 'revoked'],
     ['a cluster that omits it', { cluster: { members: view.policy.committee.candidates } }, 'not a member'],
     ['a repeated round', { state: { highestRound: new Map([[config.cluster, config.round]]) } }, 'not above'],
+    [
+      'a round that only its ledger remembers',
+      { state: { ledger: { ...emptyLedger(), latestRounds: new Map([[config.cluster, config.round]]) } } },
+      'already charged',
+    ],
     ['a distant round', { round: { round: (2 ** 33) as never } }, 'too far above'],
     ['a round before its restore', { state: { restoredAtMs: now - toleranceMs } }, 'restored'],
     ['a unit other than its own', { privacy: { unit: 'router' } }, 'expected privacy unit'],
@@ -199,6 +212,11 @@ describe('with signed pairs', () => {
     ['got 999 ms', { ...period, round: { start_ms: now - 999 } }],
     ['minimum of 4 routers', { ...period, round: { ...period.round, min_participants_per_group: 3 } }],
   ])('reports "%s"', (problem, changes) => expect(() => signed.verify(changes)).toThrow(problem));
+
+  it('rejects groups in a period, even without a minimum per pair', () => {
+    const { verify } = createRound({ privacy_units: ['request'], layout: createSignedLayout({}) });
+    expect(() => verify({ ...period, round: { ...period.round, groups: 2 } })).toThrow('smaller sums');
+  });
 
   it("counts a cluster's listed routers if there are several clusters", () => {
     const cluster = { ...signed.policy, ...period.cluster };

@@ -40,6 +40,7 @@ describe('a header', () => {
   it.each([
     ['group', { group: 1 }, 'wrong_group'],
     ['number of boxes', { box_digests: header.box_digests.slice(1) }, 'invalid'],
+    ['kind of proof', { proof: { part_digests: [root, root, root], share_digests: [root] } }, 'invalid'],
     ['router', { router: routers[1] }, 'bad_signature'],
   ])('is rejected with another %s', (_, changes, code) => expect(catchCode(() => check(changes))).toBe(code));
 
@@ -72,6 +73,7 @@ describe('a report', () => {
     ['another count', { count: 3 }, 'bad_proposal'],
     ['another root', { headers_root: flip(root) }, 'bad_proposal'],
     ['a longer bitmap', { usable: Uint8Array.of(15, 0) }, 'invalid'],
+    ['a dispute without proofs', { disputes: [{ index: 0, seeds: root }] }, 'invalid'],
     ['a padding bit', { usable: Uint8Array.of(31) }, 'not_canonical'],
   ])('is rejected with %s', (_, changes, code) => expect(check(changes)).toBe(code));
 

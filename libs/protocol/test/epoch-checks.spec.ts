@@ -1,8 +1,9 @@
 /** Violates one rule of an epoch at a time. The messages identify the checks, because most of them share a code. */
-import { type Epoch, epochMessage, type FleetPolicy } from '@secagg/schema';
+import { type Epoch, epochMessage, type FleetPolicy, seatMessage } from '@secagg/schema';
 import { signDocument } from '../src';
 import { canReach, isCurrent, minCommitteeSize, verifyEpoch } from '../src/core/epoch/verified-epoch';
-import { now, quietFleet, Scenario } from './support/scenario';
+import { epochsToErase, ownEpoch, signEpoch, takeSeat } from '../src/core/member/epochs';
+import { now, quietFleet, random, Scenario } from './support/scenario';
 import { flip } from './support/tamper';
 
 const fleet = quietFleet(4, 2, 5);
@@ -97,4 +98,82 @@ it.each([
   ['a party whose owner extended it', { reachFrom: 100 }, 7, 100 + 2 ** 20],
 ])('limits the reach of %s', (_, state, highest, limit) => {
   expect([limit, limit + 1].filter((number) => canReach(state, number, highest))).toEqual([limit]);
+});
+
+describe('a member', () => {
+  const member = fleet.members[3];
+  const seat = member.state.seats.get(epoch.epoch)!;
+  const withSeat = (changes: Partial<typeof seat>, policy: Partial<FleetPolicy> = {}) => ({
+    ...member.state,
+    view: { ...view, policy: { ...view.policy, ...policy } },
+    seats: new Map([[epoch.epoch, { ...seat, ...changes }]]),
+  });
+  const sign = (changes: Partial<Epoch>, state = withSeat({ signedBody: undefined })) =>
+    signEpoch(state, member, epochMessage.encode({ ...epoch, ...changes }), now);
+  const { v: _v, fleet: _fleet, members: _members, ...terms } = epoch;
+  const request = (changes: object) =>
+    takeSeat(member.state, member, { ...terms, kind: 'seat', epoch: 2 as never, ...changes }, random, now);
+
+  it('repeats its seat instead of drawing new keys', () => {
+    expect(request({ epoch: epoch.epoch })).toEqual({ events: [], reply: seat.seat });
+  });
+
+  it("signs no list that changes its seat's suite", () => {
+    const hybrid = {
+      ...seat.seat,
+      body: seatMessage.encode({ ...seatMessage.decode(seat.seat.body), sealing_suite: HYBRID }),
+    };
+    expect(() => sign({}, withSeat({ seat: hybrid, signedBody: undefined }))).toThrow("this member's seat");
+  });
+
+  it('takes a seat with the longest lifetime', () => {
+    expect(request({ not_after_ms: latestEndMs }).events).toMatchObject([{ type: 'seat-made' }]);
+  });
+
+  it.each([
+    ['policy_version', 2, 'latest known'],
+    ['roster_version', 2, 'latest known'],
+    ['threshold', 1, 'does not match'],
+    ['sealing_suite', HYBRID, 'does not match'],
+    ['not_after_ms', latestEndMs + 1, 'lasts longer'],
+  ])('takes no seat with another %s', (field, value, problem) => {
+    expect(() => request({ [field]: value })).toThrow(problem);
+  });
+
+  it.each<[string, Partial<Epoch>]>([
+    ['encryption key', withLast({ kem_key: flip(members[3].kem_key) })],
+    ['vote key', withLast({ vote_key: flip(members[3].vote_key) })],
+    ['membership', { members: members.slice(0, 3) }],
+    ['policy', { policy_version: 2 }],
+    ['roster', { roster_version: 2 }],
+    ['expiry', { not_after_ms: now }],
+  ])("signs no list that changes its seat's %s", (_, changes) => {
+    expect(() => sign(changes)).toThrow("does not contain this member's seat");
+  });
+
+  it('only repeats a signature while its documents are stale', () => {
+    const policy = { freshness: { max_age_ms: 1000, grace_ms: 0 } };
+    expect(sign({}, withSeat({}, policy)).events).toEqual([]);
+    expect(() => sign({}, withSeat({ signedBody: undefined }, policy))).toThrow('no freshness statement');
+  });
+
+  it('has no seat without its secrets', () => {
+    const state = withSeat({ secrets: undefined });
+    expect(() => sign({}, state)).toThrow('no seat');
+    expect(() => ownEpoch(state, member, certificate, now)).toThrow('no seat');
+  });
+
+  it('has no seat in an epoch that omits it', () => {
+    const omitting = verify({ members: members.slice(0, 3) }).certificate;
+    expect(ownEpoch(member.state, member, certificate, now).index).toBe(3);
+    expect(() => ownEpoch(member.state, member, omitting, now)).toThrow('no seat');
+  });
+
+  it.each([
+    ['expired', new Map<number, number>(), epoch.not_after_ms],
+    ['replaced', new Map([[epoch.epoch, now]]), now],
+  ])('erases each %s epoch after the grace period', (_, replaced, endMs) => {
+    const events = [10, 11].map((afterMs) => epochsToErase(member.state, replaced, 10, endMs + afterMs));
+    expect(events).toEqual([[], [{ type: 'epoch-erased', epoch: epoch.epoch }]]);
+  });
 });

@@ -19,7 +19,7 @@ import {
   takeFreshness,
   takeSeat,
 } from '../src';
-import { evolveRouter } from '../src/core/router/role';
+import { evolveRouter, routerRole } from '../src/core/router/role';
 import { catchCode, now, plan, quietFleet, random, Scenario } from './support/scenario';
 
 const HOUR_MS = 3_600_000;
@@ -135,6 +135,13 @@ describe('a freshness statement', () => {
     expect(catchCode(() => take(state, sign(now + 2), now + 2))).toBe('policy');
     state.view = evolveFleet(state.view, { type: 'fleet-updated', documents: newer });
     expect(freshnessOf(state, now + 1).state).toBe('fresh');
+  });
+
+  it('cannot be rolled back by a restart', () => {
+    const role = routerRole(fleet.authority.publicKey);
+    const restarted = role.restore(role.snapshot(take(router(), sign(now + 2, rosterAfter(fleet)))));
+    expect(freshnessOf(restarted, now).state).toBe('outdated');
+    expect(catchCode(() => take(restarted, sign(now + 1)))).toBe('policy');
   });
 
   it('is rejected if it names a different document with a known version', () => {

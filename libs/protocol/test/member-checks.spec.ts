@@ -4,6 +4,7 @@ import {
   abortRequestMessage,
   closingMessage,
   decisionMessage,
+  headerMessage,
   type MemberIndex,
   proposalMessage,
   reportMessage,
@@ -17,6 +18,7 @@ import { checkClosing } from '../src/core/member/check-views';
 import { type MemberRound } from '../src/core/member/state';
 import { askedToAbort, decidedSet, report, voteAbort, voteReady } from '../src/core/member/vote';
 import { roundBinding } from '../src/core/round/verified-round';
+import { commitmentsDigest } from '../src/core/wire/bindings';
 import { createDecidedRound, OTHER_BINDINGS, signChanged } from './support/decided-round';
 import { catchCode, now, random } from './support/scenario';
 import { flip } from './support/tamper';
@@ -45,6 +47,17 @@ describe('the list of contributions', () => {
     },
   );
 
+  it('cannot contain a signed but incomplete list of commitments', () => {
+    const commitments = views[0].commitments.slice(32);
+    const changes = { commitments_digest: commitmentsDigest(commitments) };
+    const header = signChanged(headerMessage, views[0].header, changes, members[0].identity.secretKey);
+    expect(() => open(0, [{ ...views[0], header, commitments }])).toThrow('commitment list');
+  });
+
+  it('cannot contain a contribution twice', () => {
+    expect(catchCode(() => open(0, [views[0], views[0]]))).toBe('duplicate');
+  });
+
   it('must be signed', () => expect(catchCode(() => checkClosing(opened, undefined))).toBe('bad_signature'));
 
   it.each(['commitments', 'box'] as const)("cannot contain another router's %s", (field) => {
@@ -59,6 +72,10 @@ describe('a report', () => {
     ['list', { ...opened, root: flip(opened.root) }],
     ['configuration', reconfigured],
   ])('is not repeated for another %s', (_, other) => expect(() => report(state, other)).toThrow('already reported'));
+
+  it('is not repeated after its epoch was erased', () => {
+    expect(catchCode(() => report(withRounds({ [round.key]: { epoch: 99 } }), opened))).toBe('stale_round');
+  });
 
   it('marks unopened boxes and revoked routers as unusable', () => {
     const view = { ...state.view, revoked: new Set([state.view.certificates.get(routers[2])!.serial]) };

@@ -73,6 +73,7 @@ export class ReplayedStore {
   private draws: number[] = [];
   private counted: number[] = [];
   private nowMs = 0;
+  private roundKey = '';
   private claimed: PublishedRound | undefined;
   private published: PublishedRound[] = [];
 
@@ -185,14 +186,16 @@ export class ReplayedStore {
     const { maxRequestsPerRound = Infinity, requestsPerRequester = Number.MAX_SAFE_INTEGER, scoresPerPair } = settings;
     const rules = { maxRequests: maxRequestsPerRound, requestsPerRequester, scoresPerPair, nowMs: this.nowMs };
     this.counted = [];
-    const { vector, warnings = [] } = takeAndRead(chooseData(this.tables, { config }, rules));
+    // A retry has another key, so that it finds only the places that an abort has really returned.
+    this.roundKey = `c/${this.nowMs + 1}`;
+    const { vector, warnings = [] } = takeAndRead(chooseData(this.tables, { config }, rules), this.roundKey);
     while (!this.tables.claims.assignNextChunk());
     this.claimed = { vector, rows: this.counted, config, warnings: warnings.map(({ reason }) => reason) };
   }
 
   private settle(outcome: ClaimOutcome): void {
     if (!this.claimed) return;
-    while (!this.tables.claims.settleNextChunk('c/1', outcome));
+    while (!this.tables.claims.settleNextChunk(this.roundKey, outcome));
     this.adder.sample.reset();
     while (outcome === 'unused' && !this.tables.sample.sampler.shrink());
     if (outcome !== 'unused') this.published.push(this.claimed);
@@ -200,9 +203,9 @@ export class ReplayedStore {
   }
 }
 
-function takeAndRead(data: ChosenData): ChosenData {
-  data.take('c/1');
-  const steps = data.read?.('c/1', data);
+function takeAndRead(data: ChosenData, roundKey: string): ChosenData {
+  data.take(roundKey);
+  const steps = data.read?.(roundKey, data);
   if (!steps) return data;
   for (;;) {
     const { done, value } = steps.next();

@@ -66,15 +66,15 @@ it('counts each row once if a pair needs several chunks', () => {
   expect(runRound([fill(0, CHUNK + 1)], terms).tags).toEqual(range(0, CHUNK + 1));
 });
 
-it("adds an uncounted request's score, but repeats no counted score", () => {
-  const reports = range(0, 8).map((tag) => observe(tag, 'a', tag, tag % 7 === 0 ? { quality: 1 } : {}));
+it("adds the uncounted requests' scores, but repeats no counted score", () => {
+  const reports = range(0, 8).map((tag) => observe(tag, 'a', tag, [0, 6, 7].includes(tag) ? { quality: 1 } : {}));
   const { config, vector } = runRound([send(...reports)], {
     requestsPerPair: 4,
     settings: { ...SETTINGS, scoresPerPair: 4 },
   });
   const { fields } = config.layout;
   const scores = fields.findIndex(({ name }) => name === 'quality_samples');
-  expect(vector[scores] / fields[scores].scale).toBe(2);
+  expect(vector[scores] / fields[scores].scale).toBe(3);
 });
 
 describe('when a policy moves a name to another pair', () => {
