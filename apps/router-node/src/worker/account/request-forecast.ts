@@ -97,7 +97,7 @@ export class RequestForecast {
     const { after: lastClaimedId } = claims.findUnclaimedRange();
     // The dashboard polls the status, so read individual rows only if the stored totals are not enough.
     if (lastClaimedId === 0 && !hasRequesterLimit) {
-      const [, { rows }] = this.stored.countWaiting([startMs ?? 0]);
+      const [, rows] = this.stored.countWaitingRows([startMs ?? 0]);
       return { byKey: [...rows].filter(([key]) => !isWatchKey(key)), overRequesterLimit: 0 };
     }
 

@@ -46,15 +46,21 @@ export class StoredRequests {
     private readonly names: WaitingNames,
   ) {}
 
+  /** The store summarises its signals for one list of times, so a second caller would make it read them all again. */
   countWaiting(timesMs: readonly number[]): Arrivals[] {
-    const { observations, localSignal, buckets } = this.tables;
+    const { revision } = this.tables.localSignal;
+    const signals = this.waitingSignals.get([timesMs, revision], () => this.countSignals(null, timesMs));
+    return this.countWaitingRows(timesMs).map((rows, span) => ({ rows, signals: signals[span] }));
+  }
+
+  /** Counts like {@link countWaiting}, but without the signals. */
+  countWaitingRows(timesMs: readonly number[]): Arrivals['rows'][] {
+    const { observations, buckets } = this.tables;
     const earlierCount = observations.waiting.countEarlier(timesMs.at(-1) ?? 0);
     const earlier = this.earlierRows.get([timesMs, earlierCount, !buckets.signed], () =>
       this.countRows(null, timesMs).slice(0, -1),
     );
-    const current = this.countCurrentRows(earlier);
-    const signals = this.waitingSignals.get([timesMs, localSignal.revision], () => this.countSignals(null, timesMs));
-    return [...earlier, current].map((rows, span) => ({ rows, signals: signals[span] }));
+    return [...earlier, this.countCurrentRows(earlier)];
   }
 
   countClaimed(roundKey: string, timesMs: readonly number[]): Arrivals[] {
