@@ -99,8 +99,10 @@ afterAll(() => server?.stop());
  * run with three nodes, and on PostgreSQL, which has the same migrations. The scheduled tier does so for the others.
  */
 const selected = selectVersions(releases);
+/** The gate upgrades only the latest release, and the oldest, whose data passes through every migration. */
+const upgraded = process.env.TEST_VERSIONS === 'latest' ? [...selected, ...releases.slice(-1)] : releases;
 const fleets = [
-  ...releases.map((release) => ({ ...release, database: 'SQLite', size: selected.includes(release) ? 3 : 1 })),
+  ...upgraded.map((release) => ({ ...release, database: 'SQLite', size: selected.includes(release) ? 3 : 1 })),
   ...selected.map((release) => ({ ...release, database: 'PostgreSQL', size: 1 })),
 ];
 /** The database of these releases needs no migration, so their replicas continue to serve during an upgrade. */

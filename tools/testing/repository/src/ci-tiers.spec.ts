@@ -62,16 +62,20 @@ describe('the gate', () => {
     expect(listOmitted(quick.map((path) => relative(root, path)))).toEqual([]);
   });
 
-  it.each(['adversary/', 'dp-noise/', 'crash.spec', 'postgres', 'last-release', 'ceiling', 'one-package'])(
-    'runs every spec whose path contains %s',
-    (part) => {
-      // This file repeats other specs on PostgreSQL, and would add minutes to the gate.
-      const repeated = 'apps/coordinator/test/repeated-on-postgres.spec.ts';
-      const specs = all.filter((path) => path.includes(part) && path !== repeated);
-      expect(specs).not.toEqual([]);
-      expect(listOmitted(specs)).toEqual([]);
-    },
-  );
+  it.each([
+    'adversary/',
+    'dp-noise/',
+    'crash.spec',
+    '/on-postgres',
+    'postgres-week',
+    'last-release',
+    'routing/test/ceiling',
+    'one-package',
+  ])('runs every spec whose path contains %s', (part) => {
+    const specs = all.filter((path) => path.includes(part));
+    expect(specs).not.toEqual([]);
+    expect(listOmitted(specs)).toEqual([]);
+  });
 
   it('runs only specs of the full run', () => {
     expect(gate.filter((path) => !all.includes(path))).toEqual([]);
