@@ -3,8 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type RouterNodeStatus } from '@secagg/client';
 import { DAY_MS, unitsToRho } from '@secagg/dp-noise';
 import { roundCost, withNoise, worstCaseUnits } from '@secagg/protocol';
-import { sum } from '@secagg/sandbox/statistics';
-import { type Batch } from './backlog';
+import { checkObservations } from './check-observations';
 import { type FinishedRound, retryUntil, fetchStatus, type Fixture } from './fixture';
 import { readRound } from './read-round';
 
@@ -48,21 +47,6 @@ async function waitUntilSettled(fixture: Fixture): Promise<void> {
           `${last.receipts_not_honoured.map(({ round }) => round).join(', ')}`,
       );
   }
-}
-
-/** Checks that a node stores exactly its unpublished observations, and has counted those that missed their period. */
-function checkObservations({ backlog, fail }: Fixture, router: string, status: RouterNodeStatus): void {
-  const countRows = (batches: readonly Batch[]): number => sum(batches.map(({ observations }) => observations.length));
-  const expired = backlog.batches.filter((batch) => batch.router === router && batch.isExpired);
-  const counted = status.periods?.expired.missed_period ?? 0;
-  // If an earlier round returns a batch late, the batch stays in the store until the node's next published round.
-  const uncounted = countRows(expired) - counted;
-  if (uncounted < 0 || uncounted > countRows(expired.filter(({ mayBeHeld }) => mayBeHeld)))
-    fail(`${router} reports that ${counted} observations missed their period, expected ${countRows(expired)}`);
-  const held = backlog.countObservations(router) + uncounted;
-  const { waiting, taken } = status.observations;
-  if (waiting + taken !== held)
-    fail(`${router} holds ${waiting} waiting and ${taken} reserved observations, expected ${held} in total`);
 }
 
 /** Checks that every batch was published or has expired, unless an undecided round may still hold it. */

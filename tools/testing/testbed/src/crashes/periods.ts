@@ -14,9 +14,13 @@ export type Period = Pick<RoundConfig, 'start_ms' | 'round_time_ms'>;
 export const isDatedBefore = ({ acknowledgedAtMs = Infinity }: Batch, timeMs = -Infinity): boolean =>
   acknowledgedAtMs + MAX_CLOCK_OFFSET_MS < timeMs;
 
+/** Returns whether the node may have dated the batch before a time. */
+export const mayBeDatedBefore = ({ createdAtMs }: Batch, timeMs = -Infinity): boolean =>
+  createdAtMs - MAX_CLOCK_OFFSET_MS < timeMs;
+
 /** Returns whether a batch that its node omitted from a published round has rightly expired. */
 export function hasMissedPeriod(batch: Batch, { start_ms: startMs, round_time_ms: endMs }: Period): boolean {
-  if (startMs === undefined || batch.createdAtMs - MAX_CLOCK_OFFSET_MS >= startMs) return false;
+  if (!mayBeDatedBefore(batch, startMs)) return false;
   // An earlier round may still return the batch, with a date that belongs to the next period.
   return !batch.mayBeHeld || isDatedBefore(batch, endMs);
 }
