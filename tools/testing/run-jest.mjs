@@ -49,8 +49,8 @@ const readGateSpecs = () => readSpecList('tools/testing/gate-specs.txt');
 
 /** Finds the specs that the scheduled tier repeats with a new seed, or with the versions that other tiers omit. */
 function findVariableSpecs() {
-  const imports = "from '(fast-check|@secagg/testbed/(node-versions|versions))'";
-  const args = ['grep', '--untracked', '--files-with-matches', '--extended-regexp', imports, '*.spec.ts'];
+  const usage = "from '(fast-check|@secagg/testbed/(node-versions|versions))'|env\\.TEST_PROPERTY_SEED";
+  const args = ['grep', '--untracked', '--files-with-matches', '--extended-regexp', usage, '*.spec.ts'];
   return matchPaths(execFileSync('git', args, { encoding: 'utf8' }).trim().split('\n'));
 }
 

@@ -16,7 +16,6 @@ export const FEATURES = [
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
-const SEED = process.env.TEST_PROPERTY_SEED ?? '1';
 const NAMES = ['a', 'a', 'a', 'openai/a', 'b', 'b-2024-08-06', 'c', 'x', 'y'];
 const MIN_TRIAL_DRAW = -(2 ** 32);
 
@@ -94,11 +93,11 @@ async function drawHistory(features: readonly Feature[], seed: string): Promise<
 export async function* listNeighbours(
   store: ReplayedStore,
   features: readonly Feature[],
-  histories: number,
+  histories: { readonly seed: string; readonly count: number },
   variant?: Variant,
 ) {
-  for (let index = 0; index < histories; index++) {
-    const seed = `${SEED} ${features.join()} ${index}`;
+  for (let index = 0; index < histories.count; index++) {
+    const seed = `${histories.seed} ${features.join()} ${index}`;
     const history = await drawHistory(features, seed);
     const complete = store.replay(history, undefined, variant);
     for (let tag = 0; tag < history.requests; tag++)

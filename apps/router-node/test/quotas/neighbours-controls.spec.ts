@@ -4,6 +4,8 @@ import { useTestFolder } from '../support/test-directory';
 import { type Feature, listNeighbours } from './histories';
 import { type Difference, ReplayedStore, type Variant } from './replayed-store';
 
+const HISTORIES = { seed: '1', count: 200 };
+
 const directory = useTestFolder();
 let store: ReplayedStore;
 beforeEach(() => {
@@ -16,7 +18,8 @@ afterEach(() => {
 
 describe('the search', () => {
   async function findsNeighbour(features: Feature[], variant: Variant, isWrong: (found: Difference) => boolean) {
-    for await (const neighbour of listNeighbours(store, features, 200, variant)) if (isWrong(neighbour)) return true;
+    for await (const neighbour of listNeighbours(store, features, HISTORIES, variant))
+      if (isWrong(neighbour)) return true;
     return false;
   }
 

@@ -6,7 +6,10 @@ import { useTestFolder } from '../support/test-directory';
 import { type Feature, FEATURES, listNeighbours } from './histories';
 import { type Difference, isOneExchange, ReplayedStore } from './replayed-store';
 
-const HISTORIES = Number(process.env.TEST_NEIGHBOUR_HISTORIES ?? 2);
+const HISTORIES = {
+  seed: process.env.TEST_PROPERTY_SEED ?? '1',
+  count: Number(process.env.TEST_NEIGHBOUR_HISTORIES ?? 2),
+};
 
 const directory = useTestFolder();
 let store: ReplayedStore;

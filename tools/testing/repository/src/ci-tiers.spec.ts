@@ -45,6 +45,7 @@ describe('the jobs of the GitHub workflow', () => {
       'rank-compatibility.spec.ts',
     ];
     expect(scheduled.map((path) => basename(path))).toEqual(expect.arrayContaining(names));
+    expect(scheduled).toContain('apps/router-node/test/quotas/neighbours.spec.ts');
   });
 });
 
