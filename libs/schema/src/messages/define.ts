@@ -10,7 +10,7 @@ import { checkBytes } from '../bytes';
 export interface Message<T> {
   readonly type: string;
   readonly maxBytes: number;
-  /** The message's schema. Byte strings are {@link Uint8Array}s. */
+  /** The message's schema. Byte strings are `Uint8Array`s. */
   readonly schema: z.ZodType<T>;
   encode(value: T): Bytes;
   /**

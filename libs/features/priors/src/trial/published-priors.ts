@@ -7,7 +7,7 @@ import { type Prior, type PriorOptions } from '../prior';
 
 declare const IS_PUBLISHED: unique symbol;
 
-/** Priors by `model:task`. Only {@link computePublishedPriors} creates them, so they never contain private data. */
+/** Priors by `model:task`. Only `computePublishedPriors` creates them, so they never contain private data. */
 export interface PublishedPriors {
   readonly [IS_PUBLISHED]: true;
   readonly byKey: ReadonlyMap<string, Prior>;
