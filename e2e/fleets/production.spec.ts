@@ -173,6 +173,7 @@ async function passAnHour(running: readonly string[]): Promise<void> {
     step(async () => {
       await report(SIX, ['kept', 'old']);
       await fleet.operate('cluster add-model new');
+      await fleet.waitForPolicy(SIX);
       await report(SIX, ['new']);
       await fleet.operate('cluster remove-model old');
       await expectResult(SIX, MODELS);

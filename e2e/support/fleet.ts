@@ -235,6 +235,15 @@ export class Fleet {
     return this.node(id).client.status();
   }
 
+  /** Waits until these nodes have the latest policy. With quotas, it does not apply to their earlier reports. */
+  async waitForPolicy(ids: readonly string[]): Promise<void> {
+    const { version } = this.directory.policy();
+    for (const id of ids) {
+      const hasPolicy = async (): Promise<boolean> => (await this.status(id)).documents?.policy === version;
+      await eventually(`the policy of ${id}`, hasPolicy, WAIT_LIMIT_MS);
+    }
+  }
+
   /** Reports successful requests for the pair `m:chat`. */
   observe(id: string, count: number): Promise<IngestAnswer> {
     const row = { model: 'm', task: 'chat', success: true, latency_s: 1 };

@@ -127,9 +127,7 @@ describe('after the switch to quotas', () => {
     await report(REQUESTS / 4);
     await fleet.operate(SWITCH);
     await fleet.operate('fleet publish');
-    const { version } = fleet.directory.policy();
-    for (const id of IDS)
-      await eventually(`the policy of ${id}`, async () => (await fleet.status(id)).documents?.policy === version);
+    await fleet.waitForPolicy(IDS);
     // The restart also ends the nodes' long polls, whose marks precede the switch.
     await restartCoordinator(true);
     round = await publishRound();
