@@ -4,6 +4,9 @@ import { type PriorsPack, type RequestRank, type RequestRankAnswer } from '@seca
 import { eventually } from '@secagg/test-support/wait';
 import { payload } from './support/litellm-payloads';
 import { useTestNode } from './support/use-test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 const node = useTestNode();
 const post = (path: string, body: unknown) => node.call('POST', path, JSON.stringify(body));

@@ -6,6 +6,9 @@ import { callLitellm, deployment, HOOK_CALLBACK, litellmProgram, startLitellm } 
 import { startProvider } from '@secagg/mock-services/provider';
 import { eventually } from '@secagg/test-support/wait';
 import { useTestNode } from './support/use-test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 const node = useTestNode();
 const CEILING = { SECAGG_MAX_COST_RATIO: '2', SECAGG_LOG_LEVEL: 'warn' };

@@ -5,6 +5,9 @@ import { eventually } from '@secagg/test-support/wait';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { NodeFleet } from './support/fleet';
 import { TestNode } from './support/test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 const fleet = new NodeFleet({ preset: 'recommended-exact', routers: 2, committee: { size: 1, threshold: 1 } });
 const coordinator = new CoordinatorDouble(fleet);

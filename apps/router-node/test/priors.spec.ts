@@ -5,6 +5,9 @@ import { request } from 'undici';
 import { CoordinatorDouble } from './support/coordinator-double';
 import { NodeFleet, type NodeFleetOptions } from './support/fleet';
 import { type Launch, TestNode } from './support/test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 let fleet: NodeFleet;
 let coordinator: CoordinatorDouble;

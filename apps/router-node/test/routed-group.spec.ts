@@ -4,6 +4,9 @@ import { CoordinatorDouble } from './support/coordinator-double';
 import { NodeFleet } from './support/fleet';
 import { createPayload, createSpan, wrapSpans } from './support/named-calls';
 import { TestNode } from './support/test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 const MODEL = 'claude-sonnet-4-5';
 

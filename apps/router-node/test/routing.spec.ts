@@ -7,6 +7,9 @@ import { type PriorsPack, type RequestRank, type RequestRankAnswer, type RouterN
 import { eventually } from '@secagg/test-support/wait';
 import { payload, SECRET } from './support/litellm-payloads';
 import { useTestNode } from './support/use-test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 const node = useTestNode();
 const task = 'writing';

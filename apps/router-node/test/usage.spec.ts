@@ -4,6 +4,9 @@ import { join } from 'node:path';
 import { usageReportSchema } from '@secagg/routing';
 import { eventually } from '@secagg/test-support/wait';
 import { useTestNode } from './support/use-test-node';
+import { fixPauseBetweenPriors } from './support/prior-pause';
+
+fixPauseBetweenPriors();
 
 const node = useTestNode();
 const post = (path: string, body: unknown) => node.call('POST', path, JSON.stringify(body));

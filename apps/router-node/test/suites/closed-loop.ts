@@ -3,7 +3,6 @@
  * same coins and the same published round, and their histories differ in the outcome of one request. Each node uses its
  * own task, so that a round without noise reveals both vectors.
  */
-import { PriorCache } from '@secagg/node-routing/beliefs/prior-cache';
 import { RoutingService } from '@secagg/node-routing/ranking/routing-service';
 import { auditTranscript } from '@secagg/protocol';
 import { type RouteRequest } from '@secagg/routing';
@@ -16,6 +15,7 @@ import { TrialService } from '../../src/rounds/trial-service';
 import { CoordinatorDouble } from '../support/coordinator-double';
 import { NodeFleet } from '../support/fleet';
 import { TestNode } from '../support/test-node';
+import { fixPauseBetweenPriors } from '../support/prior-pause';
 
 let mockRandom: () => number = Math.random;
 jest.mock('../../src/secrets/secret-random', () => ({
@@ -198,15 +198,6 @@ async function publishRound(): Promise<void> {
   const audited = auditTranscript(fleet.view.authorityKey, transcriptMessage.decode(coordinator.local.publish(key)));
   if (!('sums' in audited)) throw new Error('the round has no sums');
   sums = audited.sums[0].values;
-}
-
-/** A node pauses ten times as long as its last computation of priors took, which has no limit on a busy machine. */
-function fixPauseBetweenPriors(): jest.SpyInstance {
-  const prototype = PriorCache.prototype as unknown as { untilDue(minMs: number, signal: AbortSignal): Promise<void> };
-  const { untilDue } = prototype;
-  return jest.spyOn(prototype, 'untilDue').mockImplementation(function (this: unknown, _minMs, signal) {
-    return untilDue.call(this, 2000, signal);
-  });
 }
 
 async function runScenarios(preset: Preset): Promise<void> {
