@@ -106,7 +106,15 @@ const fleets = [
   ...selected.map((release) => ({ ...release, database: 'PostgreSQL', size: 1 })),
 ];
 /** The database of these releases needs no migration, so their replicas continue to serve during an upgrade. */
-const WITH_CURRENT_SCHEMA: readonly string[] = ['f8a6cc4a', 'd7019ca6', '6a3c4c12', 'fa8a1713', '6ed3fe02', 'e66573f6'];
+const WITH_CURRENT_SCHEMA: readonly string[] = [
+  'f8a6cc4a',
+  'd7019ca6',
+  '6a3c4c12',
+  'fa8a1713',
+  '6ed3fe02',
+  'e66573f6',
+  '05eb19e3',
+];
 
 describe.each(fleets)('a fleet of $release with $database', ({ release, before, database, size }) => {
   const ids = Array.from({ length: size }, (_, i) => `router-${i}`);
