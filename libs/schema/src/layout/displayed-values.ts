@@ -56,6 +56,18 @@ export function readPercentile(source: Percentiles, name: Percentile): Displayed
   return value === undefined || !interval ? undefined : { value, low: interval.low, high: interval.high ?? Infinity };
 }
 
+type Estimate = Omit<DisplayedValue, 'high'> & { readonly high: number | null };
+
+/** Reads one quantity of a model's profile, or returns undefined if the profile lacks it. */
+export function readProfileValue(
+  profile: Percentiles & { readonly estimates?: Readonly<Record<string, Estimate>> },
+  quantity: DisplayedQuantity,
+): DisplayedValue | undefined {
+  if (isPercentile(quantity)) return readPercentile(profile, quantity);
+  const estimate = profile.estimates?.[quantity];
+  return estimate && { ...estimate, high: estimate.high ?? Infinity };
+}
+
 function readMeasure(result: PresentedResult, key: string, measure: Measure): DisplayedValue | undefined {
   const entry = result.signal.reward_signals[key];
   const decoded = result.noisy?.[key] ?? result.details[key];

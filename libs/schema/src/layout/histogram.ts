@@ -52,7 +52,8 @@ export function encodeKnots({ offset, scale, knots }: Histogram, value: number |
 export const readKnotCounts = ({ offset, scale, knots }: Histogram, sums: ArrayLike<number>, start: number): number[] =>
   knots.map((_, i) => sums[start + offset + i] / scale);
 
-const PEAK_ERRORS = 5;
+/** A knot with this many standard errors of requests is always selected. */
+export const PEAK_ERRORS = 5;
 const NEIGHBOUR_ERRORS = 2;
 
 /**

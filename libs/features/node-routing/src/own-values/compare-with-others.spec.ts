@@ -113,17 +113,59 @@ describe('if the gateway sends more of a slow and unreliable task', () => {
     ...drawRequests(general, { latency: 4 * factor }),
   ];
 
-  it('reports the difference without marking it', () => {
-    const { success_rate: success, latency_p50: median } = compare(
-      createRound(drawMix(900, 100), drawMix(2000, 10_000)),
-    ).differences;
-    expect(success.high).toBeLessThan(-0.1);
-    expect(median.low).toBeGreaterThan(5);
-    expect([success.is_clear, median.is_clear]).toEqual([false, false]);
+  it("retains each side's own mix in the profiles", () => {
+    const { own, others } = compare(createRound(drawMix(900, 100), drawMix(2000, 10_000)));
+    expect(own?.estimates?.success_rate.value).toBeCloseTo(0.727, 1);
+    expect(others?.estimates?.success_rate.value).toBeCloseTo(0.925, 1);
+  });
+
+  it('finds no difference at the common mix', () => {
+    const { differences } = compare(createRound(drawMix(900, 100), drawMix(2000, 10_000)));
+    for (const { low, high } of [differences.success_rate, differences.latency_p50]) {
+      expect(low).toBeLessThan(0);
+      expect(high).toBeGreaterThan(0);
+    }
   });
 
   it('marks a difference within the tasks', () =>
     expect(listClear(createRound(drawMix(900, 100, 3), drawMix(2000, 10_000)))).toEqual(['latency_p50']));
+});
+
+describe('without noise', () => {
+  const createRows = (task: string, length: number, successes: number, scores: number, quality: number) =>
+    Array.from({ length }, (_, i) => ({
+      model: 'm',
+      task,
+      success: i < successes,
+      latency_s: 1,
+      ...(i < scores && { quality }),
+    }));
+
+  it('weights each measure by its own counts', () => {
+    const own = [...createRows('code', 300, 150, 100, 0.2), ...createRows('general', 100, 90, 10, 0.8)];
+    const others = [...createRows('code', 100, 60, 40, 0.3), ...createRows('general', 900, 900, 500, 0.6)];
+    const { common_mix: values, differences } = compare(createRound(own, others, { noise: 0 }));
+    // The weights are 300 * 100 / 400 = 75 and 100 * 900 / 1000 = 90.
+    expect(values.success_rate.own.value).toBeCloseTo((75 * 0.5 + 90 * 0.9) / 165, 4);
+    expect(values.success_rate.others.value).toBeCloseTo((75 * 0.6 + 90) / 165, 4);
+    expect(differences.success_rate.value).toBeCloseTo(-0.1, 4);
+    // The weights are 100 * 40 / 400 = 10 and 10 * 500 / 1000 = 5.
+    expect(values.quality_score.own.value).toBeCloseTo((10 * 0.2 + 5 * 0.8) / 15, 4);
+    expect(differences.quality_score.value).toBeCloseTo(0, 4);
+  });
+
+  it('does not compare the scores of different tasks', () => {
+    const own = [...createRows('code', 300, 300, 300, 0.2), ...createRows('general', 300, 300, 0, 0)];
+    const others = [...createRows('code', 300, 300, 0, 0), ...createRows('general', 300, 300, 300, 0.9)];
+    const { common_mix: values, differences } = compare(createRound(own, others, { noise: 0 }));
+    expect(Object.keys(values)).toEqual(['success_rate', 'latency_p50', 'latency_p95', 'avg_latency']);
+    expect(Object.keys(differences)).toEqual(['success_rate', 'latency_p50']);
+  });
+});
+
+it('does not compare a withheld latency that counts as zero', () => {
+  const round = createRound(drawRequests(500, { latency: 0 }), drawRequests(12_500), { fields: defaultFields() });
+  expect(Object.keys(compare(round).differences)).toEqual(['success_rate']);
 });
 
 describe('when it lists the models with lower results', () => {
@@ -167,7 +209,14 @@ describe('when it selects pairs and rounds', () => {
   ])('omits a round in which %s', (_, createLatest) => {
     const expected = { rounds: [1], own: { total_samples: 100 }, others: { total_samples: 1000 } };
     expect(compare(createLatest(), createUsual(1))).toMatchObject(expected);
-    expect(compare(createLatest())).toEqual({ model: 'm', rounds: [], own: null, others: null, differences: {} });
+    expect(compare(createLatest())).toEqual({
+      model: 'm',
+      rounds: [],
+      own: null,
+      others: null,
+      common_mix: {},
+      differences: {},
+    });
   });
 
   it('adds the noise of every round', () => {

@@ -9,6 +9,7 @@ import {
   findHistogram,
   getDenominator,
   type ModelProfile,
+  PEAK_ERRORS,
   readKnotCounts,
   readPercentile,
 } from '@secagg/schema/internal';
@@ -22,6 +23,10 @@ export interface Side {
   readonly fields: readonly FieldSpec[];
   readonly sums: Float64Array;
   readonly noiseVariance: number;
+  /** The standard error that noisy weights add to the mean. */
+  readonly weightError?: number;
+  /** The coefficient of variation to assume for a measure without a histogram. Defaults to 1. */
+  readonly variation?: number;
 }
 
 export interface Difference {
@@ -31,7 +36,6 @@ export interface Difference {
   readonly high: number;
   /** The difference in standard errors. */
   readonly score: number;
-  readonly ownCount: number;
 }
 
 /** A value, and the distances to the ends of its 95% interval. */
@@ -39,7 +43,6 @@ interface Reading {
   readonly value: number;
   readonly below: number;
   readonly above: number;
-  readonly count: number;
 }
 
 const MEANS = {
@@ -49,6 +52,7 @@ const MEANS = {
   cost_efficiency: 'cost',
 } as const;
 const MEDIANS = { latency_p50: 'latency', speed_p50: 'speed' } as const;
+export const MEASURE_BY_QUANTITY = { ...MEANS, ...MEDIANS };
 
 type Mean = keyof typeof MEANS;
 type Median = keyof typeof MEDIANS;
@@ -68,8 +72,9 @@ function readHistogram({ fields, sums, noiseVariance }: Side, measure: string) {
   const histogram = findHistogram(fields, measure);
   if (!histogram) return undefined;
   const { knots, scale } = histogram;
-  const estimate = decodeHistogram(knots, readKnotCounts(histogram, sums, 0), Math.sqrt(noiseVariance) / scale);
-  return estimate && { ...estimate, knots };
+  const error = Math.sqrt(noiseVariance) / scale;
+  const estimate = decodeHistogram(knots, readKnotCounts(histogram, sums, 0), error);
+  return estimate && { ...estimate, knots, error };
 }
 
 /** The rank of a sample's median has a standard error of 0.5 / sqrt(n). */
@@ -86,11 +91,10 @@ function readMedian(side: Side, quantity: Median): Reading | undefined {
     value,
     below: Math.hypot(value - low, value - lower),
     above: Math.hypot(high - value, upper - value),
-    count,
   };
 }
 
-/** Returns the number of values and their coefficient of variation, which is assumed to be 1 without a histogram. */
+/** Returns the number of values and their coefficient of variation. */
 function readSpread(side: Side, quantity: Mean): { count: number; variation: number } {
   const { fields, sums } = side;
   const histogram = readHistogram(side, MEANS[quantity]);
@@ -100,7 +104,23 @@ function readSpread(side: Side, quantity: Mean): { count: number; variation: num
     return { count, variation: mean > 0 ? Math.sqrt(variance) / mean : 0 };
   }
   const at = fields.findIndex(({ name }) => name === getDenominator(MEANS[quantity], fields));
-  return { count: at < 0 ? 0 : sums[at] / fields[at].scale, variation: 1 };
+  return { count: at < 0 ? 0 : sums[at] / fields[at].scale, variation: side.variation ?? 1 };
+}
+
+/**
+ * Estimates how far a mean is too low or too high, because noise hides knots at which the other side has values.
+ * Otherwise, a gateway's rare expensive requests would count, and the other members' would not.
+ */
+function estimateHiddenShift(side: Side, other: Side, quantity: Mean): number {
+  const visible = readHistogram(side, MEANS[quantity]);
+  const expected = readHistogram(other, MEANS[quantity]);
+  if (!visible || !expected) return 0;
+  const { knots, shares, mean, count, error } = visible;
+  const maxShare = (PEAK_ERRORS * error) / count;
+  return knots.reduce(
+    (sum, knot, i) => (shares[i] > 0 ? sum : sum + Math.min(expected.shares[i], maxShare) * (knot - mean)),
+    0,
+  );
 }
 
 /** @param other A small sample often lacks the rare large values, so the other side's spread is a lower limit. */
@@ -109,12 +129,22 @@ function readMean(side: Side, other: Side, quantity: Mean): Reading | undefined 
   if (!estimate) return undefined;
   const { value, error: known = 0 } = estimate;
   const { count, variation } = readSpread(side, quantity);
-  const withError = (error: number): Reading => ({ value, below: 2 * error, above: 2 * error, count });
-  // The errors of success and quality already include their sampling error.
-  if (quantity === 'success_rate' || quantity === 'quality_score') return withError(known);
+  const withError = (error: number): Reading => {
+    const margin = 2 * Math.hypot(error, side.weightError ?? 0);
+    return { value, below: margin, above: margin };
+  };
+  const otherValue = other.profile.estimates?.[quantity]?.value ?? 0;
+  const otherSpread = readSpread(other, quantity);
+  if (quantity === 'success_rate' || quantity === 'quality_score') {
+    // `known` includes the sampling error, but understates it if a small sample happens to have few failures.
+    const pooled = (value * count + otherValue * otherSpread.count) / (count + otherSpread.count);
+    return withError(Math.max(known, Math.sqrt((pooled * (1 - pooled)) / count)));
+  }
   if (count < MIN_SKEWED_VALUES) return undefined;
-  const otherDeviation = (other.profile.estimates?.[quantity]?.value ?? 0) * readSpread(other, quantity).variation;
-  return withError(Math.hypot(known, Math.max(value * variation, otherDeviation) / Math.sqrt(count)));
+  const otherDeviation = otherValue * otherSpread.variation;
+  // `known` already allows for one hidden knot next to the visible ones.
+  const noise = Math.max(known, Math.abs(estimateHiddenShift(side, other, quantity)) / 2);
+  return withError(Math.hypot(noise, Math.max(value * variation, otherDeviation) / Math.sqrt(count)));
 }
 
 /**
@@ -131,5 +161,5 @@ export function measureDifference(own: Side, others: Side, quantity: Mean | Medi
   const below = Math.hypot(a.below, b.above);
   const above = Math.hypot(a.above, b.below);
   const score = value === 0 ? 0 : (2 * value) / (value > 0 ? below : above);
-  return { value, low: value - below, high: value + above, score, ownCount: a.count };
+  return { value, low: value - below, high: value + above, score };
 }
