@@ -2,6 +2,7 @@
 import { type Aliases, createAliases } from '@secagg/gateway-formats/aliases';
 import { Jobs } from '@secagg/host';
 import { type WorkerFeature, type WorkerHost } from '@secagg/node-feature/worker';
+import { roundKey } from '@secagg/protocol';
 import { type ObservationTables } from '../store/observations/observation-tables';
 import { Account } from './account/account';
 import { WaitingNames } from './diagnostics/waiting-names';
@@ -39,7 +40,12 @@ export function openStoreParts(
   const jobs = new Jobs();
   const aliases = createAliases(options.aliases);
   const verified = new VerifiedRounds();
-  if (openFeatures) tables.features.add(openFeatures({ ...tables.shared, listRounds: () => verified }, config));
+  const host: WorkerHost = {
+    ...tables.shared,
+    listRounds: () => verified,
+    readContribution: ({ cluster, round, layout }) => tables.contributed.getVector(roundKey(cluster, round), layout),
+  };
+  if (openFeatures) tables.features.add(openFeatures(host, config));
   const writer = new ReportWriter(tables, jobs, config, () => tables.periods.stamp());
   const { sample } = writer.rows;
   const waitingNames = new WaitingNames(tables);

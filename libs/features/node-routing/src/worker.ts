@@ -39,10 +39,12 @@ export function openRouting(host: WorkerHost, settings: Settings) {
   const priors = new PriorCalculator(own, host.listRounds);
   const listRecent = (count: number) =>
     selectCompatible(host.listRounds().rounds.slice(0, count)) as (PoolableRound & KnownRound)[];
-  const readPart = ({ isOurs, cluster, round }: KnownRound): Float64Array | undefined =>
-    isOurs ? own.readPart(roundKey(cluster, round)) : undefined;
+  // The feature stores no part for signals, because the priors would subtract it without having its requests.
+  const readPart = (known: KnownRound): Float64Array | undefined =>
+    known.isOurs ? (own.readPart(roundKey(known.cluster, known.round)) ?? host.readContribution(known)) : undefined;
   const listKnown = () => host.listRounds().rounds;
-  const readLowerModels = cachePerRound(listKnown, (count) => listLowerModels(listRecent(count), readPart));
+  const ownSuccess = cachePerRound(listKnown, (count) => computeOwnSuccess(listRecent(count), readPart));
+  const lowerModels = cachePerRound(listKnown, (count) => listLowerModels(listRecent(count), readPart));
   return {
     jobs: {
       priors: (request?: PriorsRequest) => priors.part(request),
@@ -51,8 +53,8 @@ export function openRouting(host: WorkerHost, settings: Settings) {
       compareWithOthers({ model, rounds }: { model: string; rounds: number }): OwnComparison {
         return compareWithOthers(model, listRecent(rounds), readPart);
       },
-      listLowerModels: (): LowerModel[] => readLowerModels(COMPARED_ROUNDS),
-      readOwnSuccess: cachePerRound(listKnown, (count) => computeOwnSuccess(listRecent(count), readPart)),
+      listLowerModels: (): LowerModel[] => lowerModels.read(COMPARED_ROUNDS),
+      readOwnSuccess: ownSuccess.read,
       removeOutageFailures: (failures: readonly OutageFailures[]) =>
         host.database.transaction(() => removeOutageFailures(own, failures)),
       ...createStateJobs(host),
@@ -62,6 +64,9 @@ export function openRouting(host: WorkerHost, settings: Settings) {
     summarise: (rows) => ({ feedback: collectFeedback(rows), compared: compared.drain() }),
     apply: (event) => tables.apply(event),
     deleteExpiredChunk(nowMs) {
+      // If no further round arrives, the cached values must still expire with the node's parts.
+      ownSuccess.clear();
+      lowerModels.clear();
       dropExpiredUsage(host, nowMs);
       // Statistics outlive the age limit, because priors fall back on them if no newer reports arrive.
       if (own.dropOlder(nowMs - 4 * settings.priorAgeLimitHours * HOUR_MS)) keyLimit.reset();

@@ -44,6 +44,11 @@ export interface WorkerHost {
   readonly readTicket: (rankingId: string, model: string) => Ticket | undefined;
   /** Returns the verified rounds and the totals of other cohorts, latest first. */
   readonly listRounds: () => { readonly rounds: readonly KnownRound[]; readonly totals: readonly KnownRound[] };
+  /**
+   * Returns the node's sums before noise, from observations or signals, or undefined if the core does not store them.
+   * They expire with the observations, so a feature must not store a copy.
+   */
+  readonly readContribution: (round: KnownRound) => Float64Array | undefined;
 }
 
 export interface AdmittedDraw extends Draw {

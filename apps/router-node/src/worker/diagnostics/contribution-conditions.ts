@@ -35,7 +35,14 @@ interface Encrypted {
   readonly lost: number;
   readonly total: number;
   readonly minimum: PairMinimum | undefined;
+  /** Whether the page lists own values, which it does for the observations of a model without any open pair. */
+  readonly hasOwnTable: boolean;
 }
+
+const FIND_OWN_VALUES: Remedy = {
+  actor: 'node_owner',
+  text: `find the unpublished models in the dashboard's table "Your own values"`,
+};
 
 export const requestsEncrypted = defineCondition<Encrypted>({
   reason: 'requests_encrypted',
@@ -44,8 +51,8 @@ export const requestsEncrypted = defineCondition<Encrypted>({
   detail: ({ round, names, lost, total, minimum }) =>
     `round ${round} did not decrypt ${formatList(names)}, so its result omits ${lost.toLocaleString('en-US')} ` +
     `of this node's ${total.toLocaleString('en-US')} requests${minimum ? `; ${describePairMinimum(minimum)}` : ''}`,
-  remedies: () => [
-    { actor: 'node_owner', text: `find the unpublished models in the dashboard's table "Your own values"` },
+  remedies: ({ hasOwnTable }) => [
+    ...(hasOwnTable ? [FIND_OWN_VALUES] : []),
     { actor: 'authority', text: 'sign a longer period or fewer tasks, if enough other routers use these models' },
   ],
 });

@@ -9,7 +9,7 @@ import {
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol';
 import { type RewardObservation, type RoundLayout } from '@secagg/schema';
-import { createSignedLayout, findPresence } from '@secagg/schema/internal';
+import { createSignedLayout, findPresence, type SignalReport } from '@secagg/schema/internal';
 import { unsafeSeededRandom } from '@secagg/test-support/random';
 import { type ContributedPair, listUsedPairs } from '../../store/observations/claims/contributed-pairs';
 import { checkMeasureShares } from './measure-shares';
@@ -23,6 +23,7 @@ const SIGNED = createSignedRoundLayout(KEYS, createSignedLayout({ pairs, measure
 const bare: RewardObservation = { model: 'a', task: 'x', success: true, latency_s: 2 };
 const scored = { ...bare, quality: 0.9 };
 const priced = { ...bare, cost_usd: 0.0021, tokens: 1000 };
+const noSignals = { getRound: () => undefined };
 const random = unsafeSeededRandom('own rounds');
 
 /** Repeats the same traffic in `count` rounds. */
@@ -110,7 +111,7 @@ describe('when some pairs remain closed', () => {
 
   it('names the closed model, and the closed task of an open model', () => {
     const { rounds, contributed } = close(['a:y', 'b:x', 'b:y']);
-    expect(checkClosedPairs(rounds, contributed, minimum)).toMatchObject([
+    expect(checkClosedPairs(rounds, contributed, noSignals, minimum)).toMatchObject([
       {
         severity: 'note',
         detail: expect.stringMatching(/decrypt b, a:y, so.* 2,005 of this node's 2,705 requests/),
@@ -118,9 +119,19 @@ describe('when some pairs remain closed', () => {
     ]);
   });
 
+  it.each([
+    ['a closed model', ['b:x', 'b:y'], noSignals, true],
+    ['a closed task', ['b:x'], noSignals, false],
+    ['signals', ['b:x', 'b:y'], { getRound: () => ({}) as SignalReport }, false],
+  ])('points only to a table that exists: %s', (_, keys, signals, hasTable) => {
+    const { rounds, contributed } = close(keys);
+    const [note] = checkClosedPairs(rounds, contributed, signals, minimum);
+    expect(JSON.stringify(note).includes('Your own values')).toBe(hasTable);
+  });
+
   it('ignores a closed pair that the node did not use', () => {
     const { rounds, contributed } = close(['b:y']);
-    expect(checkClosedPairs(rounds, contributed, minimum)).toEqual([]);
+    expect(checkClosedPairs(rounds, contributed, noSignals, minimum)).toEqual([]);
   });
 
   it('does not report the measures of a closed pair as published', () => {

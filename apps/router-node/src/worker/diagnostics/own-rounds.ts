@@ -9,6 +9,7 @@ import { splitSignalKey } from '@secagg/schema';
 import { isClosed, isWatchKey, type PairMinimum } from '@secagg/schema/internal';
 import { type ContributedPairs } from '../../store/observations/claims/contributed-pairs';
 import { type ObservationTables } from '../../store/observations/observation-tables';
+import { type SignalRecords } from '../../store/observations/signals/signal-records';
 import { requestsEncrypted } from './contribution-conditions';
 import { checkAgainstFleet } from './fleet-differences';
 import { LastResult } from '../last-result';
@@ -22,16 +23,19 @@ interface Findings {
 export class OwnRounds {
   private readonly findings = new LastResult<Findings>();
 
-  constructor(private readonly tables: Pick<ObservationTables, 'buckets' | 'contributed'>) {}
+  constructor(private readonly tables: Pick<ObservationTables, 'buckets' | 'contributed' | 'localSignal'>) {}
 
   /** @param rounds the verified rounds, latest first */
   review(rounds: readonly KnownRound[]): Findings {
-    const { contributed, buckets } = this.tables;
+    const { contributed, buckets, localSignal } = this.tables;
     const { signed } = buckets;
     return this.findings.get([rounds.map(({ round }) => round), contributed.listIds(), signed], () => ({
       // Without a limit per pair, one router with wrong units could cause a warning at all the others.
       warnings: signed ? checkAgainstFleet(rounds, contributed) : [],
-      notes: [...checkClosedPairs(rounds, contributed, signed?.minimum), ...checkMeasureShares(rounds, contributed)],
+      notes: [
+        ...checkClosedPairs(rounds, contributed, localSignal.records, signed?.minimum),
+        ...checkMeasureShares(rounds, contributed),
+      ],
     }));
   }
 }
@@ -49,6 +53,7 @@ interface OwnPair {
 export function checkClosedPairs(
   rounds: readonly KnownRound[],
   contributed: Pick<ContributedPairs, 'get'>,
+  signals: Pick<SignalRecords, 'getRound'>,
   minimum: PairMinimum | undefined,
 ): Condition[] {
   const latest = rounds.find(({ isOurs }) => isOurs);
@@ -57,7 +62,17 @@ export function checkClosedPairs(
   const lost = countRequests(pairs.filter(({ isOpen }) => !isOpen));
   if (lost === 0) return [];
   const names = listClosedNames(pairs);
-  return [requestsEncrypted({ round: latest.round, names, lost, total: countRequests(pairs), minimum })];
+  const usedSignals = signals.getRound(roundKey(latest.cluster, latest.round)) !== undefined;
+  const openModels = listOpenModels(latest);
+  const hasOwnTable = !usedSignals && pairs.some(({ model }) => !openModels.has(model));
+  return [requestsEncrypted({ round: latest.round, names, lost, total: countRequests(pairs), minimum, hasOwnTable })];
+}
+
+/** Includes the models whose open pairs have only other routers' requests. */
+function listOpenModels({ layout, source }: KnownRound): Set<string> {
+  const isOpen = (index: number): boolean => source.kind === 'sums' && !isClosed(layout, source.sums, index);
+  const keys = layout.keys.filter((key, index) => !isWatchKey(key) && isOpen(index));
+  return new Set(keys.map((key) => splitSignalKey(key).model));
 }
 
 /** Counts this node's requests in the pairs that a round did not decrypt. */

@@ -5,13 +5,14 @@
 export function cachePerRound<Value extends object>(
   listRounds: () => readonly unknown[],
   compute: (count: number) => Value,
-): (count: number) => Value {
+): { readonly read: (count: number) => Value; readonly clear: () => void } {
   const caches = new WeakMap<object, Map<number, Value>>();
-  return (count) => {
+  const read = (count: number): Value => {
     const rounds = listRounds();
     const byCount = caches.get(rounds) ?? new Map<number, Value>();
     const value = byCount.get(count) ?? compute(count);
     caches.set(rounds, byCount.set(count, value));
     return value;
   };
+  return { read, clear: () => void caches.delete(listRounds()) };
 }

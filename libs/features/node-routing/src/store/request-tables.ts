@@ -13,7 +13,10 @@ export class RequestTables {
   readonly keyLimit: OwnKeyLimit;
   readonly compared: ComparedRequests;
 
-  constructor({ database, seal, catalogue, readTicket }: Omit<WorkerHost, 'listRounds'>, spanMs?: number) {
+  constructor(
+    { database, seal, catalogue, readTicket }: Omit<WorkerHost, 'listRounds' | 'readContribution'>,
+    spanMs?: number,
+  ) {
     this.own = new OwnRequests(database, seal, spanMs);
     this.keyLimit = new OwnKeyLimit(database, this.own, catalogue);
     this.compared = new ComparedRequests(database, seal, readTicket);

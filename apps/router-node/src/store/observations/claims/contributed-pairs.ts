@@ -1,4 +1,4 @@
-/** Stores this node's recent contributions without their noise, so that its status can compare them with the sums. */
+/** Stores this node's recent contributions without their noise, so that the node can compare them with the sums. */
 import { type Database } from '@secagg/journal/sqlite';
 import { nextId, type RowSeal } from '@secagg/node-feature/sealed-rows';
 import { type RoundLayout } from '@secagg/schema';
@@ -45,6 +45,15 @@ export class ContributedPairs {
     const row = this.database.get('SELECT id, body FROM contributed_pairs WHERE round_key = ?', roundKey);
     if (!row) return undefined;
     return JSON.parse(this.sealed.open(row[1], 'contributed_pairs', row[0] as number)) as ContributedPair[];
+  }
+
+  /** Like {@link get}, but returns the whole vector, in which unused pairs are zero. */
+  getVector(roundKey: string, { keys, fields }: Pick<RoundLayout, 'keys' | 'fields'>): Float64Array | undefined {
+    const pairs = this.get(roundKey);
+    if (!pairs) return undefined;
+    const vector = new Float64Array(keys.length * fields.length);
+    for (const { index, units } of pairs) vector.set(units, index * fields.length);
+    return vector;
   }
 
   /** The ids change whenever the stored contributions do. */
