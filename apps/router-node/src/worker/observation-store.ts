@@ -56,7 +56,10 @@ async function finishOpening({ options, tables, jobs, sample, account }: StorePa
   // A round must neither select rows by their old names nor wait for the renaming, so the store opens afterwards.
   const renaming = tables.renaming(options.aliases);
   // Renaming gives rows new ids, which would move them out of a claim whose rows are not assigned yet.
-  await sample.changeInSteps(jobs, 'routine', () => tables.claims.assignNextChunk() && renaming.step()).catch(ignore);
+  const step = (): boolean => tables.claims.assignNextChunk() && renaming.step();
+  // A claim with quotas takes long to assign, and `cancelClaimsExcept` may be about to cancel it.
+  if (!tables.sample.sampler.quota || !renaming.isComplete)
+    await sample.changeInSteps(jobs, 'routine', step).catch(ignore);
   // The account is only for display, so a failure must not prevent the start.
   await jobs.once('routine', () => account.recordStartup()).catch(ignore);
 }

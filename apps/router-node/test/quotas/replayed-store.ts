@@ -8,6 +8,7 @@ import { type IncomingRow } from '@secagg/gateway-formats/rows';
 import { Database } from '@secagg/journal/sqlite';
 import { requestNorm, type RoundConfig } from '@secagg/schema';
 import { buildSignedFields, createSignedLayout, listSignedKeys, sumPairLimits } from '@secagg/schema/internal';
+import { evictClaimSurplus } from '../../src/store/observations/claims/claim-surplus';
 import { type ClaimOutcome } from '../../src/store/observations/claims/claims';
 import { deleteExpiredChunk, releaseExpiredRows } from '../../src/store/observations/expiry';
 import { type ObservationTables, openObservationTables } from '../../src/store/observations/observation-tables';
@@ -146,7 +147,7 @@ export class ReplayedStore {
     });
     this.adder = new RowAdder(this.tables, { maxUnlistedObservations: 0 }, now);
     const renaming = models && this.tables.renaming({ models, tasks: {} });
-    while (renaming && !renaming.step());
+    while (renaming && !(this.tables.claims.assignNextChunk() && renaming.step()));
   }
 
   private createLayout(quotas: boolean) {
@@ -189,7 +190,9 @@ export class ReplayedStore {
     // A retry has another key, so that it finds only the places that an abort has really returned.
     this.roundKey = `c/${this.nowMs + 1}`;
     const { vector, warnings = [] } = takeAndRead(chooseData(this.tables, { config }, rules), this.roundKey);
-    while (!this.tables.claims.assignNextChunk());
+    Array.from(evictClaimSurplus(this.tables));
+    // Half of the claims remain unassigned, as after a crash.
+    if (this.nowMs % 2 === 0 || this.variant.hasSharedStore) while (!this.tables.claims.assignNextChunk());
     this.claimed = { vector, rows: this.counted, config, warnings: warnings.map(({ reason }) => reason) };
   }
 
@@ -197,7 +200,7 @@ export class ReplayedStore {
     if (!this.claimed) return;
     while (!this.tables.claims.settleNextChunk(this.roundKey, outcome));
     this.adder.sample.reset();
-    while (outcome === 'unused' && !this.tables.sample.sampler.shrink());
+    if (outcome === 'unused') this.tables.sample.sampler.reviewReturnedRows();
     if (outcome !== 'unused') this.published.push(this.claimed);
     this.claimed = undefined;
   }

@@ -5,7 +5,7 @@
 import { buildWatchKeys } from '@secagg/schema/internal';
 import { CHUNK } from '../../src/store/observations/rows/observations';
 import { MIN_TRIAL_DRAW } from '../../src/store/observations/sample/draws';
-import { QuotaSampler } from '../../src/store/observations/sample/quota-sampler';
+import { WaitingRows } from '../../src/store/observations/rows/waiting-rows';
 import { PlaceReader } from '../../src/worker/rounds/read-places';
 import { useTestFolder } from '../support/test-directory';
 import { type History, ReplayedStore, type StoreEvent } from './replayed-store';
@@ -84,7 +84,7 @@ describe('when a policy moves a name to another pair', () => {
   ];
 
   it('omits its rows even before they are evicted', () => {
-    jest.spyOn(QuotaSampler.prototype, 'reviewPairs').mockReturnValue();
+    jest.spyOn(WaitingRows.prototype, 'listByServedKeys').mockReturnValueOnce([]);
     expect(runRound(events).tags).toEqual([0]);
   });
 

@@ -130,6 +130,7 @@ export function openObservationTables({ dataDir, cluster = '', hash, groupAccess
       localVector,
       batches: new AcceptedBatches(database, sealed),
       sample,
+      places,
       discards,
       buckets,
       trial,

@@ -81,6 +81,11 @@ export class Account {
     this.unlistedAtStartup = sumPeriods(this.listOpenPeriods()).unlisted ?? 0;
   }
 
+  /** Counts the claimed rows now. After they are assigned, the status or the settlement would have to read them all. */
+  countClaims(): void {
+    for (const claim of this.tables.account.listOpenClaims()) this.open.describeClaim(claim);
+  }
+
   /** Records the end of a claim, in the transaction that settles its first rows. Later calls have no effect. */
   settle(roundKey: string, outcome: ClaimOutcome): void {
     const { account } = this.tables;

@@ -84,7 +84,7 @@ export class OpenPeriods {
     const { roundKey, timeMs, period } = claim;
     const countedSinceMs = this.findPreviousClaim(timeMs);
     const spans = period?.startMs === undefined ? [] : this.listSpans(timeMs, period.startMs);
-    const arrivals = this.stored.countClaimed(roundKey, listEnds(spans));
+    const arrivals = this.stored.countClaimed(claim, listEnds(spans));
     const own = arrivals[spans.length];
     // Retention may have deleted earlier rows of the claim, and a claim of an earlier release has no start.
     const earlier = sum(arrivals.slice(0, -1).flatMap(({ rows, signals }) => [...rows.values(), ...signals.values()]));

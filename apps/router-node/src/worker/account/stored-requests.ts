@@ -1,6 +1,6 @@
 /** Counts the stored requests by their time of arrival and their name. It never reads an observation's values. */
 import { isWatchKey } from '@secagg/schema/internal';
-import { type AccountPeriod } from '../../store/observations/claims/account-table';
+import { type AccountPeriod, type OpenClaim } from '../../store/observations/claims/account-table';
 import { type ObservationTables } from '../../store/observations/observation-tables';
 import { LastResult } from '../last-result';
 import { type WaitingNames } from '../diagnostics/waiting-names';
@@ -63,14 +63,14 @@ export class StoredRequests {
     return [...earlier, this.countCurrentRows(earlier)];
   }
 
-  countClaimed(roundKey: string, timesMs: readonly number[]): Arrivals[] {
+  countClaimed({ roundKey, deleted }: OpenClaim, timesMs: readonly number[]): Arrivals[] {
     const cache = this.claimed.get(roundKey) ?? new LastResult<Arrivals[]>();
     this.claimed.set(roundKey, cache);
     // A failed write can leave rows unassigned until the settlement, which must then count them again. The unassigned
     // rows of a claim that covers every key are always counted.
     const { claims, observations } = this.tables;
     const isComplete = claims.findUnclaimedRange().after === observations.waiting.lastClaimedId;
-    return cache.get([timesMs, isComplete], () => {
+    return cache.get([timesMs, isComplete, deleted], () => {
       const signals = this.countSignals(roundKey, timesMs);
       return this.countRows(roundKey, timesMs).map((rows, span) => ({ rows, signals: signals[span] }));
     });

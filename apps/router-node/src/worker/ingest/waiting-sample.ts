@@ -72,20 +72,6 @@ export class WaitingSample {
     return jobs.do(urgency, runStep, options);
   }
 
-  /** Runs a job that brings the sample back within its limits, after an aborted round has returned its rows. */
-  shrink(jobs: Jobs, options: JobOptions): Promise<void> {
-    const runStep = (): { done: undefined } | undefined => {
-      this.forgetCounts();
-      try {
-        return this.tables.transaction(() => this.tables.sample.sampler.shrink()) ? { done: undefined } : undefined;
-      } catch (error) {
-        this.reset();
-        throw error;
-      }
-    };
-    return jobs.do('claim', runStep, options);
-  }
-
   private count(): WaitingCounts {
     if (this.cached) return this.cached;
     const listed = this.tables.sample.size;

@@ -1,10 +1,12 @@
 /** The store's service for rounds. It applies the policy's terms, builds contributions and settles their claims. */
 import { type SignedPairs } from '@secagg/schema/internal';
+import { evictClaimSurplus } from '../../store/observations/claims/claim-surplus';
 import { type ClaimOutcome } from '../../store/observations/claims/claims';
 import { type PeriodTerms, type StoreAge } from '../../store/observations/claims/periods';
 import { type Preparation, type Prepared } from '../messages';
 import { type StoreParts } from '../store-parts';
 import { RoundPreparation } from './prepare-round';
+import { type Steps } from './read-places';
 
 interface Settlement {
   readonly roundKey: string;
@@ -65,15 +67,15 @@ export class RoundJobs {
     };
     // A round that reads in steps follows any settlement in progress, which returns its places only at the end.
     const sharesTime = hasLongClaims(this.parts);
-    const prepared = await jobs
-      .do(sharesTime ? 'claim' : 'round', step, { sharesTime })
-      .catch(async (error: unknown) => {
-        if (job.isIncomplete) this.failedRounds.add(job.round.key);
-        await cancelFailedRounds().catch(ignore);
-        throw error;
-      });
-    // The contribution must not wait for these jobs.
-    void sample.changeInSteps(jobs, 'claim', () => tables.claims.assignNextChunk(), { sharesTime }).catch(ignore);
+    const preparing = jobs.do(sharesTime ? 'claim' : 'round', step, { sharesTime });
+    // This job must precede a policy that arrives in the meantime, which would assign all rows in one step.
+    void completeClaims(this.parts).catch(ignore);
+    const prepared = await preparing.catch(async (error: unknown) => {
+      if (job.isIncomplete) this.failedRounds.add(job.round.key);
+      await cancelFailedRounds().catch(ignore);
+      throw error;
+    });
+    // The contribution must not wait for this job.
     void jobs.once('claim', () => learnCatalogue(this.parts, job.round.config.layout.keys)).catch(ignore);
     return prepared;
   }
@@ -85,20 +87,40 @@ export class RoundJobs {
       const isDone = tables.claims.settleNextChunk(roundKey, outcome, () => account.settle(roundKey, outcome));
       // SQLite overwrites deleted rows in the database file, but the write-ahead log still holds their earlier pages.
       if (isDone && outcome !== 'unused') tables.checkpoint();
+      if (isDone && outcome === 'unused') tables.transaction(() => tables.sample.sampler.reviewReturnedRows());
       return isDone;
     };
-    const sharesTime = hasLongClaims(this.parts);
-    if (outcome !== 'unused') return sample.changeInSteps(jobs, 'claim', step, { sharesTime });
     // Reports wait for returning rows, because the end of a chunk must not decide which rows a score can reach.
-    await sample.changeInSteps(jobs, 'claim', step);
-    await sample.shrink(jobs, { sharesTime });
+    await sample.changeInSteps(jobs, 'claim', step, { sharesTime: outcome !== 'unused' && hasLongClaims(this.parts) });
   }
 
   /** Cancels the claims of all other rounds, which the node never answered, so that their data can be used again. */
   async cancelClaimsExcept(roundKeys: readonly string[]): Promise<void> {
     for (const { roundKey } of this.parts.tables.claims.all())
       if (!roundKeys.includes(roundKey)) await this.settleClaim({ roundKey, outcome: 'unused' });
+    void completeClaims(this.parts).catch(ignore);
   }
+}
+
+/** Queues the work on claimed rows that a contribution must not wait for. */
+function completeClaims(parts: StoreParts): Promise<void> {
+  const steps = listCompletionSteps(parts);
+  const options = { sharesTime: hasLongClaims(parts) };
+  return parts.sample.changeInSteps(parts.jobs, 'claim', () => steps.next().done === true, options);
+}
+
+function* listCompletionSteps(parts: StoreParts): Steps<void> {
+  const { tables, account } = parts;
+  const claim = tables.observations.waiting.findUnassignedClaim();
+  if (claim && hasLongClaims(parts)) {
+    const eviction = evictClaimSurplus(tables);
+    while (!eviction.next().done) {
+      account.stored.forgetClaim(claim.roundKey);
+      yield;
+    }
+    account.countClaims();
+  }
+  while (!tables.claims.assignNextChunk()) yield;
 }
 
 function learnCatalogue({ tables, sample }: StoreParts, keys: readonly string[]): void {

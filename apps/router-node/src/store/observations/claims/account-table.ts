@@ -101,13 +101,17 @@ export class AccountTable {
     this.database.run(sql, this.findStepStart(nowMs) + this.stepMs);
   }
 
-  /** Counts requests that have no row in the store. They are never dated into a period that a round has claimed. */
-  count(outcomes: Outcomes | Record<typeof OMITTED, number>, arrivedAtMs: number): void {
+  /**
+   * Counts requests that have no row in the store. They are never dated into a period that another round has claimed.
+   * @param claim the key of the round that had claimed the requests, if any
+   */
+  count(outcomes: Outcomes | Record<typeof OMITTED, number>, arrivedAtMs: number, claim: string | null = null): void {
     const sql = `INSERT INTO account_count VALUES (
-                   max(?, (SELECT settled_ms FROM account_state), (SELECT coalesce(max(round_time_ms), 0) FROM claim)), ?, ?
+                   max(?, (SELECT settled_ms FROM account_state),
+                     (SELECT coalesce(max(round_time_ms), 0) FROM claim WHERE round_key IS NOT ?)), ?, ?
                  ) ON CONFLICT DO UPDATE SET requests = requests + excluded.requests`;
     for (const [outcome, requests] of Object.entries(outcomes))
-      if (requests > 0) this.database.run(sql, this.findStepStart(arrivedAtMs), outcome, Math.round(requests));
+      if (requests > 0) this.database.run(sql, this.findStepStart(arrivedAtMs), claim, outcome, Math.round(requests));
   }
 
   sumCounts(sinceMs: number, untilMs = Number.MAX_SAFE_INTEGER): Outcomes {
@@ -117,8 +121,8 @@ export class AccountTable {
   }
 
   /** Records when listed requests arrived that the sample has no space for. */
-  countOmitted(requests: number, arrivedAtMs: number): void {
-    this.count({ [OMITTED]: requests }, arrivedAtMs);
+  countOmitted(requests: number, arrivedAtMs: number, claim: string | null = null): void {
+    this.count({ [OMITTED]: requests }, arrivedAtMs, claim);
   }
 
   /** Adds up those requests since a claim's time, but only in the steps that have ended by `untilMs`. */

@@ -90,12 +90,14 @@ export class Claims {
   /**
    * Assigns a chunk of claimed rows to their round, in a transaction. Call this until it returns true before anything
    * returns rows to the waiting state or gives them new ids.
-   * @returns whether the rows of all claims are assigned
+   * @param exceptKey the key of a round to skip
+   * @returns whether the rows of all other claims are assigned
    */
-  assignNextChunk(): boolean {
+  assignNextChunk(exceptKey: string | null = null): boolean {
     const [claim] = this.database.rows<IdRange & { roundKey: string; keys: string }>(
       `SELECT round_key AS roundKey, after_id AS after, until_id AS until, unmarked_keys AS keys FROM claim
-       WHERE unmarked_keys IS NOT NULL LIMIT 1`,
+       WHERE unmarked_keys IS NOT NULL AND round_key IS NOT ? LIMIT 1`,
+      exceptKey,
     );
     if (!claim) return true;
     this.database.transaction(() => {
@@ -115,7 +117,8 @@ export class Claims {
    * @returns whether the claim is settled
    */
   settleNextChunk(roundKey: string, outcome: ClaimOutcome, beforeRelease?: () => void): boolean {
-    if (!this.assignNextChunk()) return false;
+    // The unassigned rows of an unused claim wait again as soon as the claim is deleted.
+    if (!this.assignNextChunk(outcome === 'unused' ? roundKey : null)) return false;
     return this.database.durably('observations-released', () => {
       beforeRelease?.();
       const done =

@@ -152,6 +152,12 @@ export class PeriodTable {
     if (startMs !== undefined) this.database.run('UPDATE period_state SET claimed_ms = max(claimed_ms, ?)', timeMs);
   }
 
+  /** Replaces what a claim with a period will expire. */
+  setExpired(roundKey: string, expired: Partial<ExpiredCounts>): void {
+    const sql = "UPDATE claim SET period = json_set(period, '$.expired', json(?)) WHERE round_key = ?";
+    this.database.run(sql, JSON.stringify(expired), roundKey);
+  }
+
   /**
    * Records that retention has deleted rows of a claim. The round's outcome decides how they count.
    * @returns false if the round has no period

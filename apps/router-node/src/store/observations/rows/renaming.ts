@@ -32,14 +32,19 @@ export class Renaming {
     this.aliases = createAliases(rules);
   }
 
+  /** True if the waiting rows have the names of these rules. */
+  get isComplete(): boolean {
+    return this.database.get('SELECT aliases FROM state')?.[0] === JSON.stringify(this.rules);
+  }
+
   /**
    * Renames one chunk in its own transaction.
    * @returns true when renaming is complete
    */
   step(): boolean {
     return this.database.transaction(() => {
+      if (this.isComplete) return true;
       const text = JSON.stringify(this.rules);
-      if (this.database.get('SELECT aliases FROM state')?.[0] === text) return true;
       this.names ??= this.begin(text);
       const { observations, requests, places, sample } = this.tables;
       const newIds = observations.renameChunk(this.names, this.until);

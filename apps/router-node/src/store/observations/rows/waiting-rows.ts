@@ -44,6 +44,13 @@ export class WaitingRows {
     return this.database.get(`SELECT ${LAST_CLAIMED_ID}`)?.[0] as number;
   }
 
+  /** Returns the claim that covers every row up to an id, if none of its rows is assigned yet. */
+  findUnassignedClaim(): { readonly roundKey: string; readonly until: number } | undefined {
+    const sql =
+      "SELECT round_key AS roundKey, until_id AS until FROM claim WHERE unmarked_keys = 'null' AND after_id = 0";
+    return this.database.rows<{ roundKey: string; until: number }>(sql).at(0);
+  }
+
   /**
    * Returns the waiting observations of these keys that have the lowest draws, in ascending order of draws.
    * @param maxDraw the highest draw to return. Unless it is negative, it does not apply to keys that wait in the
@@ -122,6 +129,14 @@ export class WaitingRows {
     return rows.map(([id, key, requester]) => ({ id, key, requester }));
   }
 
+  /** Lists the ids of the rows that have one of these served keys, and are not assigned to a round. */
+  listByServedKeys(keys: readonly string[]): number[] {
+    if (keys.length === 0) return [];
+    const sql = `SELECT json_group_array(id) FROM observation INDEXED BY observation_waiting
+                 WHERE taken_by IS NULL AND coalesce(served_key, key) IN (SELECT value FROM json_each(?))`;
+    return JSON.parse(this.database.get(sql, JSON.stringify(keys))?.[0] as string) as number[];
+  }
+
   /** Returns the id of the waiting row that follows `afterId` and `skipped` further rows, if there is one. */
   findLaterId(afterId: number, skipped: number): number | undefined {
     const sql = `SELECT id FROM observation INDEXED BY observation_waiting
@@ -157,6 +172,9 @@ export class WaitingRows {
   ): [span: number, key: string, rows: number][] {
     const span = ['0', ...timesMs.map((_, i) => `(received_at_ms >= ?${i + 2})`)].join(' + ');
     const columns = `${span} AS span, ${usesServedKeys ? 'coalesce(served_key, key)' : 'key'} AS name`;
+    const unassigned = this.findUnassignedClaim();
+    if (usesServedKeys && unassigned?.roundKey === roundKey)
+      return this.countFromTotals(unassigned.until, columns, timesMs);
     const rows =
       roundKey === null
         ? `SELECT ${columns} ${this.fromEarlier('?1')}`
@@ -183,6 +201,26 @@ export class WaitingRows {
       afterId,
     ) as [number, number, number];
     return { earlier, listed, unlisted: all - earlier - listed };
+  }
+
+  /**
+   * Counts an unassigned claim like {@link countByArrival}. The stored totals still include its rows, so this method
+   * reads only the rows that precede the last time, and those that have followed the claim.
+   */
+  private countFromTotals(untilId: number, columns: string, timesMs: readonly number[]): [number, string, number][] {
+    const sql = `WITH earlier AS MATERIALIZED (
+                   SELECT ${columns}, count(*) AS rows FROM observation INDEXED BY observation_by_age
+                   WHERE taken_by IS NULL AND id <= ?1 AND received_at_ms < ?${timesMs.length + 2} GROUP BY 1, 2
+                 )
+                 SELECT * FROM earlier UNION ALL
+                 SELECT ${timesMs.length}, key, sum(waiting) FROM (
+                   SELECT key, waiting FROM observation_count
+                   UNION ALL SELECT key, -waiting FROM served_count
+                   UNION ALL SELECT served_key, waiting FROM served_count
+                   UNION ALL SELECT name, -rows FROM earlier
+                   UNION ALL SELECT coalesce(served_key, key), -1 FROM observation NOT INDEXED WHERE taken_by IS NULL AND id > ?1
+                 ) GROUP BY key HAVING sum(waiting) > 0`;
+    return this.database.all(sql, untilId, ...timesMs, timesMs.at(-1) ?? 0) as [number, string, number][];
   }
 
   private selectEarlier(time: string): string {

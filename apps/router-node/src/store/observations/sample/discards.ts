@@ -50,17 +50,20 @@ export class Discards {
     );
   }
 
-  /** Removes and counts those of the rows that still exist, and returns their number. The rows must be waiting. */
-  evict(ids: readonly number[], reason: Reason = 'unsampled'): number {
+  /**
+   * Removes and counts those of the rows that still exist, and returns their number.
+   * @param claim the key of the round that has claimed the rows but not assigned them yet, or null if they wait
+   */
+  evict(ids: readonly number[], reason: Reason = 'unsampled', claim: string | null = null): number {
     const { observations, account } = this.tables;
     const arrivals = observations.countArrivals(ids, account.stepMs);
     observations.evict(ids);
-    this.count(arrivals, reason);
+    this.count(arrivals, reason, claim);
     return arrivals.reduce((sum, [, , rows]) => sum + rows, 0);
   }
 
   /** The account dates each request by its arrival, because a stalled store evicts the rows of several periods. */
-  private count(arrivals: readonly ArrivalCount[], reason: Reason): void {
+  private count(arrivals: readonly ArrivalCount[], reason: Reason, claim: string | null = null): void {
     const { buckets, periods, account } = this.tables;
     const byTime = new Map<number, Record<Reason, number>>();
     for (const [key, atMs, rows] of arrivals) {
@@ -71,9 +74,10 @@ export class Discards {
       byTime.set(atMs, counts);
     }
     for (const [atMs, { unsampled, ...outcomes }] of byTime) {
-      this.addOmitted(unsampled);
-      account.countOmitted(unsampled, atMs);
-      account.count(outcomes, atMs);
+      if (claim === null) this.addOmitted(unsampled);
+      else this.database.run('UPDATE claim SET omitted = omitted + ? WHERE round_key = ?', unsampled, claim);
+      account.countOmitted(unsampled, atMs, claim);
+      account.count(outcomes, atMs, claim);
       this.unlistedSinceStart += outcomes.unlisted;
       if (periods.terms)
         periods.countExpired({ unlisted: outcomes.unlisted, missed_period: outcomes.period_restarted });

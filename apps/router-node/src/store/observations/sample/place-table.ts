@@ -34,7 +34,7 @@ export interface ListSize {
 
 /** SQL conditions on a place. The arguments of the first are the fields of a {@link PlaceGroup}. */
 const IN_GROUP = 'list IN (SELECT id FROM place_list WHERE claim IS ?1 AND pair = ?2)';
-const IS_WAITING = 'list IN (SELECT id FROM place_list WHERE claim IS NULL)';
+const HAS_CLAIM = 'list IN (SELECT id FROM place_list WHERE claim IS ?)';
 
 /** Places are much smaller than rows, so one step can delete more of them. */
 const PLACES_PER_STEP = 10 * CHUNK;
@@ -72,6 +72,15 @@ export class PlaceTable {
     return this.database.rows<ListSize>(
       `SELECT place_list.id AS list, pair, count(draw) AS ranked, count(place.id) - count(draw) AS trimmed
        FROM place_list LEFT JOIN place ON list = place_list.id WHERE claim IS NULL GROUP BY place_list.id`,
+    );
+  }
+
+  /** Counts each pair's places in a claim, including the trimmed ones. */
+  countClaimed(roundKey: string): { pair: string; places: number }[] {
+    const size = 'SELECT count(*) FROM place WHERE list = place_list.id';
+    return this.database.rows(
+      `SELECT pair, sum((${size})) AS places FROM place_list WHERE claim = ? GROUP BY pair`,
+      roundKey,
     );
   }
 
@@ -114,11 +123,11 @@ export class PlaceTable {
     return this.database.get(sql, claim, pair) !== undefined;
   }
 
-  /** Deletes the trimmed places that wait in a range of ids, and returns their ids. */
-  deleteTrimmed({ after, until }: IdRange): number[] {
-    const trimmed = `FROM place WHERE ${IS_WAITING} AND id > ? AND id <= ? AND draw IS NULL`;
-    const [json] = this.database.get(`SELECT json_group_array(id) ${trimmed}`, after, until) as [string];
-    this.database.run(`DELETE ${trimmed}`, after, until);
+  /** Deletes the trimmed places in a range of ids, and returns their ids. Without a claim, the places wait. */
+  deleteTrimmed({ after, until }: IdRange, claim: string | null = null): number[] {
+    const trimmed = `FROM place WHERE ${HAS_CLAIM} AND id > ? AND id <= ? AND draw IS NULL`;
+    const [json] = this.database.get(`SELECT json_group_array(id) ${trimmed}`, claim, after, until) as [string];
+    this.database.run(`DELETE ${trimmed}`, claim, after, until);
     return JSON.parse(json) as number[];
   }
 

@@ -66,7 +66,9 @@ export class QuotaSampler implements Sampler {
     private readonly tables: Tables,
     readonly quota: PairQuota,
   ) {
-    this.hasUnreviewedClaims = tables.places.listGroups().some(({ claim }) => claim !== null);
+    // A change of the policy or the aliases first assigns all claims, so an unassigned claim has seen no such change.
+    const unassigned = tables.observations.waiting.findUnassignedClaim()?.roundKey;
+    this.hasUnreviewedClaims = tables.places.listGroups().some(({ claim }) => claim !== null && claim !== unassigned);
     const previous = tables.places.placesPerPair;
     if (previous === quota.places) return;
     if (previous !== undefined) this.trimAll(previous);
@@ -95,13 +97,19 @@ export class QuotaSampler implements Sampler {
     return this.continueEviction(rows.length + CHUNK);
   }
 
-  /** A retry can follow without any report in between, and its send slot allows only for full places. */
-  shrink(): boolean {
+  reviewReturnedRows(): void {
     if (this.hasUnreviewedClaims) this.reviewPairs();
-    const waiting = this.countWaiting();
-    for (const pair of waiting.pairs.keys()) this.countAdded(pair, 0);
-    this.continueEviction(CHUNK);
-    return waiting.evictedUntil === undefined;
+  }
+
+  /** Returns true if a claim has more spare places than reports alone leave in a sample. */
+  isOversized(roundKey: string): boolean {
+    let stored = 0;
+    let needed = 0;
+    for (const { pair, places } of this.tables.places.countClaimed(roundKey)) {
+      stored += places;
+      needed += Math.min(places, this.getLimits(pair).places);
+    }
+    return stored > (1 + TRIM_SLACK) * (1 + EVICTION_SLACK) * needed;
   }
 
   evictSpareRows(): void {

@@ -100,9 +100,8 @@ export class Reservoir implements Sampler {
     return evicted;
   }
 
-  /** Only {@link addBatch} evicts, which it does in proportion to each batch. */
-  shrink(): boolean {
-    return true;
+  reviewReturnedRows(): void {
+    // The rows have no places that could belong to another pair.
   }
 
   evictSpareRows(): void {

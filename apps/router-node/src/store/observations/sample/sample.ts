@@ -96,13 +96,27 @@ export class Sample {
     const { buckets, claims } = this.tables;
     while (!claims.assignNextChunk());
     const isSwitch = (signed?.quota === undefined) !== (this.sampler.quota === undefined);
+    if (!isSwitch && this.sampler.quota) return this.changePairsWithQuotas(signed);
     // New buckets would otherwise expose the spare rows to a round.
     if (!isSwitch || this.isBeforeFirstPolicy()) this.sampler.evictSpareRows();
     else this.discardAllRows();
     buckets.set(signed);
     this.sampler = this.createSampler();
     if (isSwitch) this.sampler.addBatch({ firstId: 0, rows: [], nowMs: 0 }, 0);
-    else this.sampler.reviewPairs();
+  }
+
+  /**
+   * Evicts the rows whose pair changes, because a row cannot move to another pair. The other spare rows can remain,
+   * because a round reads only places, and no place moves.
+   */
+  private changePairsWithQuotas(signed: SignedPairs | undefined): void {
+    const { observations, buckets, discards } = this.tables;
+    const keys = observations.served.countWaiting().map(({ servedKey }) => servedKey);
+    const oldPairs = keys.map((key) => buckets.getBucket(key));
+    buckets.set(signed);
+    this.sampler = this.createSampler();
+    const movedKeys = keys.filter((key, i) => buckets.getBucket(key) !== oldPairs[i]);
+    discards.evict(observations.waiting.listByServedKeys(movedKeys), 'unlisted');
   }
 
   /** A new node accepts reports before it has received its fleet's policy, and must not lose them. */

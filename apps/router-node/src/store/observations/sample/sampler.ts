@@ -35,11 +35,8 @@ export interface Sampler {
    */
   addBatch(batch: StoredBatch, size: number): number;
 
-  /**
-   * Evicts some of the rows by which an aborted round has made the sample too large.
-   * @returns whether the sample is within its limits, or has to wait for the next batch
-   */
-  shrink(): boolean;
+  /** Call this after an aborted round has returned its rows, which may have missed a change of their pairs. */
+  reviewReturnedRows(): void;
 
   /** Evicts every waiting row that no round can select. The time of earlier evictions then has no effect. */
   evictSpareRows(): void;
@@ -47,7 +44,7 @@ export interface Sampler {
   /** Frees the space of the rows that arrived before `beforeMs`. Call this before retention deletes any of them. */
   release(beforeMs: number): void;
 
-  /** Call this after a policy or an alias may have changed the pair that a waiting row matches. */
+  /** Call this after an alias may have changed the pair that a waiting row matches. */
   reviewPairs(): void;
 
   /** Discards the state in memory, so that every report is admitted again. */
