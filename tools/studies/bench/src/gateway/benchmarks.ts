@@ -8,6 +8,7 @@ import { jsonFloor } from '../floors';
 import { SCALE } from '../ingestion/busy-node';
 import { measureDirectoryMb, readWrittenBytes } from '../ingestion/disk';
 import { readMemoryMb } from '../memory';
+import { addLastModel } from './add-model';
 import { GATEWAY_NODE } from './fleet';
 import { type Gateway, useGateway } from './gateway';
 import { type GatewayRound, measureRound } from './round';
@@ -75,11 +76,16 @@ const uneven = shareRun((bench) =>
 );
 
 const full = shareRun((bench) =>
-  useGateway(bench.scripts, { traffic: new GatewayTraffic(EVEN_WEIGHTS), quotas: true }, async (gateway) => {
-    await sendAlternately([gateway], FILL_BATCH_SIZE);
-    const round = await bench.sampleSpeed(() => recordRound(bench, `${PREFIX}_p84`, gateway));
-    return { ...round, verifyMs: bench.verifyMs };
-  }),
+  useGateway(
+    bench.scripts,
+    { traffic: new GatewayTraffic(EVEN_WEIGHTS), quotas: true, signedModels: EVEN_WEIGHTS.length - 1 },
+    async (gateway) => {
+      await sendAlternately([gateway], FILL_BATCH_SIZE);
+      const policyProbe = await addLastModel(gateway);
+      const round = await bench.sampleSpeed(() => recordRound(bench, `${PREFIX}_p84`, gateway));
+      return { ...round, policyProbe, verifyMs: bench.verifyMs };
+    },
+  ),
 );
 
 export const gatewayBenchmarks: readonly Benchmark[] = [
@@ -105,15 +111,30 @@ export const gatewayBenchmarks: readonly Benchmark[] = [
     name: `${PREFIX}_p84_slowest_request_ms`,
     ...timesFloor(500, 100, jsonFloor(1e6)),
     async measure(bench: Bench): Promise<number> {
-      const { slowestMs, verifyMs } = await full(bench);
+      const { probe, verifyMs } = await full(bench);
       bench.verifyMs = verifyMs;
-      return slowestMs;
+      return probe.slowestMs;
     },
   },
   {
     name: `${PREFIX}_p84_failed_requests`,
     target: 0,
     stretch: 0,
-    measure: async (bench) => (await full(bench)).failures,
+    async measure(bench: Bench): Promise<number> {
+      const { probe, policyProbe } = await full(bench);
+      return probe.failures + policyProbe.failures;
+    },
+  },
+  {
+    name: `${PREFIX}_p84_slowest_report_ms`,
+    target: 1000,
+    stretch: 500,
+    measure: async (bench) => (await full(bench)).probe.slowestReportMs,
+  },
+  {
+    name: `${PREFIX}_p84_new_model_report_ms`,
+    target: 5000,
+    stretch: 1000,
+    measure: async (bench) => (await full(bench)).policyProbe.slowestReportMs,
   },
 ];

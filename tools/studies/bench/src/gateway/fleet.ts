@@ -12,17 +12,15 @@ const DELTA = 1e-6;
 /** A round can start as soon as the gateway has sent its reports. */
 const PERIOD_MS = 1;
 
-/**
- * Starts the coordinator and every committee member except the gateway's node. The round has the default deadline.
- * @returns the signed layout
- */
-export async function startGatewayFleet(fleet: BenchFleet, models: string[], quotas: boolean): Promise<SignedLayout> {
-  const terms = recommendTerms({ owners: 'several', nodes: NODES, quotas });
-  const { committee, minParticipants, colluders, epsilon } = terms;
-  const members = listIds('member', committee.size - 1);
-  for (const id of members) fleet.enrolNode(id, ['committee']);
-  const candidates = [fleet.enrolNode(GATEWAY_NODE, ['router', 'committee']).id, ...members];
+const getTerms = (quotas: boolean): ReturnType<typeof recommendTerms> =>
+  recommendTerms({ owners: 'several', nodes: NODES, quotas });
+const OTHER_MEMBERS = listIds('member', getTerms(true).committee.size - 1);
 
+/** Signs a new version of the fleet's documents, and returns their layout. */
+export function writeGatewayPolicy(fleet: BenchFleet, models: string[], quotas: boolean): SignedLayout {
+  const terms = getTerms(quotas);
+  const { committee, minParticipants, colluders, epsilon } = terms;
+  const candidates = [GATEWAY_NODE, ...OTHER_MEMBERS];
   const withoutMinimum = createSignedLayout({ measures: terms.measures, pairs: { models, ...terms.pairs } });
   const rho = epsilonToRho(epsilon, DELTA);
   const choices = { nodes: NODES, threshold: committee.threshold, minParticipants, colluders, rho };
@@ -37,7 +35,18 @@ export async function startGatewayFleet(fleet: BenchFleet, models: string[], quo
     },
     { ...terms.policy, committee: { candidates, ...committee } },
   );
+  return layout;
+}
 
+/**
+ * Starts the coordinator and every committee member except the gateway's node. The round has the default deadline.
+ * @returns the signed layout
+ */
+export async function startGatewayFleet(fleet: BenchFleet, models: string[], quotas: boolean): Promise<SignedLayout> {
+  const { minParticipants, epsilon } = getTerms(quotas);
+  for (const id of OTHER_MEMBERS) fleet.enrolNode(id, ['committee']);
+  fleet.enrolNode(GATEWAY_NODE, ['router', 'committee']);
+  const layout = writeGatewayPolicy(fleet, models, quotas);
   const plan = {
     cluster: fleet.cluster,
     models,
@@ -46,9 +55,9 @@ export async function startGatewayFleet(fleet: BenchFleet, models: string[], quo
     privacy: { epsilon },
   };
   // Profile only the gateway's node.
-  for (const name of ['coordinator', ...members]) fleet.processOptions.set(name, {});
+  for (const name of ['coordinator', ...OTHER_MEMBERS]) fleet.processOptions.set(name, {});
   await fleet.startCoordinator({ clusters: [plan], timings: PATIENT_TIMINGS });
   await fleet.signReadsAs(fleet.operator);
-  await fleet.startNodes(members);
+  await fleet.startNodes(OTHER_MEMBERS);
   return layout;
 }

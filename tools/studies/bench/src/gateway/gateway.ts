@@ -14,14 +14,21 @@ const REPORTS_PER_CLEANUP = (600 * REQUESTS_PER_SECOND) / SCALE;
 /** The default timeout of an OpenTelemetry exporter. */
 const TIMEOUT_MS = 10_000;
 
+interface GatewayOptions {
+  readonly traffic: GatewayTraffic;
+  readonly quotas: boolean;
+  /** The number of the traffic's models that the first policy signs. Defaults to all. */
+  readonly signedModels?: number;
+}
+
 /** Starts a new fleet, and runs a measurement on its gateway. */
 export function useGateway<T>(
   scripts: Scripts,
-  { traffic, quotas }: { readonly traffic: GatewayTraffic; readonly quotas: boolean },
+  { traffic, quotas, signedModels }: GatewayOptions,
   measure: (gateway: Gateway) => Promise<T>,
 ): Promise<T> {
   return new BenchFleet(scripts, { routers: SIMULATED_ROUTERS }).use(async (fleet) => {
-    const models = traffic.models.map(({ model }) => model);
+    const models = traffic.models.slice(0, signedModels).map(({ model }) => model);
     const gateway = new Gateway(fleet, await startGatewayFleet(fleet, models, quotas), traffic);
     await gateway.startNode();
     return measure(gateway);
@@ -36,7 +43,7 @@ export class Gateway {
 
   constructor(
     readonly fleet: BenchFleet,
-    readonly layout: SignedLayout,
+    public layout: SignedLayout,
     readonly traffic: GatewayTraffic,
   ) {}
 
@@ -84,16 +91,22 @@ export class Gateway {
     await this.post('/v1/scores', this.traffic.takeScores());
     if (this.traffic.reports < this.nextCleanup) return;
     this.nextCleanup += REPORTS_PER_CLEANUP;
-    await this.timer.fire(this.node);
+    await this.cleanUp();
+  }
+
+  cleanUp(): Promise<void> {
+    return this.timer.fire(this.node);
   }
 
   /** Sends the remaining scores, and lets the node do any deferred work. Throws unless it counted every report once. */
   async finish(): Promise<void> {
     await this.post('/v1/scores', this.traffic.takeScores(Infinity));
-    await this.timer.fire(this.node);
+    await this.cleanUp();
     const { sampling } = await this.fleet.router(GATEWAY_NODE).status();
-    if (sampling?.reported !== this.traffic.reports)
-      throw new Error(`expected the node to count ${this.traffic.reports} reports, got ${sampling?.reported}`);
+    const signed = this.traffic.models.filter(({ model }) => this.layout.pairs?.models.includes(model));
+    const expected = signed.reduce((sum, { requests }) => sum + requests, 0);
+    if (sampling?.reported !== expected)
+      throw new Error(`expected the node to count ${expected} reports, got ${sampling?.reported}`);
   }
 
   /** Sends one request without retries: a POST if there is a body, and otherwise a GET. Throws unless it succeeds. */

@@ -7,21 +7,17 @@ import { readMemoryMb } from '../memory';
 import { connectRouters } from '../owners/fleet';
 import { GATEWAY_NODE } from './fleet';
 import { type Gateway } from './gateway';
-import { GatewayTraffic, REQUESTS_PER_SECOND, SUCCESS_RATE } from './traffic';
+import { Probe } from './probe';
+import { GatewayTraffic, SUCCESS_RATE } from './traffic';
 
-const BATCH_SIZE = 100;
-const PROBE_INTERVAL_MS = (1000 * BATCH_SIZE) / REQUESTS_PER_SECOND;
 /** With this traffic, the simulated routers alone open every pair. */
 const SIMULATED_REQUESTS_PER_PAIR = 400;
+const SETTLEMENT_POLL_MS = 1000;
 const DEVIATIONS = 6;
 
-interface Responsiveness {
-  /** The longest time for a batch of reports or a status request while the node prepares its contribution. */
-  readonly slowestMs: number;
-  readonly failures: number;
-}
-
-export interface GatewayRound extends Responsiveness {
+export interface GatewayRound {
+  /** Covers the time from the announcement until the node has deleted the round's rows. */
+  readonly probe: Probe;
   readonly preparationMs: number;
   /** The time from the announcement until the coordinator has acknowledged the contribution. */
   readonly slotMs: number;
@@ -40,14 +36,27 @@ export async function measureRound(gateway: Gateway): Promise<GatewayRound> {
   const { round, ...open } = await fleet.startRound({ force: true });
   const announcedAtMs = performance.now();
   const config = roundConfigMessage.decode(open.announcement.body);
-  const responsiveness = await probe(gateway, config);
+  // These reports belong to the next period, so they are not added to the expected counts.
+  const traffic = new GatewayTraffic(gateway.traffic.models.map(({ requests }) => requests));
+  const probe = new Probe(gateway, (length) => traffic.createBatch(length));
+  const readPreparedMs = () => Promise.resolve(loggedAtMs.get('contribution prepared'));
+  await probe.runDuring(() =>
+    fleet.waitFor('the contribution', GATEWAY_NODE, config.deadline_ms - Date.now(), readPreparedMs),
+  );
 
   const requests = SIMULATED_REQUESTS_PER_PAIR * config.layout.keys.length;
   const { bodies, sum } = prepareContributions(fleet.view, open, fleet.routers, { requests });
-  for (const body of bodies) await fleet.api.contribute(fleet.cluster, round, body);
-  await fleet.untilPublished(round);
-  const readResult = async () => (await fleet.router(GATEWAY_NODE).status()).signal_round ?? undefined;
-  await fleet.waitFor('the result', GATEWAY_NODE, 120_000, readResult);
+  await probe.runDuring(async () => {
+    for (const body of bodies) await fleet.api.contribute(fleet.cluster, round, body);
+    await fleet.untilPublished(round);
+    await fleet.waitFor('the settlement', GATEWAY_NODE, 240_000, async () => {
+      await pause(SETTLEMENT_POLL_MS);
+      const { signal_round: latest, observations } = await fleet.router(GATEWAY_NODE).status();
+      return (latest === round && observations.taken === 0) || undefined;
+    });
+    // The node then deletes the places, and empties its write-ahead log. A cleanup waits for that work.
+    await gateway.cleanUp();
+  });
   const audited = await fleet.audit(round);
   if (audited.kind !== 'opened' || audited.sums[0].size !== bodies.length + 1 || !audited.round.proofs())
     throw new Error(`expected the round to include the gateway's node, with proofs\n${gateway.node.readLogTail()}`);
@@ -55,35 +64,13 @@ export async function measureRound(gateway: Gateway): Promise<GatewayRound> {
 
   const getElapsedMs = (message: string): number => (loggedAtMs.get(message) as number) - announcedAtMs;
   return {
-    ...responsiveness,
+    probe,
     preparationMs: getElapsedMs('contribution prepared'),
     slotMs: getElapsedMs('contribution acknowledged'),
     cpuMs: gateway.readCpuMs() - cpuBeforeMs,
     peakMemoryMb: readMemoryMb(gateway.node, 'VmHWM'),
     scores: checkContribution(gateway, config, contribution),
   };
-}
-
-/** Continues the gateway's traffic, and requests the status as often, until the node has prepared its contribution. */
-async function probe(gateway: Gateway, { deadline_ms: deadlineMs }: RoundConfig): Promise<Responsiveness> {
-  // These reports belong to the next period, so they are not added to the expected counts.
-  const traffic = new GatewayTraffic(gateway.traffic.models.map(({ requests }) => requests));
-  let slowestMs = 0;
-  let failures = 0;
-  const time = async (path: string, body?: readonly object[]): Promise<void> => {
-    const startedMs = performance.now();
-    await gateway.call(path, body).catch(() => failures++);
-    slowestMs = Math.max(slowestMs, performance.now() - startedMs);
-  };
-  const calls: Promise<void>[] = [];
-  while (!gateway.loggedAtMs.has('contribution prepared') && Date.now() < deadlineMs) {
-    await pause(PROBE_INTERVAL_MS);
-    calls.push(time('/v1/observations', traffic.createBatch(BATCH_SIZE)), time('/v1/status'));
-  }
-  await Promise.all(calls);
-  if (!gateway.loggedAtMs.has('contribution prepared'))
-    throw new Error(`the node did not prepare its contribution\n${gateway.node.readLogTail()}`);
-  return { slowestMs, failures };
 }
 
 /** Compares each pair's requests, successes and scores with the traffic, and returns the number of scores. */

@@ -46,8 +46,9 @@ export class GatewayTraffic {
     this.cumulativeWeights = weights.map((weight) => (total += weight)).map((sum) => sum / total);
   }
 
-  createBatch(length: number): Observation[] {
-    return Array.from({ length }, () => this.createObservation());
+  /** @param sources the models to use in turn, instead of drawing them by their weights */
+  createBatch(length: number, sources?: readonly ModelTraffic[]): Observation[] {
+    return Array.from({ length }, () => this.createObservation(sources?.[this.reports % sources.length]));
   }
 
   /** Removes and returns the scores that are due after this many reports. */
@@ -58,10 +59,10 @@ export class GatewayTraffic {
     return due.map(({ score }) => score);
   }
 
-  private createObservation(): Observation {
+  private createObservation(chosen: ModelTraffic | undefined): Observation {
     const { next } = this;
     const draw = next();
-    const source = this.models[this.cumulativeWeights.findIndex((weight) => draw < weight)];
+    const source = chosen ?? this.models[this.cumulativeWeights.findIndex((weight) => draw < weight)];
     const id = randomUUID();
     source.requests++;
     this.reports++;
