@@ -1,9 +1,12 @@
 /** Compares the requests that a node's status promises to count with those that the next round counts. */
 import { type RouterNodeStatus } from '@secagg/client';
+import { roundKey } from '@secagg/protocol';
 import { createSignedLayout } from '@secagg/schema/internal';
 import { summariseRequests } from '../src/monitoring/request-summary';
+import { PeriodTable } from '../src/store/observations/claims/periods';
 import { createPayload } from './support/named-calls';
 import { SharingStore } from './support/sharing-store';
+import { createLayout, sumRound } from './support/summed-rounds';
 import { useTestFolder } from './support/test-directory';
 
 const PERIOD_MS = 60_000;
@@ -96,5 +99,54 @@ describe('with three reported requests', () => {
   ])('reports "%s" for a ready node with %j', async (cause, facts) => {
     const requests = await summarise(facts);
     expect(requests?.summary).toMatch(new RegExp(`3 would count, but .*${cause}`));
+  });
+});
+
+describe.each([
+  ['included', true],
+  ['omitted', false],
+])('after a new round, when the latest verified round %s the node', (_, isOurs) => {
+  const SKIP = 'may have to skip one round';
+
+  beforeEach(async () => {
+    await open();
+    await joinRound();
+    const verified = { ...sumRound(createLayout(), [], 1), isOurs, timeMs: store.nowMs };
+    await store.service.learnRounds({ added: [verified], kept: [roundKey(verified.cluster, 1)] });
+  });
+  afterEach(() => jest.restoreAllMocks());
+
+  /** Moves the mark to the round's time, and returns the summary of the next period. */
+  async function joinRound(outcome?: 'abandoned'): Promise<string | undefined> {
+    store.nowMs += PERIOD_MS;
+    await store.runRound({ startMs, keys: ['a:general'], minParticipantsPerGroup: 3 }, outcome);
+    startMs = store.nowMs;
+    await report('a', 3);
+    return (await summarise())?.summary;
+  }
+
+  it('predicts no skip before the round is settled', async () => {
+    jest.spyOn(store.service, 'settleClaim').mockResolvedValueOnce();
+    expect(await joinRound()).toContain('3 are waiting');
+  });
+
+  it("predicts no skip before the settlement's last step", async () => {
+    jest.spyOn(PeriodTable.prototype, 'settle').mockReturnValueOnce(undefined);
+    expect(await joinRound()).toContain('3 are waiting');
+  });
+
+  it('predicts no skip before the store has the result', async () => {
+    expect(await joinRound()).toContain('3 are waiting');
+  });
+
+  it('predicts a skip if the node abandoned the round', async () => {
+    expect(await joinRound('abandoned')).toContain(SKIP);
+  });
+
+  it('predicts a skip if the mark has moved beyond the round', async () => {
+    await joinRound();
+    startMs = store.nowMs += 1000;
+    await report('a', 3);
+    expect((await summarise())?.summary).toContain(SKIP);
   });
 });

@@ -59,7 +59,8 @@ export class RequestForecast {
   describe(markMs: number | undefined, latest: KnownRound | undefined, announcedMs?: number): Forecast {
     const fleetStartMs = this.findFleetPeriodStart(latest, announcedMs);
     const startMs = markMs === undefined ? undefined : Math.max(markMs, fleetStartMs ?? 0);
-    const isPartial = markMs !== undefined && fleetStartMs !== undefined && markMs > fleetStartMs;
+    const isPartial =
+      markMs !== undefined && fleetStartMs !== undefined && markMs > Math.max(fleetStartMs, this.findOwnRoundTime());
 
     const { byKey, overRequesterLimit } = this.countWaiting(startMs);
     const { byBucket, unlisted } = this.groupByBucket(byKey);
@@ -86,6 +87,17 @@ export class RequestForecast {
     if (latest?.isOurs) return this.tables.periods.publishedMs;
     // `timeMs` is the round's deadline, so it is only an approximation.
     return latest?.period?.endMs ?? announcedMs ?? latest?.timeMs;
+  }
+
+  /**
+   * Returns the time of the node's latest round that is published or still undecided, or 0. Such a round moves the mark
+   * before the store has deleted its rows and received its result. If it aborts, the mark moves back.
+   */
+  private findOwnRoundTime(): number {
+    const { account } = this.tables;
+    const undecided = account.listOpenClaims().map(({ timeMs }) => timeMs);
+    const published = account.list().flatMap(({ isPublished, own }) => (isPublished ? own.untilMs : []));
+    return Math.max(0, ...undecided, ...published);
   }
 
   /** Counts the unclaimed rows that arrived since `startMs`, except those of shared comparisons. */
