@@ -7,7 +7,8 @@
  */
 import { MEASURES, type MeasureSpec, OPTIONAL_MEASURES } from '../signal/measures';
 import { type RewardSignal } from '../signal/signal';
-import { type DecodedSums, isPlaceholder, type KeyDetails, type Withheld } from './decode';
+import { type DecodedSums, DEFAULT_WITHHOLD_BELOW, isPlaceholder, type KeyDetails, type Withheld } from './decode';
+import { type RoundLayout } from './layout';
 import { type ResultBounds } from './result-bounds';
 
 /**
@@ -42,6 +43,23 @@ function isMostlyNoise({ mean, bound }: MeasureSpec, entry: RewardSignal, detail
   if (mean === 'avg_latency' && value === 0) return error > 0;
   const minErrors = details.highest_knots?.[mean] === undefined ? MIN_STANDARD_ERRORS : MIN_HISTOGRAM_ERRORS;
   return error > bound.negligibleError && value < minErrors * error;
+}
+
+/**
+ * Returns the number of scores with which a pair's quality is published in about 19 of 20 rounds or more, whatever its
+ * mean. The result is undefined if the fields do not measure quality.
+ */
+export function countScoresToPublish(fields: RoundLayout['fields'], noiseVariance: number): number | undefined {
+  const sum = fields.find(({ name }) => name === 'quality');
+  const count = fields.find(({ name }) => name === 'quality_samples');
+  if (!sum || !count) return undefined;
+  const noise = Math.sqrt(noiseVariance);
+  const countError = noise / count.scale;
+  // The decoder's standard error is largest for the mean that is furthest from the field's centre.
+  const maxSlope = Math.max(sum.centre_units, sum.bound_units - sum.centre_units) / count.scale;
+  const forAccuracy = (noise * Math.hypot(1, maxSlope)) / (MAX_RATE_ERROR * sum.scale);
+  // Both thresholds apply to the noisy count, so add two of its standard errors.
+  return Math.ceil(Math.max(DEFAULT_WITHHOLD_BELOW * countError, forAccuracy) + 2 * countError);
 }
 
 /** Returns a latency that no entry exceeds. A result that an earlier release stored does not state its bound. */

@@ -57,6 +57,57 @@ export const requestsEncrypted = defineCondition<Encrypted>({
   ],
 });
 
+/** The node's limits for each model–task pair. */
+export interface ScoreLimits {
+  /** The most requests that a round counts. */
+  readonly requests: number;
+  /** The most requests whose scores a round can read, if the policy has quotas. */
+  readonly quota: number | undefined;
+  readonly scoresPerPair: number | undefined;
+}
+
+interface SparseScores extends ScoreLimits {
+  readonly round: number;
+  /** The pairs without a published quality, and the scores that this node contributed to each. */
+  readonly pairs: readonly { readonly key: string; readonly scores: number }[];
+  /** The scores per pair that a round needs from all routers together. */
+  readonly needed: number;
+}
+
+const READ_WEEK: Remedy = {
+  actor: 'node_owner',
+  text: `read the dashboard's view "Last week", which combines rounds and needs fewer scores in each`,
+};
+
+function adviseOnScores({ needed, requests, quota = requests, scoresPerPair = 0 }: SparseScores): Remedy[] {
+  // A node contributes at most one score for each counted request.
+  if (needed > requests) return [READ_WEEK, { actor: 'operator', text: 'ask more members to score these models' }];
+  const formatShare = (sample: number): string => `${Math.ceil((1000 * needed) / sample) / 10}%`;
+  const sample = scoresPerPair >= needed ? quota : requests;
+  const scoreMore: Remedy = {
+    actor: 'gateway_owner',
+    text:
+      `to supply enough scores alone, score ${formatShare(sample)} of each pair's requests, and at least ${needed} ` +
+      'per round; other members may then be able to compute your average quality',
+  };
+  if (sample === quota) return [READ_WEEK, scoreMore];
+  const text = `to lower that share to ${formatShare(quota)}, set scoresPerPair to ${needed}, which can reveal your volume`;
+  return [READ_WEEK, scoreMore, { actor: 'node_owner', text }];
+}
+
+export const scoresTooFew = defineCondition<SparseScores>({
+  reason: 'scores_too_few',
+  summary:
+    "This node's latest published round withheld the quality of a pair at its limit, whose sample had " +
+    '[too few scores](../guide/join-a-fleet.md#score-enough-requests).',
+  severity: 'note',
+  detail: ({ round, pairs, needed }) =>
+    `round ${round} withheld the quality of ${formatList(pairs.map(({ key }) => key))}, because it needs about ` +
+    `${needed} scores per pair from the whole fleet, and this node's random sample of requests supplied at most ` +
+    `${Math.max(...pairs.map(({ scores }) => scores))}`,
+  remedies: adviseOnScores,
+});
+
 /** A model or a model–task pair, and the values of which the node supplied a large share. */
 export interface DominatedMeasures {
   readonly name: string;

@@ -14,6 +14,7 @@ import { requestsEncrypted } from './contribution-conditions';
 import { checkAgainstFleet } from './fleet-differences';
 import { LastResult } from '../last-result';
 import { checkMeasureShares } from './measure-shares';
+import { checkSparseScores } from './sparse-scores';
 
 interface Findings {
   readonly warnings: readonly Condition[];
@@ -23,18 +24,24 @@ interface Findings {
 export class OwnRounds {
   private readonly findings = new LastResult<Findings>();
 
-  constructor(private readonly tables: Pick<ObservationTables, 'buckets' | 'contributed' | 'localSignal'>) {}
+  constructor(
+    private readonly tables: Pick<ObservationTables, 'buckets' | 'contributed' | 'localSignal' | 'sample'>,
+    private readonly scoresPerPair: number | undefined,
+  ) {}
 
   /** @param rounds the verified rounds, latest first */
   review(rounds: readonly KnownRound[]): Findings {
-    const { contributed, buckets, localSignal } = this.tables;
+    const { contributed, buckets, localSignal, sample } = this.tables;
     const { signed } = buckets;
+    const { bucketLimit, quota } = sample.sampler;
+    const limits = { requests: bucketLimit, quota: quota?.quota, scoresPerPair: this.scoresPerPair };
     return this.findings.get([rounds.map(({ round }) => round), contributed.listIds(), signed], () => ({
       // Without a limit per pair, one router with wrong units could cause a warning at all the others.
       warnings: signed ? checkAgainstFleet(rounds, contributed) : [],
       notes: [
         ...checkClosedPairs(rounds, contributed, localSignal.records, signed?.minimum),
         ...checkMeasureShares(rounds, contributed),
+        ...(signed ? checkSparseScores(rounds, contributed, localSignal.records, limits) : []),
       ],
     }));
   }

@@ -13,7 +13,7 @@ export class StatusJobs {
 
   constructor(private readonly parts: StoreParts) {
     const { tables, account, waitingNames, options } = parts;
-    this.ownRounds = new OwnRounds(tables);
+    this.ownRounds = new OwnRounds(tables, options.config.scoresPerPair);
     this.requests = new RequestForecast(tables, account, waitingNames, options.config.requestsPerRequester);
   }
 

@@ -1,0 +1,87 @@
+/** Checks the note and the guide's numbers with the encoding and the noise of a recommended fleet of six. */
+import { type Condition } from '@secagg/conditions';
+import { createSignedRoundLayout, planShareVariance, type Rows, sumRows } from '@secagg/fixtures/noisy-round';
+import { type KnownRound } from '@secagg/node-feature/core-types';
+import {
+  addRounds,
+  createSignedLayout,
+  decodeTotals,
+  type PoolableRound,
+  presentResult,
+  type SignalReport,
+} from '@secagg/schema/internal';
+import { unsafeSeededRandom } from '@secagg/test-support/random';
+import { listUsedPairs } from '../../store/observations/claims/contributed-pairs';
+import { type ScoreLimits } from './contribution-conditions';
+import { checkSparseScores } from './sparse-scores';
+
+const CLUSTER = 'ab'.repeat(8);
+const HEADER = { aggregation_round: 1, cluster_hash: CLUSTER, participant_count: 6, timestamp: '2026-01-01T00:00:00Z' };
+const LIMITS = { requests: 2500, quota: 12_500, scoresPerPair: 250 };
+const pairs = { models: ['a'], maxRequests: LIMITS.requests, quotas: true, minimum: { routers: 3, requests: 400 } };
+const measures = ['success', 'latency', 'quality', 'cost', 'speed'];
+const layout = createSignedRoundLayout(['a:general'], createSignedLayout({ pairs, measures }));
+const variance = 6 * planShareVariance(layout, 5);
+const bare = { model: 'a', task: 'general', success: true, latency_s: 2 };
+const random = unsafeSeededRandom('sparse scores');
+
+const createRows = (scores: number): Rows => [
+  [{ ...bare, quality: 1 }, scores],
+  [bare, LIMITS.requests - scores],
+];
+
+function createRound(rows: Rows): KnownRound & PoolableRound {
+  const source = { ...sumRows(layout, rows, variance, random), layout };
+  return { cluster: CLUSTER, round: 1, timeMs: 1, participants: 6, isOurs: true, isOfUse: true, layout, source };
+}
+
+interface Situation extends Partial<ScoreLimits> {
+  readonly scores?: number;
+  readonly otherScores?: number;
+  readonly signals?: SignalReport;
+  readonly isClosed?: boolean;
+}
+
+function check({ scores = 60, otherScores = 0, signals, isClosed, ...limits }: Situation = {}): Condition[] {
+  const own = listUsedPairs(layout, sumRows(layout, createRows(scores), 0, random).sums);
+  const round = createRound([...createRows(scores), ...createRows(otherScores)]);
+  if (isClosed) round.source.sums.fill(0);
+  return checkSparseScores([round], { get: () => own }, { getRound: () => signals }, { ...LIMITS, ...limits });
+}
+
+it('names the pair, its scores and the number that a round needs', () => {
+  const detail = expect.stringMatching(/quality of a:general, .* about 248 scores .* at most 60$/);
+  expect(check()).toMatchObject([{ reason: 'scores_too_few', severity: 'note', detail }]);
+});
+
+it.each<[Situation, RegExp]>([
+  [{}, /Last week.*score 2% (?!.*scoresPerPair to)/],
+  [{ quota: 5952 }, /score 4\.2% /],
+  [{ scoresPerPair: 0 }, /score 10% .*to 2%, set scoresPerPair to 248/],
+  [{ quota: undefined }, /score 10% (?!.*scoresPerPair to)/],
+  [{ requests: 200 }, /^[^%]*ask more members/],
+])('adapts its advice to the limits %p', (limits, advice) => {
+  expect(JSON.stringify(check(limits)[0].remedies)).toMatch(advice);
+});
+
+it.each<[string, Situation]>([
+  ['other routers supply enough scores', { otherScores: 500 }],
+  ['the gateway scores nothing', { scores: 0 }],
+  ['the pair is below its limit', { requests: 2501 }],
+  ['the pair stayed encrypted', { isClosed: true }],
+  ['the node contributed signals', { signals: {} as SignalReport }],
+])('has no note if %s', (_, situation) => {
+  expect(check(situation)).toEqual([]);
+});
+
+it.each([
+  [248, 1],
+  [50, 28],
+])('usually publishes quality with %i scores in each of %i rounds', (scores, length) => {
+  const trials = Array.from({ length: 40 }, () => {
+    const rounds = Array.from({ length }, () => createRound(createRows(scores)));
+    const decoded = decodeTotals(layout, addRounds(rounds), HEADER);
+    return presentResult({ ...decoded, privacy: { unit: 'request' } }, rounds).signal.reward_signals['a:general'];
+  });
+  expect(trials.filter((entry) => entry.quality_score !== undefined).length).toBeGreaterThanOrEqual(36);
+});
