@@ -1,6 +1,5 @@
 /** Measures the traffic and the wakeups of real nodes between rounds, in a recommended fleet of 300. Linux only. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { connect, createServer, type Server } from 'node:net';
 import { pause } from '@secagg/client';
 import { createRecommendedTerms, RECOMMENDED_FLEET_TERMS } from '@secagg/fixtures/recommended';
 import { type PartyId } from '@secagg/schema';
@@ -8,6 +7,7 @@ import { DAY_MS, MINUTE_MS } from '@secagg/schema/internal';
 import { listen } from '@secagg/test-support/ports';
 import { type Bench } from './bench';
 import { type Benchmark, shareRun } from './benchmark';
+import { CountingProxy } from './counting-proxy';
 import { BenchFleet, listIds } from './fleet';
 
 const ROUTERS = 300;
@@ -25,22 +25,6 @@ interface Costs {
   readonly downloadMb: number;
   readonly uploadMb: number;
   readonly wakeups: number;
-}
-
-/** A TCP proxy that counts one node's bytes, including HTTP headers. */
-class CountingProxy {
-  downloaded = 0;
-  uploaded = 0;
-  readonly server: Server;
-
-  constructor(port: number) {
-    this.server = createServer((node) => {
-      const coordinator = connect(port, '127.0.0.1');
-      node.on('data', (chunk) => (this.uploaded += chunk.length)).on('error', () => coordinator.destroy());
-      coordinator.on('data', (chunk) => (this.downloaded += chunk.length)).on('error', () => node.destroy());
-      node.pipe(coordinator).pipe(node);
-    });
-  }
 }
 
 /** Returns how often the threads of a process have gone to sleep. */
@@ -98,13 +82,12 @@ async function measureIdleFleet(fleet: BenchFleet): Promise<Costs[]> {
 
 async function measureNode(fleet: BenchFleet, id: string, proxy: CountingProxy): Promise<Costs> {
   const { pid } = fleet.launcher.get(id);
-  const { downloaded, uploaded } = proxy;
+  proxy.startWindow();
   const wakeups = countWakeups(pid);
   await pause(WINDOW_MS);
-  const toDailyMb = (bytes: number): number => (bytes * DAY_MS) / WINDOW_MS / 1e6;
   const costs = {
-    downloadMb: toDailyMb(proxy.downloaded - downloaded),
-    uploadMb: toDailyMb(proxy.uploaded - uploaded),
+    downloadMb: proxy.estimateDailyBytes('downloaded', WINDOW_MS) / 1e6,
+    uploadMb: proxy.estimateDailyBytes('uploaded', WINDOW_MS) / 1e6,
     wakeups: (1000 * (countWakeups(pid) - wakeups)) / WINDOW_MS,
   };
   await fleet.router(id).ready();
