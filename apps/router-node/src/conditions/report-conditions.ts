@@ -35,16 +35,16 @@ export const reportsLost = defineCondition<Losses>({
 
 export const scoresUnmatched = defineCondition<{ unmatched: number; scores: number }>({
   reason: 'scores_unmatched',
-  summary: 'At least a tenth of the scores have [found no stored request](troubleshooting.md#the-account).',
+  summary: 'At least a tenth of the scores have [found no known request](troubleshooting.md#the-account).',
   severity: 'note',
   detail: ({ unmatched, scores }) =>
-    `${unmatched} of the ${scores} scores since the node started have found no stored request, so no round counts them`,
+    `${unmatched} of the ${scores} scores since the node started have found no known request, so no round counts them`,
   remedies: () => [
     {
       actor: 'gateway_owner',
       text:
-        'this is expected for requests that are routed, or outside the sample of a busy pair; otherwise, check that ' +
-        "each score has its request's id, and arrives within requestWindowHours",
+        "check that each score has its request's id, and arrives within requestWindowHours; on a busy node, it must " +
+        'also arrive before maxRememberedRequests later requests, unless its request is in the sample',
     },
   ],
 });

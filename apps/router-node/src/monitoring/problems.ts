@@ -158,7 +158,7 @@ function checkReports({ reports }: Status): Condition[] {
 }
 
 /** Some scores always precede their requests for a moment. */
-function checkScores({ rowCounts: { scores, unmatchedScores: unmatched } }: StoreStatus): Condition[] {
+export function checkScores({ rowCounts: { scores, unknownScores: unmatched } }: StoreStatus): Condition[] {
   return unmatched >= Math.max(MIN_UNMATCHED_SCORES, scores / 10) ? [scoresUnmatched({ unmatched, scores })] : [];
 }
 

@@ -54,8 +54,8 @@ export interface StoreStatus {
   readonly isFullOfUnlisted: boolean;
   /** The number of unlisted observations discarded since startup. */
   readonly unlistedSkipped: number;
-  /** `unmatchedScores` is the part of `scores` that has reached no stored row. */
-  readonly rowCounts: RowCounts & { readonly unmatchedScores: number };
+  /** `unmatchedScores` is the part of `scores` that has reached no stored row, and `unknownScores` no known request. */
+  readonly rowCounts: RowCounts & { readonly unmatchedScores: number; readonly unknownScores: number };
   /** The calls since start-up that had each unknown finish reason, error type or operation. */
   readonly unknownNames: UnknownNameCounts;
   /** The number of observations that expired before a round used them, counted from startup. */

@@ -3,6 +3,7 @@ import { DEFAULT_BOUNDS } from '@secagg/gateway-formats/value-counts';
 import { type KnownRound } from '@secagg/node-feature/core-types';
 import { roundKey } from '@secagg/protocol';
 import { createSignedLayout, HOUR_MS, type SignedLayout } from '@secagg/schema/internal';
+import { checkScores } from '../../src/monitoring/problems';
 import { ObservationTable } from '../../src/store/observations/rows/observations';
 import { WaitingRows } from '../../src/store/observations/rows/waiting-rows';
 import { Claims } from '../../src/store/observations/claims/claims';
@@ -441,6 +442,18 @@ describe.each([true, false])('with quotas %s and a small store', (quotas) => {
     await score(0, 7);
     await report('a', 5);
     expect((await store.service.status()).rowCounts.unmatchedScores).toBe(2);
+  });
+
+  it.each(['before', 'after'])('notes only wrong ids if scores arrive %s unsampled requests', async (order) => {
+    await report('a', 1000);
+    if (order === 'before') await score(1000, 500);
+    await report('a', 500);
+    if (order === 'after') await score(1000, 500);
+    const status = await store.service.status();
+    expect(status.rowCounts.unmatchedScores).toBeGreaterThan(100);
+    expect(checkScores(status)).toEqual([]);
+    await score(9000, 60);
+    expect(checkScores(await store.service.status())[0].detail).toMatch(/^60 of the 560 scores/);
   });
 
   it('has a note on the limit that applies', async () => {

@@ -24,6 +24,7 @@ const status = () => ({
     stale: 0,
     scores: 0,
     unmatchedScores: 0,
+    unknownScores: 0,
   },
   notes: [],
   warnings: [],

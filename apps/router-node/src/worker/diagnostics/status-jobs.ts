@@ -71,7 +71,11 @@ function describeStore(parts: StoreParts, ownRounds: OwnRounds): StoreStatus {
     trial: tables.trial.describe(),
     isFullOfUnlisted: sample.isFullOfUnlisted,
     unlistedSkipped: counts.unlistedSkipped + discards.unlistedSinceStart,
-    rowCounts: { ...counts, unmatchedScores: tables.requests.unmatchedScores },
+    rowCounts: {
+      ...counts,
+      unmatchedScores: tables.requests.unmatchedScores,
+      unknownScores: tables.requests.unknownScores,
+    },
     unknownNames: unknownNames.counts,
     expired: expired.all + periods.expiredSinceStart,
     unlistedExpired: expired.unlisted + periods.unlistedSinceStart,

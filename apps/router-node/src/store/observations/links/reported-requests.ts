@@ -21,6 +21,8 @@ const DELETED_ROWS_PER_REPORT = 8;
 export class ReportedRequests {
   /** The accepted scores since startup that have reached no stored row, and therefore no round. */
   unmatchedScores = 0;
+  /** The part of `unmatchedScores` whose ids name no request that the node remembers. */
+  unknownScores = 0;
   private readonly log: NameLog;
   private readonly retained: RetainedNames;
   private readonly waitingScores: WaitingScores;
@@ -106,6 +108,7 @@ export class ReportedRequests {
    */
   takeScore(ids: RequestIds, { hasher }: KnownNames, isStored: boolean): number | undefined {
     const score = this.waitingScores.take(ids, hasher);
+    if (score) this.unknownScores -= score.unmatched;
     if (score && isStored) this.unmatchedScores -= score.unmatched;
     return score?.quality;
   }
@@ -126,7 +129,10 @@ export class ReportedRequests {
       .find(names)
       .map((id) => this.join(id, quality))
       .includes('row');
-    if (!hasFoundRow) this.unmatchedScores += 1;
+    if (!hasFoundRow) {
+      this.unmatchedScores += 1;
+      this.unknownScores += 1;
+    }
     this.waitingScores.add(names[0], quality, nowMs, hasFoundRow);
     return 'accepted';
   }
@@ -185,6 +191,7 @@ export class ReportedRequests {
       if (!this.excluded.precedesClaim(id)) inherited = score ?? inherited;
     }
     const early = ids && this.waitingScores.take(ids, new NameHasher(this.hash));
+    this.unknownScores -= early?.unmatched ?? 0;
     const quality = reported ?? early?.quality ?? inherited;
     if (quality !== undefined && this.join(kept, quality) === 'row') this.unmatchedScores -= early?.unmatched ?? 0;
   }
