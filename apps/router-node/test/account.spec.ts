@@ -215,6 +215,17 @@ describe('after the clock was a year ahead', () => {
 });
 
 describe('when the node misses rounds', () => {
+  it.each(['before', 'after'])('loses only the limit, if verified %s its next round', async (order) => {
+    await joinRound();
+    await report({ a: PAIR_LIMIT + 50, b: 7 });
+    missRound(8);
+    const lost = { missed_round: PAIR_LIMIT + 7, unsampled: 50 };
+    if (order === 'before') await verifyMissedRounds();
+    await joinRound();
+    await verifyMissedRounds();
+    expect(await listOutcomes()).toContainEqual(lost);
+  });
+
   it('shows each round immediately, and recovers with its next round', async () => {
     await report({ a: 20, private: 7 });
     missRound(8);

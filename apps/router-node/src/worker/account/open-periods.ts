@@ -142,9 +142,11 @@ export class OpenPeriods {
       const rows = this.stored.summarise(arrivals[index].rows);
       const signals = this.stored.divide(arrivals[index].signals);
       const counts = this.tables.account.sumCounts(index === 0 ? countedSinceMs : span.sinceMs, span.untilMs);
+      // A round would not have counted the rows beyond its limits, so they are not a loss.
+      const allowed = outcome === 'before_first_period' ? rows.listed : this.countWithinLimits(rows.listedKeys);
       const outcomes = addOutcomes(
-        { [outcome]: rows.listed + signals.listed, unlisted: rows.unlisted + signals.unlisted },
-        { unsampled: omitted[index] },
+        { [outcome]: allowed + signals.listed, unlisted: rows.unlisted + signals.unlisted },
+        { unsampled: rows.listed - allowed + omitted[index] },
         outcome === 'before_first_period' ? moveOutcome(counts, 'expired', outcome) : counts,
       );
       return this.buildPeriod(span, outcomes, arrivals[index], omitted[index] > 0);

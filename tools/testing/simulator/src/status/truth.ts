@@ -54,19 +54,22 @@ export interface Truth {
 export function deriveTruth(fleet: FleetHistory, id: string, node: NodeHistory): Truth {
   const countOutcomes = (previous: PublishedRound | undefined, round: PublishedRound | undefined): Counts => {
     const outcomes: Counts = {};
-    const eligible: Counts = {};
+    /** The requests to which the limit applies, by outcome and model. */
+    const eligible: Record<string, Counts> = {};
     for (const { model, requests, atMs } of node.batches) {
       if (atMs < (previous?.endMs ?? -Infinity) || atMs >= (round?.endMs ?? Infinity)) continue;
       if (!fleet.listedModels.includes(model)) count(outcomes, 'unlisted', requests);
-      else if (!round || (atMs >= round.startMs && round.participants.includes(id))) count(eligible, model, requests);
+      else if (!round || (atMs >= round.startMs && round.participants.includes(id)))
+        count((eligible[getOutcome(model, round)] ??= {}), model, requests);
       else if (node.createdAtMs > round.startMs || atMs < fleet.rounds[0].startMs)
         count(outcomes, 'before_first_period', requests);
-      else count(outcomes, atMs < round.startMs ? 'period_restarted' : 'missed_round', requests);
+      else count((eligible[atMs < round.startMs ? 'period_restarted' : 'missed_round'] ??= {}), model, requests);
     }
-    for (const [model, requests] of Object.entries(eligible)) {
-      count(outcomes, getOutcome(model, round), Math.min(requests, fleet.limit));
-      if (requests > fleet.limit) count(outcomes, 'unsampled', requests - fleet.limit);
-    }
+    for (const [outcome, byModel] of Object.entries(eligible))
+      for (const requests of Object.values(byModel)) {
+        count(outcomes, outcome, Math.min(requests, fleet.limit));
+        if (requests > fleet.limit) count(outcomes, 'unsampled', requests - fleet.limit);
+      }
     return outcomes;
   };
   const rounds = fleet.rounds.filter(({ endMs }) => endMs > node.createdAtMs);
