@@ -5,12 +5,13 @@
  * The marker of a restore is written into the backup, because copying the file would bypass a safeguard in the restore
  * command.
  */
-import { closeSync, copyFileSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+import { chmodSync, copyFileSync, existsSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import Database from 'libsql';
 import { nextIdentityFile, shellQuote } from '@secagg/host';
 import { copyOwner, makeDurably, makeDirectory, checkFilePath } from '../files';
-import { CommandError, UsageError } from '../output';
+import { addWarnings, CommandError, UsageError } from '../output';
+import { appendDigest, type BackupFormat, readRange, verifyDigest } from './digest';
 
 type SqliteDatabase = InstanceType<typeof Database>;
 /**
@@ -91,6 +92,7 @@ export function makeBackup(dataDir: string, file: string) {
           `ON CONFLICT (id) DO UPDATE SET ${assumption} = NULL`,
       );
     });
+    appendDigest(draft);
   });
   return { service, file, bytes: statSync(file).size, ...(warnings.length > 0 && { warnings }) };
 }
@@ -127,8 +129,10 @@ const LOST_SEAT =
 
 /** Restores a backup into an empty data directory. The service compensates for the lost state when it starts. */
 export function restoreBackup(backup: string, dataDir: string, assumed: RestoreAssumptions) {
-  if (detectBackupFormat(backup) === 'postgres')
+  const format = detectBackupFormat(backup);
+  if (format === 'postgres')
     throw new CommandError(`${backup} is a PostgreSQL backup; run secagg restore --postgres ${shellQuote(backup)}`);
+  const { contentBytes, warnings } = verifyDigest(backup, format);
   makeDirectory(dataDir, 0o700);
   const left = LEFTOVER_FILES.map((name) => join(dataDir, name)).find((path) => existsSync(path));
   if (left !== undefined)
@@ -141,11 +145,14 @@ export function restoreBackup(backup: string, dataDir: string, assumed: RestoreA
   const file = join(dataDir, name);
   makeDurably(file, (draft) => {
     copyFileSync(backup, draft);
+    // The copy has the backup's mode, which may be read-only or too permissive for the service.
+    chmodSync(draft, 0o600);
+    if (contentBytes !== undefined) truncateSync(draft, contentBytes);
     updateDurably(draft, (database) => recordAssumptions(database, service, assumed));
     copyOwner(draft, dataDir);
   });
-  const warnings = [...(assumed.units === undefined ? [SITS_OUT] : []), LOST_SEAT];
-  return { service, file, ...(service === 'router-node' && { warnings }) };
+  const nodeWarnings = [...(assumed.units === undefined ? [SITS_OUT] : []), LOST_SEAT];
+  return addWarnings({ service, file }, [...warnings, ...(service === 'router-node' ? nodeWarnings : [])]);
 }
 
 function recordAssumptions(
@@ -167,16 +174,9 @@ function recordAssumptions(
  * Detects a backup's format from its header. Returns undefined if the format is not recognised.
  * @throws CommandError if the file does not exist
  */
-export function detectBackupFormat(backup: string): 'sqlite' | 'postgres' | undefined {
+export function detectBackupFormat(backup: string): BackupFormat | undefined {
   if (!existsSync(backup)) throw new CommandError(`${backup} does not exist`);
-  const beginning = Buffer.alloc(16);
-  const file = openSync(checkFilePath(backup), 'r');
-  try {
-    readSync(file, beginning);
-  } finally {
-    closeSync(file);
-  }
-  const text = beginning.toString('latin1');
+  const text = readRange(checkFilePath(backup), 0, 16).toString('latin1');
   if (text.startsWith('PGDMP')) return 'postgres';
   return text.startsWith('SQLite format 3') ? 'sqlite' : undefined;
 }

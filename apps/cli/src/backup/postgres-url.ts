@@ -13,7 +13,7 @@ import { type ToolTls, translateTls } from './postgres-tls';
 export interface PostgresUrl extends Omit<ToolTls, 'variables'> {
   readonly url: string;
   readonly options: ClientOptions;
-  /** The environment for `pg_dump` and `pg_restore`. Command-line arguments would be visible to all local users. */
+  /** The environment for the client tools. Command-line arguments would be visible to all local users. */
   readonly environment: Readonly<Record<string, string>>;
   readonly warnings: readonly string[];
   /** Returns a clause to append to a connection error, or an empty string. */

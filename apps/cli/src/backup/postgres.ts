@@ -19,6 +19,8 @@ import {
   CREATE_BACKUP_MARK_TABLE,
   identifyBackup,
 } from './data-directory';
+import { appendDigest, verifyDigest } from './digest';
+import { needsScript, restoreThroughScript } from './postgres-script';
 import { requireClientTool, runPostgres } from './postgres-tools';
 import { type PostgresUrl, postgresUrl } from './postgres-url';
 
@@ -45,6 +47,7 @@ export async function backUpPostgres(file: string) {
     const tables = `--table=${pg.escapeIdentifier(schema)}.*`;
     const format = ['--format=custom', '--compress=1', `--lock-wait-timeout=${LOCK_WAIT_MS}`];
     runPostgres('pg_dump', [...format, ...COMMON_ARGS, tables, `--file=${draft}`], database);
+    appendDigest(draft);
   });
   const result = { service: 'coordinator', store: 'postgres', file, bytes: statSync(file).size };
   return addWarnings(result, database.warnings);
@@ -58,7 +61,9 @@ export async function backUpPostgres(file: string) {
 export async function restorePostgres(backup: string, assumed: RestoreAssumptions) {
   checkAssumed('coordinator', assumed);
   const database = getConfiguredDatabase();
-  const isEmbedded = detectBackupFormat(backup) === 'sqlite';
+  const format = detectBackupFormat(backup);
+  const { warnings } = verifyDigest(backup, format);
+  const isEmbedded = format === 'sqlite';
   if (isEmbedded && identifyBackup(backup).service !== 'coordinator')
     throw new CommandError(
       `${backup} is a backup of a router-node; run secagg restore ${shellQuote(backup)} <dataDir>, without --postgres`,
@@ -76,7 +81,7 @@ export async function restorePostgres(backup: string, assumed: RestoreAssumption
   const tables = await (isEmbedded
     ? moveEmbedded(backup, database, assumed)
     : restoreDump(backup, database, content.server, currentSchema, assumed));
-  return addWarnings({ service: 'coordinator', store: 'postgres', tables }, database.warnings);
+  return addWarnings({ service: 'coordinator', store: 'postgres', tables }, [...warnings, ...database.warnings]);
 }
 
 /** The exports of apps/coordinator/src/import-backup.ts. */
@@ -103,18 +108,23 @@ async function restoreDump(
   schema: string,
   assumed: RestoreAssumptions,
 ): Promise<number> {
-  requireClientTool('pg_restore', server, database);
+  const tool = requireClientTool('pg_restore', server, database);
   const { tables, madeAtMs } = listBackupContents(backup, database, schema);
-  // A dump that `secagg backup` did not write can contain other schemas. The empty URL makes pg_restore read all
-  // connection settings from the environment.
-  const target = [`--schema=${schema}`, '--dbname=postgresql://'];
-  runPostgres('pg_restore', ['--single-transaction', ...COMMON_ARGS, ...target, '--', backup], database);
+  // A dump that `secagg backup` did not write can contain other schemas.
+  const args = [...COMMON_ARGS, '--no-tablespaces', `--schema=${schema}`, '--', backup];
+  if (needsScript(tool, server)) {
+    requireClientTool('psql', server, database);
+    restoreThroughScript(args, database);
+  } else {
+    // The empty URL makes pg_restore read all connection settings from the environment.
+    runPostgres('pg_restore', ['--single-transaction', '--dbname=postgresql://', ...args], database);
+  }
   const values = `1, ${madeAtMs ?? 'NULL'}, ${assumed.rounds ?? 'NULL'}`;
   // A dump of a restored database that no coordinator has started has a marker, whose earlier time still applies.
   const statements = `${CREATE_BACKUP_MARK_TABLE};
     INSERT INTO backup_mark (id, made_at_ms, assumed_numbers) VALUES (${values})
     ON CONFLICT (id) DO UPDATE SET assumed_numbers = excluded.assumed_numbers`;
-  // pg_restore may have committed asynchronously. This synchronous commit also flushes the log of every earlier commit,
+  // The tool may have committed asynchronously. This synchronous commit also flushes the log of every earlier commit,
   // and the first statement fails if a crash or a failover has lost the restore in the meantime.
   const check = `SELECT FROM ${pg.escapeIdentifier(schema)}.journal LIMIT 0`;
   await withConnection(database, (client) =>

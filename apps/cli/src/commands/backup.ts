@@ -37,7 +37,7 @@ export const restoreCommand = () =>
     .argument('<paths...>', "a file written by secagg backup, and the service's data directory")
     .option(
       '--postgres',
-      "restore a coordinator's backup of either database into the empty PostgreSQL database in DATABASE_URL; a backup of PostgreSQL requires pg_restore on PATH",
+      "restore a coordinator's backup of either database into the empty PostgreSQL database in DATABASE_URL; a backup of PostgreSQL requires pg_restore and psql on PATH",
     )
     .option(
       '--assume-spent-rho <rho>',
