@@ -63,6 +63,21 @@ const PODS = {
     expect(kubernetes.sh(`${archive} | base64 -d | tar -tz`)).toContain('./authority.key');
   });
 
+  it('accepts the documented commands that back up and restore the coordinator', async () => {
+    // No pod runs here, so omit the commands that need a container.
+    const stubs = `docker() { :; }
+      kubectl() { case "$*" in exec* | *condition=Ready*) ;; *) command kubectl "$@" ;; esac; }`;
+    const steps = ['Back up the coordinator', 'Access the backups', 'Restore the coordinator'].map(readCommands);
+    const before = pods().filter((name) => name.startsWith('fleet-coordinator-'));
+    cpSync(join(workspace, 'package.json'), join(directory, 'package.json'));
+    kubernetes.sh([stubs, ...steps].join('\n'));
+    await eventually(
+      'the job and the replicas',
+      () => count('secagg-backup-') === 1 && count('fleet-coordinator-') === 2,
+    );
+    expect(pods().filter((name) => before.includes(name))).toEqual([]);
+  });
+
   it('attaches a node to an existing Deployment', async () => {
     kubernetes.sh(`kubectl create deployment web --image=example\n${readCommands('An existing Deployment')}`);
     await eventually('the node', () => count('secagg-web-0') === 1);

@@ -101,7 +101,7 @@ export class Kubernetes {
       'root-ca-file': this.file('certificates/apiserver.crt'),
       'leader-elect': 'false',
       'secure-port': '0',
-      controllers: 'deployment,replicaset,statefulset,serviceaccount,garbagecollector',
+      controllers: 'deployment,replicaset,statefulset,job,serviceaccount,garbagecollector',
     });
     await this.waitForPath(port, '/api/v1/namespaces/default/serviceaccounts/default');
   }
